@@ -1,9 +1,19 @@
-"""A member's side of the scheme `sum`: its answers to the questions of a plan, as the integers of a sum.
+"""A member's side of a study that adds up totals, such as statistics: its answers, as bounded integers.
+
+The study's agreed *plan* asks questions (*asks*), such as the sums for a mean or for a regression's next
+step. The certified global model records the totals so far, and the open questions follow from it
+(`standing`). One sum over all members answers them all. An ask is a list of *quantities*, each so many
+numbers of one kind:
+- *count*: numbers of rows, sent as they are;
+- *flag*: counts, disguised so that their total shows only whether a cell has enough rows;
+- *real*: sums of real values, in fixed point. One with an `owner` is a *slot*, in which that member gives a
+  figure of its own and all others send zeros;
+- *pull*: how far coefficients would move without this member, in standard errors. The member publishes a
+  bound on it, its *vote*.
 
 Rules:
-- the questions follow from the certified model (`consensus.totals.plan`), and one sum answers all of them;
 - nothing is clipped: an answer beyond its bound is an error, and the member sends nothing;
-- a member declares its agreed size, never its number of rows;
+- a member declares its agreed *size*, from which its bounds follow, and never its number of rows;
 - the same rows, secret and question give the same integers.
 
 Internal: it may change in any release.
@@ -36,6 +46,7 @@ from ledgerfed.protocol.totals import COUNT, FLAG, PULL, Ask, Progress, Quantity
 
 COMPLETE: Final = Awaited("the plan is complete, and asks for no further sum")
 NO_SIZE: Final = Awaited("this member has size 0: it reads the results, and is in no sum")
+"""Two reasons to send nothing that are no fault."""
 
 
 class Answers(Protocol):
@@ -43,7 +54,10 @@ class Answers(Protocol):
 
     @property
     def secret(self) -> bytes:
-        """32 bytes that stay the same, and key salt and flags. If empty, a node derives them from its key."""
+        """32 secret bytes that never change, and seed the member's random draws.
+
+        If they are empty, a node derives them from its key.
+        """
 
     @property
     def digest(self) -> bytes:
@@ -57,13 +71,17 @@ class Answers(Protocol):
 
 
 class AnsweringTask:
-    """The `SumTask` of a member's `answers`; `secret` keys salt and flags if they have none."""
+    """Turns a member's `answers` into its vector for each sum; it is a `SumTask`.
+
+    `secret` seeds the random draws if the answers have no secret of their own.
+    """
 
     def __init__(self, answers: Answers, secret: bytes = b"") -> None:
         self.answers = answers
         self._secret = answers.secret or secret
 
     def lacks(self, start: SumStart) -> str | None:
+        """Return why the member has no question to answer; None if it has one."""
         return why_unasked(start)
 
     def summand(self, start: SumStart) -> Summand:
@@ -73,31 +91,35 @@ class AnsweringTask:
         values: list[int] = []
         votes: list[int] = []
         for ask in progress.asks:
-            asked = keccak(self._secret + word(start.index) + canonical_json(ask.document()))
-            given = [[*asked[:SALT_BYTES]]] if ask.step == SALT else self.answers.answer(ask, progress)
-            if len(given) != len(ask.quantities):
+            seed = keccak(self._secret + word(start.index) + canonical_json(ask.document()))
+            # The step SALT asks for secret bytes. Their total goes into the model, so that nobody can guess
+            # its counts from its public hash.
+            answer = [[*seed[:SALT_BYTES]]] if ask.step == SALT else self.answers.answer(ask, progress)
+            if len(answer) != len(ask.quantities):
                 raise InvalidValueError(
                     f"the step {ask.step!r} asks for {len(ask.quantities)} quantities, and this member's "
-                    f"task gives {len(given)}; mend the task"
+                    f"task gives {len(answer)}; mend the task"
                 )
-            for place, (quantity, numbers) in enumerate(zip(ask.quantities, given, strict=True)):
+            for place, (quantity, raw_numbers) in enumerate(zip(ask.quantities, answer, strict=True)):
                 name = f"quantity {place + 1} of the step {ask.step!r}"
-                is_own = quantity.owner in (None, start.index)
-                found = _numbers(name, quantity, numbers) if is_own else np.zeros(quantity.size)
-                vote = (_vote(name, found),) if quantity.kind == PULL else ()
-                sent = _encoded(config, quantity, found, seed=asked + word(place))
-                _require_bounded(name, start, quantity, sent, vote)
-                values += sent
+                if quantity.owner in (None, start.index):
+                    numbers = _read_numbers(name, quantity, raw_numbers)
+                else:  # another member's slot
+                    numbers = np.zeros(quantity.size)
+                vote = (_bound_pulls(name, numbers),) if quantity.kind == PULL else ()
+                integers = _encode(config, quantity, numbers, seed=seed + word(place))
+                _require_bounded(name, start, quantity, integers, vote)
+                values += integers
                 votes += vote
         return Summand(tuple(values), cases=config.size_of(start.index), spends=(), votes=tuple(votes))
 
     def everything(self) -> tuple[Span, ...]:
-        """Return no span: the same rows answer every question (`node.rounds.secure.cohort`)."""
+        """Return no values that a sum could use up: the same rows answer every question."""
         return ()
 
 
 class Onlooker:
-    """The `SumTask` of a member of size 0, which needs no rows."""
+    """The `SumTask` of a member of size 0: it only reads the results, and needs no rows."""
 
     def lacks(self, start: SumStart) -> str | None:
         del start
@@ -118,7 +140,7 @@ def why_unasked(start: SumStart) -> str | None:
         return NO_SIZE
     if standing(config, model).asks:
         return None
-    if leavers := blocking_leavers(config, model):
+    if leavers := blocking_leavers(config, model):  # members that left, and allow no restart without them
         return halted_by(leavers, start.name)
     return COMPLETE
 
@@ -137,16 +159,17 @@ def halted_by(leavers: Sequence[int], name: Names = NUMBERED) -> str:
     )
 
 
-def _numbers(
-    name: str, quantity: Quantity, given: Sequence[float] | NDArray[np.generic]
+def _read_numbers(
+    name: str, quantity: Quantity, raw_numbers: Sequence[float] | NDArray[np.generic]
 ) -> NDArray[np.float64]:
-    wanted = f"{name} is a list of {quantity.size} numbers, and this member's task gives"
+    """Return a task's answer for a quantity as floats; raise an error with its `name` if it does not fit."""
+    mismatch = f"{name} is a list of {quantity.size} numbers, and this member's task gives"
     try:
-        numbers = np.asarray(given, dtype=np.float64)
+        numbers = np.asarray(raw_numbers, dtype=np.float64)
     except (OverflowError, TypeError, ValueError) as error:
-        raise InvalidValueError(f"{wanted} something else; mend the task") from error
+        raise InvalidValueError(f"{mismatch} something else; mend the task") from error
     if numbers.shape != (quantity.size,):
-        raise InvalidValueError(f"{wanted} the shape {numbers.shape}; mend the task")
+        raise InvalidValueError(f"{mismatch} the shape {numbers.shape}; mend the task")
     if not np.isfinite(numbers).all():
         raise FitError(f"{name} is not finite; check this member's rows for extreme values")
     if quantity.kind in (COUNT, FLAG) and (numbers != np.abs(np.rint(numbers))).any():
@@ -154,30 +177,33 @@ def _numbers(
     return numbers
 
 
-def _vote(name: str, pulls: NDArray[np.float64]) -> int:
+def _bound_pulls(name: str, pulls: NDArray[np.float64]) -> int:
+    """Return the member's vote: the least whole number, from 1, that bounds all these pulls."""
     vote = max(1, ceil(float(np.abs(pulls).max())))
     if vote > MAX_VOTE:
         raise FitError(f"{name} is a pull above {MAX_VOTE} standard errors; the totals do not fit the rows")
     return vote
 
 
-def _encoded(
+def _encode(
     config: FederationConfig, quantity: Quantity, numbers: NDArray[np.float64], *, seed: bytes
 ) -> list[int]:
-    """Return the integers that `consensus.totals.quantities` describes."""
-    if quantity.kind == FLAG:
+    """Return the integers that the member sends for a quantity; `seed` makes the draws of its flags."""
+    if quantity.kind == FLAG:  # its `bound` is the number of rows that a cell needs
         counts = np.minimum(numbers, quantity.bound).astype(np.int64)
         flags = flags_of(counts, least=quantity.bound, members=len(config.summands), seed=seed)
         return [int(flag) for flag in flags]
-    if quantity.kind == PULL:
+    if quantity.kind == PULL:  # in fixed point, rounded towards zero so that it stays within the vote
         return [int(pull) for pull in np.ldexp(numbers, PULL_BITS)]
     if quantity.kind == COUNT:
         return [int(count) for count in numbers]
-    scale = scale_of(quantity, _largest(config))
-    return list(limbs_of([_rounded(value, scale) for value in numbers.tolist()]))
+    # A real gets as many fraction bits as the largest member's sum allows. It is then too wide for one
+    # integer of a sum, and is split into a high and a low part, its *limbs*.
+    scale = scale_of(quantity, _largest_size(config))
+    return list(limbs_of([_round_to_fixed_point(value, scale) for value in numbers.tolist()]))
 
 
-def _rounded(value: float, scale: int) -> int:
+def _round_to_fixed_point(value: float, scale: int) -> int:
     """Return value * 2^scale to the nearest integer; in integers, since a float could overflow."""
     numerator, denominator = value.as_integer_ratio()
     numerator, denominator = numerator << max(scale, 0), denominator << max(-scale, 0)
@@ -185,17 +211,19 @@ def _rounded(value: float, scale: int) -> int:
 
 
 def _require_bounded(
-    name: str, start: SumStart, quantity: Quantity, sent: Sequence[int], votes: tuple[int, ...]
+    name: str, start: SumStart, quantity: Quantity, integers: Sequence[int], votes: tuple[int, ...]
 ) -> None:
+    """Raise InvalidValueError unless a quantity's `integers` are within the bounds of the member's size."""
     config = start.before.config
     size = config.size_of(start.index)
-    blocks = blocks_of((quantity,), size=size, largest=_largest(config), votes=votes, index=start.index)
-    if not is_within(blocks, sent):
+    blocks = blocks_of((quantity,), size=size, largest=_largest_size(config), votes=votes, index=start.index)
+    if not is_within(blocks, integers):
         raise InvalidValueError(
             f"{name} exceeds its bound of {quantity.bound} a row for {size} rows, and nothing is clipped; "
             "check this member's rows against the plan and against the size that it joined with"
         )
 
 
-def _largest(config: FederationConfig) -> int:
-    return max(stake.size for stake in config.roster)
+def _largest_size(config: FederationConfig) -> int:
+    """Return the largest agreed size of any member of the study."""
+    return max(member.size for member in config.roster)

@@ -1,4 +1,17 @@
-"""A member's side of `aggregation.bounded_step`: whiten, clip, and round towards zero."""
+"""Turns a member's gradient and information matrix into bounded integers, for a secure sum.
+
+Under secure aggregation nobody can inspect an update, so each member proves that its norm is bounded. The
+update of a Newton step has two *blocks*, each with a bound of its own, its *radius*. With d coefficients:
+
+1. Whiten. A public *metric* [d, d], the information of one case, gives W with W metric W' = I. After it all
+   directions have the same scale, so one radius fits them all. The first block is W g, for the gradient g.
+2. The second block describes D = H - weight * centre: the information H, less the public *centre* that is
+   expected of so much data. It is the upper triangle of W D W'. If the sum has *probes*, a few public vectors
+   [d, k], it is a shorter sketch instead: D times each probe, and the diagonal of D.
+3. Clip each block to its radius, and round towards zero, which cannot raise its norm (`integers`).
+
+Validators undo steps 1 and 2 on the total, in exact integers (`consensus.aggregation.bounded_step`).
+"""
 
 from __future__ import annotations
 
@@ -20,7 +33,11 @@ MARGIN: Final = 1 - 1e-9
 
 @dataclass(frozen=True, eq=False)
 class Whitening:
-    """The `bounds` of a sum in floats. Blocks are in units of their radius: a norm of up to 1 is sent."""
+    """Makes a member's two blocks in floats, in units of their radius: a norm of up to 1 is sent unclipped.
+
+    Attributes:
+        bounds: the sum's public metric, centre, probes and radii, as fixed-point integers.
+    """
 
     bounds: Bounds
 
@@ -29,7 +46,7 @@ class Whitening:
         """W [d, d], with W metric W' = I."""
         from scipy.linalg import solve_triangular  # slow to import, and an open node needs none of it
 
-        root = self.bounds.root
+        root = self.bounds.root  # the metric's Cholesky factor in integers, with a power of two for each row
         lower = np.ldexp(root.lower.astype(np.float64), root.shifts.astype(np.int64)[:, None] - SCALE - BITS)
         return np.asarray(solve_triangular(lower, np.eye(len(lower)), lower=True))
 
@@ -44,30 +61,33 @@ class Whitening:
         if self.bounds.probes is None:
             return self.whitened_blocks(W @ gradient, W @ difference @ W.T)
         probes = self.bounds.probes.astype(np.float64)
-        seen = W @ (difference @ probes) / np.sqrt(np.sum(self.metric @ probes * probes, 0))
-        sketch = np.column_stack([seen, np.diag(difference) / np.diag(self.metric)])
+        # Each probe v is scaled to the length 1 in the metric, by sqrt(v' metric v).
+        along_probes = W @ (difference @ probes) / np.sqrt(np.sum(self.metric @ probes * probes, 0))
+        sketch = np.column_stack([along_probes, np.diag(difference) / np.diag(self.metric)])
         return self._in_radii(W @ gradient, sketch.ravel())
 
     def whitened_blocks(self, gradient: Floats, difference: Floats) -> tuple[Floats, Floats]:
         """Return the unclipped blocks of Wg [d] and of W (H - weight * centre) W' [d, d], without probes."""
-        twice = np.where(np.eye(len(gradient), dtype=np.bool_), 1, ROOT_TWO / ONE)
-        return self._in_radii(gradient, (twice * difference)[np.triu_indices(len(gradient))])
+        # An entry off the diagonal stands for two. Times sqrt(2), the triangle has the whole matrix's norm.
+        factors = np.where(np.eye(len(gradient), dtype=np.bool_), 1, ROOT_TWO / ONE)
+        return self._in_radii(gradient, (factors * difference)[np.triu_indices(len(gradient))])
 
     @cached_property
     def _centre(self) -> Floats:
         return floats(self.bounds.expected)
 
     def _in_radii(self, gradient: Floats, information: Floats) -> tuple[Floats, Floats]:
+        """Return both blocks divided by their radii, which are fixed-point numbers in which ONE is 1."""
         return gradient * (ONE / self.bounds.gradient), information * (ONE / self.bounds.information)
 
 
 def floats(values: Exact) -> Floats:
-    """Return exact numbers as floats."""
+    """Return fixed-point integers with SCALE fraction bits as floats."""
     return np.ldexp(values.astype(np.float64), -SCALE)
 
 
 def integers(*blocks: Floats) -> tuple[int, ...]:
-    """Return blocks in units of their radius as they are sent, each clipped by itself.
+    """Return the integers to send for blocks in units of their radius (step 3); a norm of 1 becomes RADIUS.
 
     Raises:
         FitError: a number is not finite.

@@ -1,9 +1,12 @@
-"""An honest member tries its update at the gates before it commits, and sits out rather than be refused.
+"""An honest member tries its update at the gates before it commits, and sits out rather than be rejected.
 
-Rules:
-- the gates are those of `consensus.gates`, with the federation's configuration, base model and history;
-- a member foresees V4, V5, and V6 as far as it concerns the base model and earlier rounds. Copies within the
-  round, V7 and V8 depend on updates and scores that nobody has shown yet;
+The *gates* are the checks that validators apply to every update, and a rejection lowers the member's
+reputation. The member runs the validators' own code (`consensus.gates`) on a made-up round that has only its
+update, with the federation's real configuration, global model and recent updates. Rules:
+- it foresees the gates V4 (format and base model), V5 (plausible values), and V6 (no copy) as far as that
+  concerns the global model and earlier rounds;
+- it cannot foresee a copy within the round, V7 (outliers) or V8 (bad scores): these depend on updates and
+  scores that nobody has shown yet. V1 to V3 concern the member's conduct, not its update's content;
 - a member that sits out is absent, which adds no bad evidence to its reputation. It still scores and signs.
 """
 
@@ -52,7 +55,7 @@ _ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
         "give only rows that no other member trains on",
     ),
 }
-"""What each gate has found, and the remedy. `Reason.words` describe an attacker; these are for the owner."""
+"""What each gate has found, and the remedy. These words are for the update's honest author."""
 _VECTOR_ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
     Reason.UNDECODABLE: ("its shards cannot be read", _SAME_FILES),
     Reason.WRONG_SCHEMA: ("it has other tensors than the federation's", _SAME_FILES),
@@ -71,39 +74,53 @@ _VECTOR_ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
         "let fit start from the parameters that it is given",
     ),
 }
+"""The same for a neural network's update, a difference of weights that travels in parts (shards)."""
 _Made = TypeVar("_Made", bound=Update | VectorUpdate)
 _UNEXAMINED: Final = frozenset(
     {Reason.ABSENT, Reason.QUARANTINED, Reason.FAULT, Reason.EQUIVOCATION, Reason.WITHHELD}
 )
+"""The reasons that say nothing of an update's content: absence, and those of V1 to V3."""
 
 
 def unless_refused(start: RoundStart, update: _Made, shard: ReadShard = no_shards) -> _Made:
-    """Return the update; InvalidValueError: a gate would refuse it, with the reason and a remedy."""
-    made = make_leaf(NOWHERE, start.round, start.index, update, keccak(b"self-check"))
-    given = RoundInput(
+    """Return the update unchanged, if it passes the gates that its author can foresee.
+
+    Args:
+        start: what the member knows of the round.
+        update: the update that it would send.
+        shard: returns a part of a network's update or model by its hash.
+
+    Raises:
+        InvalidValueError: a gate would reject it; the message has the reason and a remedy.
+    """
+    # The commitment is never sent, so its salt need not be secret.
+    commitment = make_leaf(NOWHERE, start.round, start.index, update, keccak(b"self-check"))
+    members = max(start.index, start.config.committee[-1]) + 1  # enough to include it and the validators
+    round_input = RoundInput(
         _without_draws(start.config),
         start.base,
-        (NEWCOMER,) * (max(start.index, start.config.committee[-1]) + 1),
-        unsigned_evidence(start.round, [made]),
-        {made.opening.update_hash: made.payload},
+        (NEWCOMER,) * members,  # their reputations
+        unsigned_evidence(start.round, [commitment]),
+        {commitment.opening.update_hash: commitment.payload},
         start.history,
         shard=shard,
     )
-    if why := foreseen_refusals(given).get(start.index):
+    if why := foreseen_refusals(round_input).get(start.index):
         raise InvalidValueError(why)
     return update
 
 
 def foreseen_refusals(given: RoundInput) -> dict[int, str]:
-    """Return reason and remedy by index for the opened updates whose authors can foresee a refusal."""
-    opened = frozenset(opening.index for opening in given.evidence.openings)
-    found = {}
-    for candidate in pass_gates(given, opened):
-        if (reason := _foreseen(candidate)) is not None:
-            figures = _figures(given.config, candidate)
-            said = in_words(reason, figures, of_network=given.config.training is not None)
-            found[candidate.index] = f"the others would reject the update {said}"
-    return found
+    """Return reason and remedy, by member, for each update of the round `given` with a foreseeable fault."""
+    revealed = frozenset(opening.index for opening in given.evidence.openings)
+    is_network = given.config.training is not None
+    refusals = {}
+    for candidate in pass_gates(given, revealed):  # each member's update, with the gates' findings
+        reason = _foreseeable_reason(candidate)
+        if reason is not None:
+            explanation = in_words(reason, _format_figures(given.config, candidate), of_network=is_network)
+            refusals[candidate.index] = f"the others would reject the update {explanation}"
+    return refusals
 
 
 def in_words(reason: Reason, figures: str = "", *, of_network: bool = False) -> str:
@@ -114,26 +131,39 @@ def in_words(reason: Reason, figures: str = "", *, of_network: bool = False) -> 
 
 
 def unsigned_evidence(round_number: int, made: Sequence[Commitment]) -> RoundEvidence:
-    """Return the evidence of a round without a chain, in which these updates are opened and not scored."""
-    leaves = tuple(SignedLeaf(c.opening.index, c.leaf, 0, bytes(SIGNATURE_BYTES)) for c in made)
-    seed = keccak(b"dry run" + word(round_number))
-    return RoundEvidence(NOWHERE, round_number, seed, leaves, (), tuple(c.opening for c in made), (), ())
+    """Return the messages of a round without a chain, in which the commitments `made` are revealed.
+
+    Each member has a hash of its update (*leaf*) with a blank signature, and the *opening* that reveals it.
+    Nobody has scored.
+    """
+    leaves = tuple(
+        SignedLeaf(commitment.opening.index, commitment.leaf, 0, bytes(SIGNATURE_BYTES))
+        for commitment in made
+    )
+    openings = tuple(commitment.opening for commitment in made)
+    opened_at = keccak(b"dry run" + word(round_number))  # in place of the hash of the ledger's history
+    return RoundEvidence(NOWHERE, round_number, opened_at, leaves, (), openings, (), ())
 
 
 def _without_draws(config: FederationConfig) -> FederationConfig:
-    """Return the configuration under which every update is examined: a late one may go into any round."""
-    if config.training is None or config.training.fraction == ONE:
+    """Return the configuration without client sampling, so that the gates examine every update.
+
+    A network's round may draw only a `fraction` of the members, but a late update may go into any round.
+    """
+    if config.training is None or config.training.fraction == ONE:  # the fixed-point number 1
         return config
     return replace(config, training=replace(config.training, fraction=ONE))
 
 
-def _foreseen(candidate: Candidate) -> Reason | None:
+def _foreseeable_reason(candidate: Candidate) -> Reason | None:
+    """Return why the gates reject an update, if its author could know that alone; else None."""
+    # Only a copy of an earlier round's update has the measure COPY_OF, which names the member copied.
     is_copy_in_round = candidate.reason is Reason.COPY and COPY_OF not in dict(candidate.measures)
     return None if is_copy_in_round or candidate.reason in _UNEXAMINED else candidate.reason
 
 
-def _figures(config: FederationConfig, candidate: Candidate) -> str:
-    """Return the figures of a refusal that an owner can act on, in parentheses; "" if there are none."""
+def _format_figures(config: FederationConfig, candidate: Candidate) -> str:
+    """Return the figures of a refusal that its author can act on, in parentheses; "" if there are none."""
     measures = dict(candidate.measures)
     if candidate.reason is Reason.TOO_FEW_SAMPLES:
         return f" ({measures['samples']} of the {config.min_samples} needed)"

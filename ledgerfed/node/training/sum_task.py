@@ -1,4 +1,15 @@
-"""What a task gives a secure sum on a member's side; `consensus.secure.rules` is the exact side."""
+"""The interface of a task whose rounds add up the members' vectors, and a member's checks of its own.
+
+A member's vector is its *summand*, and the data behind one sum are a *batch*. Under secure aggregation nobody
+sees a summand. Its member proves instead that it is bounded: it is cut into *blocks*, runs of numbers whose
+Euclidean norm has a limit each. The validators' side is `consensus.secure.rules`.
+
+Sums use a member's data in one of three ways:
+- once: a value that has been in a sum is *spent* and enters no other, since two totals could show it;
+- in a *descent*, a fit by clipped and noisy gradients, the same patients enter many sums. Their uses are
+  counted. A member may have to prove how far its last summand *agreed* with the total;
+- with a *roster*, a fixed list of members as in statistics, the same rows answer every sum.
+"""
 
 from __future__ import annotations
 
@@ -20,10 +31,17 @@ Earlier = Callable[[], Sequence[tuple[BatchStart, tuple[int, ...], int]]]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SumStart:
-    """What member `index` knows when a batch begins; `blocks` bound its update.
+    """What a member knows when a batch begins.
 
-    `tested` are its own values in the last sum, if it is asked to prove something of them.
-    `name` calls a member in messages.
+    Attributes:
+        before: what the certified rounds have left: the rules (`config`), the model (`base`) and the state of
+            the sums.
+        blocks: the sizes and bounds of the sum's blocks.
+        index: the member's place in the contract's registry.
+        spent: the member's values that have been in sums.
+        earlier: returns the certified sums.
+        tested: the member's own values in the last sum, if it is asked to prove their agreement.
+        name: returns what messages call a member.
     """
 
     before: BatchStart
@@ -37,10 +55,15 @@ class SumStart:
 
 @dataclass(frozen=True, slots=True)
 class Summand:
-    """A member's hidden `values`, within the bounds. `spends` covers every value that they were made from.
+    """A member's part in one sum.
 
-    `cases` and `votes` are published. `doubtful` are further values that an earlier release would have put
-    into this batch: they count as spent if the batch was given up and the journal has no record of it.
+    Attributes:
+        values: the vector, within the bounds; secure aggregation hides it.
+        cases: how many cases the member declares behind it; this is public.
+        spends: spans (a subject and a period each) that cover every value that it was made from.
+        votes: further public numbers, such as a bound or an agreement that the member declares.
+        doubtful: further values that an earlier release would have put into this batch. They count as spent
+            if the batch was given up and the node's journal has no record of it.
     """
 
     values: tuple[int, ...]
@@ -51,7 +74,7 @@ class Summand:
 
 
 class SumTask(Protocol):
-    """A member's private data, for secure sums."""
+    """A member's private data, as sums use them."""
 
     def lacks(self, start: SumStart) -> str | None:
         """Return why the member has no batch now, with the remedy; None if it has one. Asked often."""
@@ -64,21 +87,28 @@ class SumTask(Protocol):
 
 
 def checked(start: SumStart, summand: Summand) -> Summand:
-    """Return a summand; InvalidValueError: it repeats a value, has too few cases or exceeds its bounds."""
-    if is_repeated(start.before.config, start.spent, summand.spends):
+    """Return the summand unchanged, if the member may send it.
+
+    Raises:
+        InvalidValueError: it repeats a spent value, has too few cases or the wrong length, exceeds its
+            bounds, or claims an agreement that is not true.
+    """
+    before, config = start.before, start.before.config
+    if is_repeated(config, start.spent, summand.spends):
         raise InvalidValueError(
             "the batch holds a value that has been in a sum; no value enters a second one"
         )
-    privacy = start.before.config.privacy
-    if privacy is not None and summand.cases < (least := privacy.min_cases):
-        raise InvalidValueError(f"the batch has {summand.cases} cases and needs {least}; give more rows")
-    before = start.before
-    reason = (
-        sum_rules(before).refusal(before, start.index, summand.cases) if before.config.has_descent else None
-    )
-    if reason is not None:
-        raise InvalidValueError(f"the sum would reject this member with {summand.cases} cases ({reason})")
-    if len(summand.values) != (size := sum(block.size for block in start.blocks)):
+    privacy = config.privacy  # None without secure aggregation
+    if privacy is not None and summand.cases < privacy.min_cases:
+        raise InvalidValueError(
+            f"the batch has {summand.cases} cases and needs {privacy.min_cases}; give more rows"
+        )
+    if config.has_descent:
+        reason = sum_rules(before).refusal(before, start.index, summand.cases)
+        if reason is not None:
+            raise InvalidValueError(f"the sum would reject this member with {summand.cases} cases ({reason})")
+    size = sum(block.size for block in start.blocks)
+    if len(summand.values) != size:
         raise InvalidValueError(f"the batch has {len(summand.values)} numbers, and the sum takes {size}")
     if not is_within(own_blocks(start, summand.votes), summand.values):
         raise InvalidValueError("the batch exceeds its bound; clip it, and round towards zero")
@@ -94,7 +124,11 @@ def is_repeated(config: FederationConfig, spent: Spent, spans: Sequence[Span]) -
 
 
 def in_doubt(before: BatchStart, spans: tuple[Span, ...]) -> tuple[Span, ...]:
-    """Return what a journal in doubt counts of `everything`: in a descent, a use in every fit so far."""
+    """Return what counts as spent when a node's record may be incomplete, as after a restore from a backup.
+
+    `spans` cover all of the member's values, and all count. In a descent a span runs over the numbers of fits
+    instead of seconds, and each subject counts as used in every fit so far.
+    """
     if not before.config.has_descent:
         return spans
     fits = before.sums.descent.number if before.sums.descent else 0
@@ -102,15 +136,20 @@ def in_doubt(before: BatchStart, spans: tuple[Span, ...]) -> tuple[Span, ...]:
 
 
 def nearness(start: SumStart, votes: tuple[int, ...]) -> Nearness | None:
-    """Return what the member claims of its values in the last sum by these `votes`; None if none is asked."""
+    """Return the claim that the member must prove for the agreement in its `votes`; None if none is asked.
+
+    It says how near the member's values in the last sum were to that sum's total.
+    """
     if not start.before.config.has_descent:
         return None
     return sum_rules(start.before).nearness(start.before, start.index, votes)
 
 
 def own_blocks(start: SumStart, votes: tuple[int, ...]) -> tuple[Block, ...]:
-    """Return the bounds of the member's update; in repeated sums they follow from its size and `votes`."""
+    """Return this member's bounds; with a roster or in a descent they follow from its size and `votes`."""
     if not (start.before.config.roster or start.before.config.has_descent):
         return start.blocks
-    of_member = sum_rules(start.before).own_blocks
-    return start.blocks if of_member is None else of_member(start.before, start.index, votes)
+    blocks_of_member = sum_rules(start.before).own_blocks
+    if blocks_of_member is None:
+        return start.blocks
+    return blocks_of_member(start.before, start.index, votes)

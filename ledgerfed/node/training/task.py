@@ -87,7 +87,8 @@ class Task(Protocol):
         """Return the scores that validator `index` gives, one for each possible member, by index.
 
         `given` has the round's base model and updates; `held` are the members whose updates have arrived.
-        A score is a fixed-point number in which 65536 stands for 1; `protocol.score` has two special values.
+        A score is a fixed-point number in which 65536 stands for 1; `protocol.score` has two special values,
+        for an update that has not arrived and for one that fails a gate.
         """
 
 
@@ -97,6 +98,9 @@ def is_honest(task: Task) -> bool:
 
 
 class Awaited(str):
-    """A reason for having no batch that is no fault: new data have yet to come, or the model is final."""
+    """The reason why a member sends nothing, if that is no fault: it awaits new data, or the model is final.
+
+    It is plain text; its type makes the node's status say that the member waits.
+    """
 
     __slots__ = ()
