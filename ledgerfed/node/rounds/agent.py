@@ -63,12 +63,45 @@ from ledgerfed.protocol.transcript import Phase
 class NodeAgent:
     """One node of a federation: it trains, and validates and relays if its index is on the committee.
 
-    `config` is the configuration with which the contract was deployed, in block `deployed_in`. The argument
-    `task` makes the attribute `task` from `node`, which has the node's state and adapters. `witnesses` knows
-    which epochs others confirm; `named` are the validators in the federation files (`node.rounds.witnesses`).
-    `statement` returns the newest signed statement, or nothing (`node.rounds.statements`).
-    Raises:
-        ConfigurationError: the task's updates are not those of the federation's scheme and privacy mode.
+    Call `step` again and again, or let `run_rounds` do so. The agent has no loop of its own.
+
+    Parameters
+    ----------
+    config : FederationConfig
+        The configuration with which the contract was deployed.
+    index : int
+        The member's place in the contract's list of members, from 0.
+    ports : Ports
+        The member's key, and the adapters to ledger, network and disk.
+    task : callable
+        Makes the node's task, which trains and scores on the member's data. It is called once, with `node`.
+    deployed_in : int
+        The number of the block in which the contract was deployed.
+    on_progress : callable, optional
+        Is called with a record of each thing that the node does, for logs and displays.
+    named : collection, optional
+        The committees that the member's federation files name. The node relies on these validators to
+        confirm what its chain endpoint reports.
+    statement : callable, optional
+        Returns the bytes of the member's newest signed statement, to which its next commitment is bound.
+        By default there is none.
+
+    Attributes
+    ----------
+    node : NodeContext
+        What the roles share. `chain` has the ledger's state (`view`), the newest block's number (`head`) and
+        the configuration in force; `inbox` has the notebook, `reporter` the log, and `ports` the adapters.
+    task : NodeTask
+        What the parameter `task` has made.
+    witnesses : Witnesses
+        Knows which seals and epochs other validators confirm, since a chain endpoint could make them up.
+    has_turn : callable
+        Says whether the node may work on an update now, or lets another study of its member go first.
+
+    Raises
+    ------
+    ConfigurationError
+        The task's updates are not of the kind that the federation exchanges.
     """
 
     def __init__(
@@ -85,11 +118,12 @@ class NodeAgent:
         self.node = node = NodeContext(config, index, ports, deployed_in, on_progress)
         self.task = task(node)
         _require_fitting_updates(config, self.task)
+        # The further steps of secure aggregation; with open updates they do nothing.
         self._mode_steps = self.task if isinstance(self.task, ModeSteps) else ModeSteps()
         self.witnesses = Witnesses.of(node, named)
-        self._recovery = Recovery.of(node, self.witnesses)
-        self._news = NewData.of(node, self.task)
-        self._statements = Statements.of(node, statement)
+        self._recovery = Recovery.of(node, self.witnesses)  # guards against a lost or restored journal
+        self._news = NewData.of(node, self.task)  # says whether new data make a round worth joining
+        self._statements = Statements.of(node, statement)  # exchanges the members' signed statements
         self._trainer = Trainer.of(
             node,
             self.task,
@@ -105,14 +139,14 @@ class NodeAgent:
             pacing=self.task.pacing,
             awaited=self.task.awaited,
         )
-        self._challenger = Challenger.of(node, self._validator)
-        self._lateness = Lateness(node.chain, node.inbox, node.reporter)
+        self._challenger = Challenger.of(node, self._validator)  # proves others' faults to the ledger
+        self._lateness = Lateness(node.chain, node.inbox, node.reporter)  # logs who was too late
         self._declined_at = b""  # the `opened_at` of a round in which the node has no reason or right to send
         self.has_turn: Callable[[], bool] = lambda: True
-        """Says whether the node may work on an update now, or lets another study go first."""
 
     @property
     def index(self) -> int:
+        """The member's place in the contract's list of members."""
         return self.node.index
 
     @property
@@ -122,58 +156,98 @@ class NodeAgent:
 
     @property
     def is_light(self) -> bool:
-        """Whether this node is outside the committee, and hears only what it needs (`publishing`)."""
+        """Whether this node is outside the committee, and so gets only the messages that it needs."""
         return self.node.chain.is_light(self.node.ports.transport)
 
     def step(self, last_round: int | None = None) -> bool:
-        """Read ledger and messages, act until `last_round` is over, and return whether anything happened."""
+        """Read the ledger and the messages that have arrived, and do once what is due.
+
+        Parameters
+        ----------
+        last_round : int, optional
+            After this round the node only follows the ledger, and takes part in no further round.
+
+        Returns
+        -------
+        bool
+            Whether the ledger has changed or the node has done anything. If not, the caller may wait for a
+            block or a message.
+        """
         node = self.node
         before = (node.chain.view.transcript, node.reporter.actions_taken)
-        # An `obstacle` is the reason why the node cannot follow the epoch's rules, as when nobody has them.
+        # An `obstacle` says why the node cannot follow the epoch's configuration, as when no peer has it.
         try:
-            node.follow()
-            node.listener.listen()
-            if not node.chain.obstacle:  # before the task, which may fetch for longer than a proof has
+            node.follow()  # the ledger's new events
+            node.listener.listen()  # the peers' messages, into the notebook
+            # The proof of a fault has a deadline, so it goes before the task, whose downloads can be long.
+            if not node.chain.obstacle:
                 self._challenger.send_due_proof()
             self._lateness.look()
             self.witnesses.listen()
             self._statements.listen()
-            self.task.follow()
+            self.task.follow()  # the task's own messages and background work
             if node.chain.obstacle:
                 self._wait_for_usable_epoch()
                 return before != (node.chain.view.transcript, node.reporter.actions_taken)
             if last_round is None or node.chain.view.round <= last_round:
                 self._act_in_phase()
             elif not self.witnesses.confirm_epoch():
+                # The rounds are over, but too few validators have confirmed the epoch that certified them.
                 self._recovery.check()  # asks the peers, whose answers also confirm the epoch
         except (TransactionRevertedError, ConflictError, WaitTimeoutError) as error:
-            # another node was faster, a window closed, or the block is late: the next step reads which
+            # Another node was faster, a window closed, or the block is late. The next step reads which.
             node.reporter.note("reverted", str(error))
-        except NotFoundError as error:
+        except NotFoundError as error:  # a block or a document has not arrived yet
             node.reporter.note("wait", str(error))
         return before != (node.chain.view.transcript, node.reporter.actions_taken)
 
     def only_awaits_end(self) -> bool:
         """Return whether a window to object is open, and the node has found nothing to object to.
 
-        Then an empty block before the window's end gives it nothing to do.
+        After a seal, a member can object that its leaf is missing. After a certificate, while the next round
+        is open, anybody can challenge that certificate with the proof of a fault.
+
+        Returns
+        -------
+        bool
+            True if an empty block before the window's end gives the node nothing to do.
         """
         view = self.view
-        # While sealed, a member may object that its leaf is missing; while open, to the last certificate.
+        # In these two phases, `end` is the last block for an objection, and the phase's window follows it.
         may_object = view.phase is not Phase.SCORED and view.block < view.end
         is_left_out = view.phase is Phase.SEALED and not self._trainer.is_included()
         return may_object and not is_left_out and self.is_content()
 
     def is_content(self) -> bool:
-        """Return whether the node has checked a certificate that may still fall, and holds no new proof."""
+        """Return whether the node has nothing to challenge.
+
+        Returns
+        -------
+        bool
+            False while it has yet to check a certificate that can still be challenged, or holds the proof of
+            a fault by a member that is not convicted yet.
+        """
         return self._challenger.is_content()
 
     def owes_leaf(self) -> bool:
-        """Return whether the node may still publish a leaf in the open round, as things are now."""
+        """Return whether the node may still commit to an update in the open round, as things are now.
+
+        Returns
+        -------
+        bool
+            False once it has committed, or has found that it sends no update in this round.
+        """
         return self._declined_at != self.view.opened_at and not self._trainer.has_answered()
 
     def under_way(self) -> dict[str, object]:
-        """Return the current round, its phase, whose parts in it have come, and why this node sits out."""
+        """Return how far the current round is, for a status display.
+
+        Returns
+        -------
+        dict
+            The `round`, its `phase` as a number, the members that were `heard` in it, and `sits_out`: None,
+            or in which round and why this node sent no update. `is_light` is present only if it is true.
+        """
         view = self.view
         sits_out = self.node.reporter.sits_out
         status: dict[str, object] = {
@@ -187,7 +261,14 @@ class NodeAgent:
         return status
 
     def heard(self) -> list[int]:
-        """Return the members whose parts in the current phase have come here."""
+        """Return the members whose message for the current phase has arrived here.
+
+        Returns
+        -------
+        list of int
+            Their indices, ascending. The message is a commitment to an update while the round is open, the
+            revealed update while it is sealed, and a signature of the outcome while it is scored.
+        """
         notebook = self.node.inbox.notebook
         if self.view.phase is Phase.OPEN:
             return sorted(notebook.leaves)
@@ -196,59 +277,142 @@ class NodeAgent:
         return sorted(notebook.certificates)
 
     def last_heard(self) -> list[int]:
-        """Return the members whose parts came last: in the current phase, or before it if none has in it."""
+        """Return the members that have got furthest in this round, by the messages that have arrived here.
+
+        Returns
+        -------
+        list of int
+            The indices of those that have signed an outcome. If none has, those that have revealed scores,
+            or else updates, or else those that have committed to an update.
+        """
         notebook = self.node.inbox.notebook
+        # Each is a dict by member. `reveals` are of scores, and `openings` of updates.
         return sorted(notebook.certificates or notebook.reveals or notebook.openings or notebook.leaves)
 
     def awaited(self) -> Collection[int]:
-        """Return the members that have a part in the current phase: the drawn send, the committee signs."""
-        view, pacing = self.view, self.task.pacing
-        if self.is_light:  # it does not hear whose parts have come
+        """Return the members from which a message is expected in the current phase.
+
+        Returns
+        -------
+        collection of int
+            The validators while the round is scored. Before that all members, or those that are drawn to
+            train in this round. Empty at a node that `is_light`, which does not get these messages.
+        """
+        view, pacing = self.view, self.task.pacing  # only a task that trains a neural network has `pacing`
+        if self.is_light:
             return ()
         if view.phase is Phase.SCORED:
             return view.active_validators
-        if pacing is not None and pacing.course.is_known():
+        if pacing is not None and pacing.course.is_known():  # the draw needs no document from a peer
             return pacing.course.drawn()
         return range(len(view.members))
 
     def base_model(self) -> GlobalModel:
-        """Return the global model in force."""
+        """Return the global model in force, from which this round's updates are trained.
+
+        Returns
+        -------
+        GlobalModel
+            That of the last certified round; before any, the federation's first model.
+        """
         return self.node.archive.base_model(self.view)
 
     def reputations(self) -> tuple[Reputation, ...]:
-        """Return the reputations in force, in registry order."""
+        """Return the reputations in force, which weight the members' updates and scores.
+
+        Returns
+        -------
+        tuple of Reputation
+            One for each member, by index.
+        """
         return self.node.archive.reputations(self.node.chain.config, self.view)
 
     def manifests(self) -> tuple[Manifest, ...]:
-        """Return the manifests of the certified rounds, in order."""
+        """Return the outcomes of the certified rounds.
+
+        Returns
+        -------
+        tuple of Manifest
+            Oldest first; each has the verdict on every update, and the reputations after its round.
+        """
         return tuple(self.node.archive.manifest(certified.manifest) for certified in self.view.certified)
 
     def config_of(self, done: CertifiedRound) -> FederationConfig:
-        """Return the configuration that decided a round; NotFoundError: nobody has it."""
+        """Return the configuration that decided a round.
+
+        Parameters
+        ----------
+        done : CertifiedRound
+            The round, one of `view.certified`.
+
+        Returns
+        -------
+        FederationConfig
+            The configuration of that round's epoch.
+
+        Raises
+        ------
+        NotFoundError
+            Neither this node nor a peer has it.
+        """
         return self.node.archive.config(done.config_hash)
 
     def fetch(self, digest: bytes) -> bytes:
-        """Return the bytes with this hash, from this node or a peer; NotFoundError: nobody has them."""
+        """Return a document, such as a model or an update, from this node's store or from a peer.
+
+        Parameters
+        ----------
+        digest : bytes
+            Its Keccak-256 hash.
+
+        Returns
+        -------
+        bytes
+            The document.
+
+        Raises
+        ------
+        NotFoundError
+            Neither this node nor a peer has it.
+        """
         return self.node.fetcher.fetch(digest)
 
     def receipts(self) -> tuple[Statement, ...]:
-        """Return the receipts for this node's leaf in the current round."""
+        """Return the receipts for this node's commitment in the current round.
+
+        Returns
+        -------
+        tuple of Statement
+            Each is a committee member's signed promise to include the commitment if it seals the round.
+        """
         receipts = self.node.inbox.notebook.receipts.values()
         return tuple(receipt for receipt in receipts if receipt.index == self.index)
 
     def is_finished(self) -> bool:
-        """Return whether further rounds would add nothing to the node's task, as after a fit converged."""
+        """Return whether the node's task is finished.
+
+        Returns
+        -------
+        bool
+            True if further rounds would add nothing, as after a fit has converged.
+        """
         return self.task.is_finished()
 
     def has_more_to_tell(self) -> bool:
-        """Return whether the member awaits a report of its task, such as the newest model's loss."""
+        """Return whether the task has yet to report something to its member.
+
+        Returns
+        -------
+        bool
+            True while a report is still to come, such as the newest model's loss.
+        """
         return self.task.has_more_to_tell()
 
     def _act_in_phase(self) -> None:
         """Do the duties of the round's phase, or abort the round if its deadline has passed."""
         node = self.node
         self._recovery.check()  # first: it forbids signing if the journal may have lost something
-        self.witnesses.publish_settled()
+        self.witnesses.publish_settled()  # a validator confirms the seal or the epoch that it sees
         if node.chain.view.phase is Phase.OPEN:
             self._while_open()
         elif node.chain.head >= node.chain.view.deadline:
@@ -260,7 +424,7 @@ class NodeAgent:
 
     def _while_sealed(self) -> None:
         """Do phase 2: score the updates, anchor the score commitments, and open this node's update."""
-        self.node.listener.find_sealed_set()
+        self.node.listener.find_sealed_set()  # the ledger has only the root: ask peers for the leaves
         duties: list[Callable[[], None]] = []
         if self.node.chain.is_validator:
             duties += self._if_consented(self._validator.while_sealed)
@@ -281,7 +445,7 @@ class NodeAgent:
         self._run_duties(duties)
 
     def _if_consented(self, duty: Callable[[], None]) -> list[Callable[[], None]]:
-        """Return a list of a duty that discloses something of the member's data; empty without consent."""
+        """Return `[duty]` for a duty that uses the member's data; `[]` if it has not accepted the rules."""
         return [duty] if self.node.consenting.may_disclose() else []
 
     def _while_open(self) -> None:
@@ -290,25 +454,28 @@ class NodeAgent:
         if node.chain.view.due:  # an announced epoch comes before the next round
             self._open_epoch()
             return
-        self.task.renew()
-        if node.chain.head >= node.chain.view.deadline:
-            is_idle = node.timing.is_idle()
+        self.task.renew()  # reads the member's data again, if that is due
+        if node.chain.head >= node.chain.view.deadline:  # nobody has sealed within the window
+            is_idle = node.timing.is_idle()  # False only on earlier contracts
             # An idle round can still be sealed, but a node that has lost its journal may not sign in it.
             needs_another_round = self._recovery.sits_out or not is_idle
+            # `reopens`: there is a reason for a new round, such as new data, and it is this node's turn.
             if needs_another_round and self._news.reopens():
-                self._give_up()
+                self._abort()
                 return
             if not is_idle:
                 return
-            # A network's round may draw only some members to train. If too few deliver, it draws again.
+            # A neural network's round may draw only some members to train. If too few deliver, the round is
+            # aborted, and the next one draws again.
             if self.task.pacing is not None and self.task.pacing.calls_for_new_draw(self.has_turn):
-                self._give_up()
+                self._abort()
                 return
         duties = self._if_consented(self._train)
         self._declined_at = b"" if duties else node.chain.view.opened_at
         if node.chain.is_validator:
-            duties += (self._relayer.acknowledge, self._relayer.while_open)
-            # Light members, those outside the committee, get fewer messages; beside an earlier release, all.
+            duties += (self._relayer.acknowledge, self._relayer.while_open)  # receipts, then the seal
+            # Members outside the committee (*light* ones) do not see all leaves, so a round that stalls is
+            # announced to them. While a member runs an earlier release, all get every message anyway.
             if not node.ports.transport.has_released_member:
                 duties.append(self._relayer.call_light_members)
         self._run_duties(duties)
@@ -318,7 +485,8 @@ class NodeAgent:
         if not self._news.joins():
             self._declined_at = self.view.opened_at
         elif self.has_turn():
-            # An idle round has no end, so a fit that failed in it is tried again when the occasion changes.
+            # An idle round has no end, so a fit that failed in it is tried again when the `occasion` changes:
+            # with further new data, or once enough others have committed.
             occasion = self._news.occasion() if self.node.timing.is_idle() else None
             self._trainer.while_open(occasion)
 
@@ -337,10 +505,11 @@ class NodeAgent:
         """
         node = self.node
         view = self.node.chain.view
+        # Whether enough validators have published the transcript with which the epoch will begin.
         is_confirmed = self.witnesses.confirm(settled_transcript(view, node.chain.head))
         patience = 0 if is_confirmed else view.window // 4
-        due_since = view.end
-        if view.proposed is not None and node.timing.is_idle():
+        due_since = view.end  # the block in which the last round became final
+        if view.proposed is not None and node.timing.is_idle():  # `proposed` is the announcement's event
             due_since = max(view.deadline, view.proposed.at.block_number)
         # Nodes try one block after the other, by index, so that usually only one pays for the transaction.
         if view.next_epoch is not None and node.chain.head >= due_since + patience + node.index:
@@ -364,9 +533,9 @@ class NodeAgent:
     def _abort_in_turn(self) -> None:
         """Abort the round after its deadline; nodes try one block after the other, as one is enough."""
         if self.node.chain.head >= self.node.chain.view.deadline + self.node.index:
-            self._give_up()
+            self._abort()
 
-    def _give_up(self) -> None:
+    def _abort(self) -> None:
         """Send the transaction that aborts the round; the global model stays as it is."""
         node = self.node
         node.reporter.sent("abort", node.ports.ledger.abort(node.ports.signer, node.chain.view.round))
@@ -375,7 +544,7 @@ class NodeAgent:
 def _require_fitting_updates(config: FederationConfig, task: NodeTask) -> None:
     """Raise ConfigurationError unless the task makes the kind of update that the federation exchanges."""
     are_hidden = mode_of(config).hides_updates  # under secure aggregation
-    have_shards = scheme_of(config).has_shards  # a network's update travels in parts
+    have_shards = scheme_of(config).has_shards  # a neural network's update travels in parts
     if isinstance(task, ModeSteps) != are_hidden:
         updates = "are hidden" if are_hidden else "are open"
     elif (task.pacing is not None) != have_shards:

@@ -1,14 +1,20 @@
-"""Writes the newest certificate to a second chain, and compares what stands there with the ledger.
+"""Copies the newest certificate to a second chain, so that a rewritten history is noticed.
+
+The federation's contract, the *ledger*, may run on a chain that one member hosts. A round ends there with its
+*certificate*: the signatures of a quorum of the committee over the *transcript*, the ledger's running hash.
+That hash covers all earlier rounds, so one certificate on a second chain, an *anchor*, fixes the history up
+to its round. Anchoring is optional, and the rounds do not depend on it.
 
 Rules (ADR 46):
-- an anchor is the certificate of the newest round that can no longer be challenged; it is due when `every`
-  rounds have been certified since the last anchor;
-- the committee members take turns: each waits PATIENCE seconds longer than the one before, so that usually
-  one transaction is sent. A member that cannot pay on the second chain reports it once and leaves it to the
-  others;
-- an anchor signed by a quorum that contradicts the ledger is reported: the ledger was rewritten, or restored
-  from a backup. The node goes on, since only people can decide which history holds;
-- a second chain that does not answer delays no round: anchoring runs in a thread of its own.
+1. The anchor is the certificate of the newest round that can no longer be challenged, that is, voided by the
+   proof of a fault. It is due when `every` such rounds have followed the last anchor.
+2. The committee members take turns, then the others. Each waits PATIENCE seconds longer than the one before,
+   so that usually one transaction is sent. A member that cannot pay on the second chain reports it once and
+   leaves it to the others.
+3. Anybody can write to the second chain, so an anchor counts only if a quorum has signed it. If such an
+   anchor contradicts the ledger, the ledger was rewritten or restored from a backup. The node reports that
+   and goes on, since only people can decide which history holds.
+4. A second chain that does not answer delays no round: anchoring runs in a thread of its own.
 """
 
 from __future__ import annotations
@@ -31,14 +37,26 @@ from ledgerfed.protocol.replay.rounds import CertifiedRound
 from ledgerfed.released import keep_released
 
 PATIENCE: Final = 60.0
+"""Seconds that each member has to write a due anchor before the next one tries."""
 POLL_SECONDS: Final = 10.0
+"""The pause between two reads of the second chain."""
 
 
 @dataclass(eq=False)
 class Anchoring:
-    """Keeps the anchors of a federation up to date.
+    """Keeps the anchors of a federation up to date. Callers pass at most the first three attributes.
 
-    `connect` connects to the chain that the configuration names for them; `clock` returns monotonic seconds.
+    Attributes:
+        _node: has the member's index and key, and reports to its operator. Its `chain` has the configuration
+            in force and the ledger's state (`view`), which the thread of the rounds keeps current.
+        _connect: connects to the second chain and contract that the configuration's `anchors` names.
+        _clock: returns monotonic seconds.
+        _place: the value of `anchors` for which the connection was made; the configuration can change.
+        _anchors: that connection.
+        _unseen: anchors of rounds that have not ended on this node's view of the ledger yet.
+        _last: the number of the newest round that has an anchor; 0 if none has.
+        _due: `_last` at the time when the next anchor became due, and that time.
+        _told: the last problem that was reported, so that it is not repeated.
     """
 
     _node: NodeContext
@@ -54,27 +72,31 @@ class Anchoring:
     def check_anchors(self) -> None:
         """Compare new anchors with the ledger; write one if it is due and this node's turn."""
         config, view = self._node.chain.config, self._node.chain.view
-        if config.anchors is None or view.genesis is None:
+        if config.anchors is None or view.genesis is None:  # no second chain, or the ledger is not read yet
             return
         if self._anchors is None or self._place != config.anchors:
-            self._anchors, self._unseen, self._last = self._connect(config.anchors), [], 0
+            self._anchors = self._connect(config.anchors)
+            self._unseen, self._last = [], 0
             self._place = config.anchors
-        self._compare(view, self._anchors.read())
+
+        new_anchors = self._anchors.read()
+        self._compare_with_ledger(view, new_anchors)
+
         newest = self._due_round(view, config.anchors.every)
         if newest is not None and self._is_my_turn(config):
             anchor = Anchor(newest.round, newest.transcript, newest.signatures)
             mined = self._anchors.write(self._node.ports.signer, anchor)
             self._last, self._told = newest.round, ""
-            told = f"all rounds up to {newest.round} are written down on chain {config.anchors.chain_id}"
-            self._node.reporter.report("anchor", told, mined.gas_used)
+            detail = f"all rounds up to {newest.round} are written down on chain {config.anchors.chain_id}"
+            self._node.reporter.report("anchor", detail, mined.gas_used)
 
     def run(self, stop: threading.Event) -> None:
-        """Call `check_anchors` every LOOK_SECONDS until `stop` is set; report each error once."""
+        """Call `check_anchors` every POLL_SECONDS until `stop` is set; report each error once."""
         while not stop.wait(POLL_SECONDS):
             try:
                 self.check_anchors()
             except LedgerFedError as error:
-                self._tell_once("no anchor", f"{error}; trying again")
+                self._report_once("no anchor", f"{error}; trying again")
 
     @contextmanager
     def running(self) -> Iterator[None]:
@@ -88,38 +110,45 @@ class Anchoring:
             stop.set()
             thread.join()
 
-    def _compare(self, view: FederationState, written: Sequence[Anchor]) -> None:
-        """Check the new anchors, and older ones whose round the ledger had not reached yet."""
-        ahead = []
-        for anchor in (*self._unseen, *written):
+    def _compare_with_ledger(self, view: FederationState, new_anchors: Sequence[Anchor]) -> None:
+        """Check the new anchors, and older ones whose round the ledger had not reached yet (rule 3)."""
+        ahead_of_ledger = []
+        for anchor in (*self._unseen, *new_anchors):
             if anchor.round >= view.round:  # its committee may not be known yet
-                ahead.append(anchor)
+                ahead_of_ledger.append(anchor)
                 continue
-            if not is_signed(view, anchor):
+            if not is_signed(view, anchor):  # by a quorum of its round's committee
                 continue
-            if (wrong := contradiction(view, anchor)) is not None:
-                self._tell_once(
-                    "rewritten", f"{wrong}: it was rewritten, or comes from a backup; ask who runs the chain"
-                )
+            difference = contradiction(view, anchor)  # in words, if the ledger lacks this certificate
+            if difference is not None:
+                advice = "it was rewritten, or comes from a backup; ask who runs the chain"
+                self._report_once("rewritten", f"{difference}: {advice}")
             self._last = max(self._last, anchor.round)
-        self._unseen = ahead
+        self._unseen = ahead_of_ledger
 
     def _due_round(self, view: FederationState, every: int) -> CertifiedRound | None:
         """Return the newest round beyond challenge, if at least `every` such rounds are not anchored yet."""
-        contestable = view.contestable(view.block + 1) is not None
-        certified = view.certified[:-1] if contestable else view.certified
-        new = [done for done in certified if done.round > self._last]
-        return new[-1] if len(new) >= every else None
+        # Only the last certificate can be challenged, and at the earliest in the next block.
+        can_last_be_challenged = view.contestable(view.block + 1) is not None
+        final_rounds = view.certified[:-1] if can_last_be_challenged else view.certified
+        unanchored = [certified for certified in final_rounds if certified.round > self._last]
+        return unanchored[-1] if len(unanchored) >= every else None
 
     def _is_my_turn(self, config: FederationConfig) -> bool:
+        """Return whether the members before this one have had their time to write the due anchor (rule 2)."""
         if self._due is None or self._due[0] != self._last:
             self._due = self._last, self._clock()
-        size, own = len(config.committee), self._node.index
-        in_turn = own in config.committee
-        rank = (config.committee.index(own) - self._last) % size if in_turn else size + own
-        return self._clock() >= self._due[1] + rank * PATIENCE
+        _, due_since = self._due
+        seats, own_index = len(config.committee), self._node.index
+        if own_index in config.committee:
+            # The first turn is not fixed: the order is rotated by the number of the last anchor's round.
+            rank = (config.committee.index(own_index) - self._last) % seats
+        else:
+            rank = seats + own_index
+        return self._clock() >= due_since + rank * PATIENCE
 
-    def _tell_once(self, step: str, detail: str) -> None:
+    def _report_once(self, step: str, detail: str) -> None:
+        """Report a problem under the label `step`, unless it is the same as the last one."""
         if detail != self._told:
             self._told = detail
             self._node.reporter.report(step, detail)

@@ -20,6 +20,7 @@ from ledgerfed.protocol.model import GlobalModel, adopt_model
 from ledgerfed.protocol.replay import FederationState
 from ledgerfed.protocol.reputation import NEWCOMER, Reputation
 
+# A node reads the same few documents at each step, so the last ones stay decoded.
 _read_model = lru_cache(maxsize=16)(adopt_model)
 _read_config = lru_cache(maxsize=16)(FederationConfig.from_bytes)
 _read_manifest = lru_cache(maxsize=16)(Manifest.from_bytes)
@@ -36,16 +37,21 @@ class Archive:
     def __init__(
         self, fetch: Callable[[bytes], bytes], prefetch: Callable[[Iterable[bytes]], None] = lambda _: None
     ) -> None:
-        self._fetch, self._prefetch = fetch, prefetch
+        self._fetch = fetch
+        self._prefetch = prefetch
+        # The result of `history`, after the hash that identifies the round for which it was fetched.
         self._history: tuple[bytes, tuple[PastUpdate, ...]] | None = None
 
     def model(self, digest: bytes) -> GlobalModel:
+        """Return the global model with this hash."""
         return _read_model(self._fetch(digest), digest)
 
     def config(self, digest: bytes) -> FederationConfig:
+        """Return the configuration with this hash; it can change between rounds."""
         return _read_config(self._fetch(digest))
 
     def manifest(self, digest: bytes) -> Manifest:
+        """Return the manifest with this hash."""
         return _read_manifest(self._fetch(digest))
 
     def evidence(self, manifest: bytes) -> RoundEvidence:
@@ -61,24 +67,33 @@ class Archive:
         return self.manifest(view.certified[-1].manifest) if view.certified else None
 
     def earlier_models(self, config: FederationConfig, view: FederationState) -> tuple[bytes, ...]:
-        """Return the hashes of the older models from which an update may still start, newest first."""
+        """Return the hashes of the older models from which an update may still start, newest first.
+
+        These are the `stale_rounds` models before the one in force. The oldest possible is the federation's
+        first, its *genesis* model.
+        """
         models = [certified.model for certified in reversed(view.certified)]
         models.append(config.genesis_model().hash())
         return tuple(models[1 : 1 + config.gates.stale_rounds])
 
     def reputations(self, config: FederationConfig, view: FederationState) -> tuple[Reputation, ...]:
-        """Return the reputations in force, in registry order; members who joined since get NEWCOMER."""
+        """Return each member's reputation after the last certified round, by the member's index.
+
+        Before the first round, those of the founding members follow from the configuration. A member that has
+        joined since gets NEWCOMER, the initial value.
+        """
         if view.certified:
             known = self.manifest(view.certified[-1].manifest).reputations
         else:
-            known = config.genesis_reputations(view.founders)
+            known = config.genesis_reputations(view.founders)  # `founders` is their number
         newcomers = [NEWCOMER] * (len(view.members) - len(known))
         return (*known, *newcomers)
 
     def history(self, config: FederationConfig, view: FederationState) -> tuple[PastUpdate, ...]:
-        """Return the updates of recent rounds, with which gate V6 compares an update to find a copy.
+        """Return the updates of the last `copy_memory` certified rounds, fetched once a round.
 
-        There are none under secure aggregation. They are fetched once a round.
+        Validators compare each new update with these, and reject one that is a copy (gate V6). There are none
+        if rounds certify only a sum of the updates, as under secure aggregation.
         """
         if config.has_sums:
             return ()
@@ -91,13 +106,14 @@ class Archive:
         rounds = [
             (self.config(certified.config_hash), self.evidence(certified.manifest)) for certified in recent
         ]
-        held = {
-            opening.update_hash
-            for its_config, evidence in rounds
-            for opening in held_openings(its_config, evidence)
-        }
-        self._prefetch(held)
-        payloads = {digest: self._fetch(digest) for digest in held}
+        # An *opening* reveals an update's hash. The update is *held* if so many validators had its bytes that
+        # one of them is honest; any other may be impossible to fetch.
+        update_hashes: set[bytes] = set()
+        for round_config, evidence in rounds:
+            update_hashes.update(opening.update_hash for opening in held_openings(round_config, evidence))
+        self._prefetch(update_hashes)
+        payloads = {digest: self._fetch(digest) for digest in update_hashes}
+        # For each round, the members whose updates were rejected as copies, each with the original's author.
         copies = {
             certified.round: authors_of_copies(self.manifest(certified.manifest).verdicts)
             for certified in recent

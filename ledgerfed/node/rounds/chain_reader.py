@@ -1,4 +1,14 @@
-"""Reads the federation's state from the chain, and checks that this node is a member of that federation."""
+"""Reads the federation's state from the chain, and checks that a node may take part in that federation.
+
+A `view` is the state of the federation's contract, replayed from its events. It lists the members' addresses
+by index, and the *epochs*: runs of rounds with the same members, committee and configuration. The contract
+has only the hash of each configuration, and its own copy of the few settings that it enforces. So a node
+checks that:
+
+1. the contract lists its key at its index (`require_member`);
+2. its own configuration is that of some epoch (`require_known`);
+3. a new epoch's configuration changes only what may change, and agrees with the contract (`followed`).
+"""
 
 from __future__ import annotations
 
@@ -17,17 +27,24 @@ def read_new(
 ) -> tuple[FederationState, bool]:
     """Return the state at the newest block, and whether the chain has changed branch since `view`.
 
-    All is read from `unread`, the state before the federation's first block; a `History` reads only what is
-    new. Raises as `History.read`.
+    `unread` is the state before the federation's first block. Each call replays all events from there; a
+    caller that reads often keeps a `History`, which reads only what is new.
+
+    Raises:
+        NotFoundError: the chain changed branch during the read, or its endpoint lags; call again.
+        VerificationError: the endpoint reports events that the contract cannot have emitted.
     """
     state, _ = History(unread).read(ledger)
-    before = None if view.block_hash == EMPTY else ledger.block(view.block)
-    return state, view.block_hash != (EMPTY if before is None else before.hash)
+    if view.block_hash == EMPTY:  # `view` has seen no block yet
+        return state, False
+    block_at_same_height = ledger.block(view.block)
+    has_changed_branch = block_at_same_height is None or block_at_same_height.hash != view.block_hash
+    return state, has_changed_branch
 
 
 def require_member(view: FederationState, index: int, address: bytes) -> None:
     """Raise NoMemberError unless the member at a registry index has this 20-byte address."""
-    if view.members[index : index + 1] != (address,):
+    if view.members[index : index + 1] != (address,):  # a slice, since the index may be beyond the list
         raise NoMemberError(
             f"the key {to_hex(address)} is not that of member {index}; use the member's key. If it has left, "
             "its results stay available, with the last global model"
@@ -36,7 +53,7 @@ def require_member(view: FederationState, index: int, address: bytes) -> None:
 
 def require_known(config: FederationConfig, view: FederationState) -> FederationConfig:
     """Return `config` if the federation uses it or once did, else raise ConfigurationError."""
-    if config.hash() not in view.configs:
+    if config.hash() not in view.configs:  # one hash for each epoch, the founding one first
         raise ConfigurationError(
             f"the contract was deployed for the configuration {to_hex(view.configs[0])}, this node has "
             f"{to_hex(config.hash())}; ask for the right one"
@@ -45,24 +62,33 @@ def require_known(config: FederationConfig, view: FederationState) -> Federation
 
 
 def followed(before: FederationConfig, after: FederationConfig, view: FederationState) -> FederationConfig:
-    """Return `after`, the configuration of the view's epoch.
+    """Return `after`, the configuration of the view's epoch, if a node may change to it from `before`.
 
-    ConfigurationError: it changes what is fixed since `before`, or contradicts what the contract enforces.
+    Raises:
+        ConfigurationError: it changes a setting that is fixed, or contradicts what the contract enforces.
     """
-    was_small = any(PAIR <= len(epoch.committee) < FEWEST_TOLERANT for epoch in view.epochs)
+    # The version of the protocol's rules is fixed too. The exception is a committee that shrinks to two or
+    # three, which tolerates no faulty member and needs a version that provides for that. It may have done so
+    # in an epoch that this node has missed.
+    had_small_committee = any(PAIR <= len(epoch.committee) < FEWEST_TOLERANT for epoch in view.epochs)
     try:
-        before.require_successor(after, view.contract, was_small=was_small)
+        before.require_successor(after, view.contract, was_small=had_small_committee)
     except InvalidValueError as error:
-        more = "; ".join(weakened(MemberTerms.of(before), MemberTerms.of(after)))
+        # The *terms* are the settings that limit what a member discloses; the message names the laxer ones.
+        laxer_terms = "; ".join(weakened(MemberTerms.of(before), MemberTerms.of(after)))
+        warning = f" and discloses more ({laxer_terms})" if laxer_terms else ""
         raise ConfigurationError(
             f"the configuration {to_hex(after.hash())} of epoch {view.epoch.number} cannot be followed"
-            f"{f' and discloses more ({more})' if more else ''}: {error}"
+            f"{warning}: {error}"
         ) from error
-    named = (after.committee, after.min_updates, after.depth, after.windows, after.leaves_on_chain)
+
+    # The contract enforces the committee, the fewest updates in a round, the depth of the Merkle trees, the
+    # phases' lengths in blocks, and whether all commitments to updates go on the chain or only their root.
+    configured = (after.committee, after.min_updates, after.depth, after.windows, after.leaves_on_chain)
     enforced = (view.committee, view.epoch.min_updates, view.depth, view.windows, view.leaves_on_chain)
-    if enforced != named:
+    if enforced != configured:
         raise ConfigurationError(
             f"the contract enforces {enforced} as committee, min_updates, depth, windows and "
-            f"leaves_on_chain, its configuration says {named}; do not join this federation"
+            f"leaves_on_chain, its configuration says {configured}; do not join this federation"
         )
     return after

@@ -2,6 +2,9 @@
 
 All roles of a node share one `ChainView`, so within a step they act on the same block. Blocks are the
 federation's clock: every deadline and every wait is counted in them.
+
+Some members form the *committee*. They are the *validators*, which check and aggregate the updates, and they
+take turns to send a round's transactions.
 """
 
 from __future__ import annotations
@@ -19,12 +22,13 @@ class ChainView:
     """What one member knows of the ledger; only `NodeContext.follow` changes it.
 
     Attributes:
-        index: the member's place in the contract's registry.
-        config: the rules in force; with an `obstacle`, the last ones that the node could follow.
+        index: the member's place in the contract's list of members.
+        config: the configuration in force; with an `obstacle`, the last one that the node could follow.
         view: the contract's state, replayed from its events: members, committee, round and phase.
         head: the number of the newest block read.
-        obstacle: why the rules in force cannot be followed, as when no peer has them; empty if they can.
-        name: returns what messages call a member.
+        obstacle: why the configuration in force cannot be followed; empty if it can. The contract has only
+            its hash, so the reason may be that no peer has the document.
+        name: returns what logs call the member with an index; by default, its number.
     """
 
     index: int
@@ -36,13 +40,14 @@ class ChainView:
 
     @property
     def is_validator(self) -> bool:
-        """Whether this node is on the committee and was not removed from it."""
+        """Whether this node is on the committee and was not removed from it for a proven fault."""
         return self.index in self.view.active_validators
 
     def is_light(self, transport: InProcessTransport) -> bool:
         """Return whether this node is outside the committee, and gets only the messages that it needs.
 
-        While a node of an earlier release is a member, all get every message, and no node is light.
+        While a member runs an earlier release of ledgerfed (`has_released_member`), all get every message,
+        and no node is light.
         """
         return self.index not in self.view.committee and not transport.has_released_member
 
@@ -50,5 +55,6 @@ class ChainView:
         """Return the place of validator `index` (by default this node) in the order of turns.
 
         The one with rank 0 is the *relayer*, which sends the next transaction; the others stand in for it.
+        The order follows from the contract's state, so it is the same at all nodes.
         """
         return self.view.turns.index(self.index if index is None else index)

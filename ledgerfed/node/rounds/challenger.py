@@ -17,8 +17,8 @@ Rules:
 - every node that holds a proof may send it: committee members first, a block apart in the order of their
   turns, so that usually one transaction is sent. Whatever the committee's size, all send after LAST_TURN;
 - on a slow line, fetching and sending need most of a challenge window. So a wrong median is sent at once, and
-  any other proof in that window after one block. In that block the node takes back its *waiver*, its consent
-  that the window ends early;
+  any other proof in that window after one block. Members may agree to end a window early (a *waiver*); in
+  that block the node takes its own waiver back;
 - nobody is accused twice, and a proof that the contract refuses is not sent again until the contract's state
   has changed: whatever becomes of a challenge, the node goes on with the round.
 """
@@ -62,7 +62,21 @@ LAST_TURN = 3
 
 
 class Challenger:
-    """Finds proofs of faults and sends them."""
+    """Finds proofs of faults and sends them. The node calls `send_due_proof` at each step.
+
+    A proof tells the contract where the fault lies by a *transcript*, the contract's running hash over its
+    state changes, and may add the *tail*: the changes since then, which lead to the present transcript.
+    `opened_at` is the transcript at which the round opened.
+
+    Args:
+        chain: has the newest block's number (`head`) and the contract's state (`view`).
+        inbox: has the *notebooks* of this round and the last: the signed messages that were verified.
+        signing: has the key that sends the transaction.
+        archive: fetches a certified manifest by its hash.
+        reporter: writes the node's log.
+        ledger: sends transactions to the contract.
+        validator: has the outcomes that this node has computed in this round.
+    """
 
     def __init__(
         self,
@@ -82,7 +96,7 @@ class Challenger:
         self._ledger = ledger
         self._validator = validator
         self._refused: set[tuple[Fault, int, bytes]] = set()  # fault, culprit and the ledger's transcript
-        self._found_in_block: dict[tuple[int, bytes], int] = {}  # by culprit and round
+        self._found_in_block: dict[tuple[int, bytes], int] = {}  # by culprit and `opened_at`
         self._checked_manifest = b""  # the hash of the last one whose medians were all right
 
     @classmethod
@@ -109,18 +123,24 @@ class Challenger:
                 return
 
     def is_content(self) -> bool:
-        """Return whether the node has checked a certificate that may still fall, and holds no new proof."""
+        """Return whether the node has nothing to challenge.
+
+        It has checked the last certificate if that can still be challenged, and all its proofs are against
+        members that the contract has convicted already.
+        """
         view = self._chain.view
+        # `contestable` returns the round that a transaction in this block can challenge, or None.
         is_contestable = view.contestable(self._chain.head + 1) is not None
         if is_contestable and self._checked_manifest != view.certified[-1].manifest:
             return False  # `send_due_proof` fetches the manifest, since it can act on it at once
         return all(culprit in view.convicted for culprit, _ in self._proofs())
 
     def _send(self, culprit: int, proof: Challenge) -> None:
+        """Send a proof; if the contract does not take it, log that and wait for its state to change."""
         name = f"challenge {proof.fault.name.lower().replace('_', ' ')}"
         try:
             self._reporter.sent(name, self._ledger.challenge(self._signing.signer, proof))
-        except (ChainUnreachableError, StoreError):
+        except (ChainUnreachableError, StoreError):  # no refusal: the proof stays due
             raise
         except LedgerFedError as error:  # refused, too late, or this node cannot pay
             self._refused.add((proof.fault, culprit, self._chain.view.transcript))
@@ -131,8 +151,10 @@ class Challenger:
         if culprit == MEDIANS:
             return True
         chain = self._chain
-        last_turn = LAST_TURN if chain.view.contestable(chain.head + 1) is None else 1
+        is_in_challenge_window = chain.view.contestable(chain.head + 1) is not None
+        last_turn = 1 if is_in_challenge_window else LAST_TURN
         found_in = self._found_in_block.setdefault((culprit, chain.view.opened_at), chain.head)
+        # `rank` is this node's place, from 0, in the order in which the committee sends transactions.
         turn = min(chain.rank(), last_turn) if chain.is_validator else last_turn
         return chain.head >= found_in + turn
 
@@ -141,7 +163,7 @@ class Challenger:
         for notebook in (self._inbox.notebook, self._inbox.last_notebook):
             if notebook is None:
                 continue
-            for (_, signer), conflict in notebook.conflicts.items():  # fault 1
+            for (_, signer), conflict in notebook.conflicts.items():  # fault 1, which the notebook finds
                 yield signer, conflict
         yield from self._two_certificates()
         yield from self._broken_receipts()
@@ -151,15 +173,16 @@ class Challenger:
     def _two_certificates(self) -> Iterator[tuple[int, Challenge]]:
         """Yield proofs of fault 2. They need both outcomes, so this node must have computed both."""
         view = self._chain.view
+        # For each validator, its signatures by what they sign: the transcript to which an outcome leads.
         certificates = self._inbox.notebook.certificates
-        doubled = {signer: signed for signer, signed in certificates.items() if len(signed) > 1}
-        if not doubled or view.phase is not Phase.SCORED:
+        double_signers = {signer: signed for signer, signed in certificates.items() if len(signed) > 1}
+        if not double_signers or view.phase is not Phase.SCORED:  # the phase in which outcomes are signed
             return
-        outcomes = self._validator.decided()
-        for signer, signed in doubled.items():
-            known = [subject for subject in sorted(signed) if subject in outcomes]
-            if len(known) > 1:
-                first, second = known[:2]
+        outcomes = self._validator.decided()  # by the same transcripts
+        for signer, signed in double_signers.items():
+            computed = [transcript for transcript in sorted(signed) if transcript in outcomes]
+            if len(computed) > 1:
+                first, second = computed[:2]
                 pair = (_hashes(outcomes[first]), _hashes(outcomes[second]))
                 signatures = (signed[first], signed[second])
                 yield signer, TwoCertificates(view.round, view.transcript, pair, signatures)
@@ -167,26 +190,47 @@ class Challenger:
     def _broken_receipts(self) -> Iterator[tuple[int, Challenge]]:
         """Yield proofs of fault 3: the receipt, and the Merkle path to what the seal has in its place."""
         view, notebook = self._chain.view, self._inbox.notebook
+        # `rooted` are the leaves that have the seal's root; None until this node has them all.
         if view.phase is Phase.OPEN or view.seal is None or notebook.rooted is None:
             return
-        sealed = {leaf.index: leaf.leaf for leaf in notebook.rooted}
-        sealing = view.round, view.opened_at, view.seal.root, view.seal.n
-        for (relayer, index), receipt in notebook.receipts.items():
-            if view.members[relayer] != view.seal.relayer or sealed.get(index) == receipt.subject:
+        sealed_leaves = {signed.index: signed.leaf for signed in notebook.rooted}
+        for (signer, member), receipt in notebook.receipts.items():
+            has_sealed = view.members[signer] == view.seal.relayer  # both are addresses
+            if not has_sealed or sealed_leaves.get(member) == receipt.subject:
                 continue
-            contradiction = receipt.subject, receipt.signature, sealed.get(index, EMPTY)
-            path = build_tree(sealed, self._chain.config.depth).proof(index)
-            yield relayer, BrokenReceipt(*sealing, index, *contradiction, path, tail_of(view.history))
+            proof = BrokenReceipt(
+                round=view.round,
+                opened_at=view.opened_at,
+                root=view.seal.root,
+                n=view.seal.n,  # the number of leaves
+                index=member,
+                receipted=receipt.subject,
+                signature=receipt.signature,
+                sealed=sealed_leaves.get(member, EMPTY),
+                path=build_tree(sealed_leaves, self._chain.config.depth).proof(member),
+                tail=tail_of(view.history),
+            )
+            yield signer, proof
 
     def _doubled_indices(self) -> Iterator[tuple[int, Challenge]]:
-        """Yield proofs of fault 4."""
+        """Yield proofs of fault 4: the leaf that the member signed. The one that it forced is in the tail."""
         view = self._chain.view
         for forced in view.forced:
-            known = self._inbox.notebook.leaves.get(forced.index)
-            if known is not None and known.leaf != forced.leaf and view.seal is not None:
-                sealing = view.round, view.opened_at, view.seal.root, view.seal.n
-                signed = known.leaf, known.deadline, known.signature
-                yield forced.index, DoubledIndex(*sealing, forced.index, *signed, tail_of(view.history))
+            signed = self._inbox.notebook.leaves.get(forced.index)
+            if signed is None or signed.leaf == forced.leaf or view.seal is None:
+                continue
+            proof = DoubledIndex(
+                round=view.round,
+                opened_at=view.opened_at,
+                root=view.seal.root,
+                n=view.seal.n,
+                index=forced.index,
+                leaf=signed.leaf,
+                deadline=signed.deadline,  # the block up to which its signature is valid
+                signature=signed.signature,
+                tail=tail_of(view.history),
+            )
+            yield forced.index, proof
 
     def _wrong_median(self) -> Iterator[tuple[int, Challenge]]:
         """Yield a proof of fault 5, while the last certificate can still be challenged."""
@@ -199,8 +243,9 @@ class Challenger:
             return
         try:
             manifest = self._archive.manifest(certified.manifest)
-        except (NotFoundError, InvalidValueError):
+        except (NotFoundError, InvalidValueError):  # no peer has it, or it is malformed
             return
+        # A manifest has a *verdict* on each update, with the validators' scores and their median.
         wrong = next((verdict for verdict in manifest.verdicts if not _is_median(verdict)), None)
         if wrong is None:
             self._checked_manifest = certified.manifest
@@ -210,26 +255,30 @@ class Challenger:
     def _median_proof(
         self, certified: CertifiedRound, manifest: Manifest, wrong: Verdict, scored_at: bytes
     ) -> Challenge:
-        """Return the `wrong` verdict with its Merkle path to the root that the certificate holds."""
+        """Return the `wrong` verdict with its Merkle path to the root that the certificate holds.
+
+        Each leaf of that tree has a member's reputation and the scores of its update. `scored_at` is the
+        transcript before the certificate.
+        """
         results = [verdict.result for verdict in manifest.verdicts]
         tree = reputation_tree(manifest.reputations, self._chain.config.depth, results)
-        history = self._chain.view.history
-        last = max(place for place, step in enumerate(history) if isinstance(step, Certify))
+        changes = self._chain.view.history  # the contract's state changes since that round's seal
+        certificate_place = max(place for place, change in enumerate(changes) if isinstance(change, Certify))
         return WrongMedian(
-            certified.round,
-            scored_at,
-            (certified.manifest, certified.model, certified.reputations),
-            wrong.index,
-            manifest.reputations[wrong.index],
-            wrong.score or 0,
-            wrong.heard,
-            tree.proof(wrong.index),
-            tail_of(history[last + 1 :]),
+            round=certified.round,
+            scored_at=scored_at,
+            outcome=(certified.manifest, certified.model, certified.reputations),
+            index=wrong.index,
+            reputation=manifest.reputations[wrong.index],
+            score=wrong.score or 0,
+            heard=wrong.heard,
+            path=tree.proof(wrong.index),
+            tail=tail_of(changes[certificate_place + 1 :]),
         )
 
 
 def _is_median(verdict: Verdict) -> bool:
-    """Return whether a verdict's score, if it has one, is the lower median of the scores that it lists."""
+    """Return whether a verdict's score, if it has one, is the lower median of those that it has `heard`."""
     if verdict.score is None:
         return True
     return bool(verdict.heard) and lower_median(verdict.heard) == verdict.score

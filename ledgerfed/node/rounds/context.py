@@ -61,16 +61,28 @@ if TYPE_CHECKING:
 class Ports:
     """The adapters through which a node reaches its key, ledger, network and disk.
 
-    Attributes:
-        signer: the member's key.
-        ledger: reads the contract's events and sends transactions.
-        transport: carries messages and requests between nodes.
-        journal: records what the node signs, so that it signs the same after a restart.
-        blobs: stores documents by their hash; peers can fetch them.
-        history: keeps the events read so far; without it, each start reads all events from the chain.
-        shares: stores secret shares; only secure aggregation needs it.
-        work: runs long jobs; without it they get threads, unless the chain mines on demand.
-        terms: what the member has agreed to disclose; without them it can accept no change to disclose more.
+    Attributes
+    ----------
+    signer : Signer
+        The member's key, such as a `LocalSigner`.
+    ledger : LedgerGateway
+        Reads the contract's events and sends transactions.
+    transport : InProcessTransport
+        Carries messages and requests between nodes. The transports over a network are subclasses.
+    journal : Journal
+        Records what the node signs, so that it signs the same after a restart.
+    blobs : BlobStore
+        Stores models, updates and other documents by their hash; peers can fetch them.
+    history : KeptHistory, optional
+        Keeps the events read so far. Without it, each start reads all events from the chain.
+    shares : ShareStore, optional
+        Stores secret shares; only secure aggregation needs it.
+    work : Work, optional
+        Runs long jobs, such as training. Without it they get threads, unless the chain makes blocks only on
+        demand, as in a simulation; then they run at once.
+    terms : TermsFile, optional
+        What the member has agreed to disclose. Without it, the member can accept no change of the
+        configuration that discloses more.
     """
 
     signer: Signer
@@ -87,16 +99,18 @@ class Ports:
 class NodeContext:
     """The shared parts of one node; `NodeAgent` gives each role those that it uses.
 
-    `config` is the configuration with which the contract was deployed, in block `deployed_in`.
+    `config` is the configuration with which the contract was deployed, in block `deployed_in`. `on_progress`
+    gets a record of each thing that the node does.
 
     Attributes:
         index: the member's place in the contract's registry.
         ports: the adapters.
         work: runs long jobs, such as training a network.
-        chain: the ledger's state as last read, and the configuration in force.
-        inbox: holds the round's notebook, and the committee's proposals of its evidence.
+        chain: the ledger's state as last read (`view`), and the configuration in force (`config`).
+        inbox: holds the round's notebook, and the sets of messages (*evidence*) from which committee members
+            propose to decide the round.
         timing: says whose turn it is, and how long to wait for slow members.
-        signing: the key with its journal.
+        signing: signs with the key, and records in the journal what it has signed.
         reporter: passes what the node does to `on_progress`.
         fetcher: gets bytes by their hash, from the blob store or a peer.
         archive: decodes the models and outcomes of certified rounds.
@@ -113,7 +127,7 @@ class NodeContext:
         deployed_in: int,
         on_progress: Callable[[Progress], None],
     ) -> None:
-        if scheme_of(config).is_retired:
+        if scheme_of(config).is_retired:  # a kind of update that only earlier releases sent
             raise ConfigurationError(
                 f"the members of {config.name!r} exchange {config.exchange}, which today's nodes do not "
                 "send; its history still verifies. Found one that exchanges information: it takes any family"
@@ -122,11 +136,12 @@ class NodeContext:
         self.ports = ports
         self._founding_config = config
         self._adopted_epoch = b""  # the transcript of the last epoch whose configuration was adopted
-        unread = FederationState(
+        unread = FederationState(  # the state before the contract's first event
             ports.ledger.federation, block=deployed_in - 1, contract=ports.ledger.contract
         )
-        self._history = History(unread, ports.history)
+        self._history = History(unread, ports.history)  # replays the ledger's events to its state
         transport, blobs = ports.transport, ports.blobs
+        # A job in a thread wakes the node when it ends.
         self.work: Work = ports.work or (
             AtOnce() if ports.ledger.mines_on_demand else Threads(lambda: transport.wake(index))
         )
@@ -143,14 +158,15 @@ class NodeContext:
         # Later models and rules are fetched by hash. With these two in the store, so are the first.
         blobs.put(config.to_bytes())
         blobs.put(encode_model(config.genesis_model()))
-        for topic in TOPICS:
+        for topic in TOPICS:  # the messages of a round
             transport.subscribe(topic, index)
+        # Peers may request one document by its hash, many at once, or all that the notebook holds.
         transport.serve(index, BLOB, self.fetcher.serve_blob)
         transport.serve(index, BLOBS, self.fetcher.serve_blobs)
         transport.serve(index, HELD, self.listener.serve_held)
 
     def follow(self) -> None:
-        """Read the ledger's new events and bring the parts up to date; an idle poll is one call.
+        """Read the ledger's new events and bring the parts up to date.
 
         Raises:
             NotFoundError: the chain changed branch during the read, or the endpoint lags; call again.
@@ -162,12 +178,12 @@ class NodeContext:
         if view.epoch.transcript != self._adopted_epoch:
             has_new_rules = self._adopt_rules(view)  # step 2
         self.chain.head = view.block
-        with self.inbox.reading:
+        with self.inbox.reading:  # a lock: another thread reads the notebook to answer peers
             self._adopt_view(view, rewound)  # step 3
             if has_new_rules and self.inbox.notebook.config is not self.chain.config:
                 # The rules came after their first round began, so its notebook was made under the old ones.
                 self.inbox.notebook = Notebook(self.chain.config, view)
-        self.consenting.look()
+        self.consenting.look()  # holds the epoch's rules against what the member has accepted
 
     def _name_member(self, member: int) -> str:
         """Return what reports call a member: its name on the network, or else its number."""
@@ -180,14 +196,15 @@ class NodeContext:
 
         If it was not, `chain.obstacle` says why, and each later step tries again.
         """
+        # `configs` has the hash of each epoch's. A change of branch may have undone the one adopted last.
         is_on_this_branch = self.chain.config.hash() in view.configs
-        known = require_known(self.chain.config if is_on_this_branch else self._founding_config, view)
+        previous = require_known(self.chain.config if is_on_this_branch else self._founding_config, view)
         try:
-            self.chain.config = followed(known, self._fetch_config(view), view)
+            # `followed` returns the new one, unless it changes a fixed setting or contradicts the contract.
+            self.chain.config = followed(previous, self._fetch_config(view), view)
         except (ConfigurationError, InvalidValueError, NotFoundError) as error:
-            if (
-                view.epoch.number == 0
-            ):  # the founding rules come from the node's own file; waiting cannot help
+            # The founding rules come from the node's own file, so waiting cannot help.
+            if view.epoch.number == 0:
                 raise
             self.chain.obstacle = str(error)
             return False
@@ -199,7 +216,7 @@ class NodeContext:
         """Set the ledger's new state, and drop or check again what the parts held for the old one."""
         before, self.chain.view = self.chain.view, view
         if rewound:
-            self.publisher.forget_messages()
+            self.publisher.forget_messages()  # each counts as never sent, and so is sent again
         if view.opened_at != before.opened_at:
             self.inbox.begin_round()
             self.signing.begin_round()
@@ -210,7 +227,7 @@ class NodeContext:
         elif rewound or view.transcript != before.transcript:
             self.inbox.notebook.follow(view)
         if view.transcript != before.transcript:
-            self.publisher.forget_peers()
+            self.publisher.forget_peers()  # a peer that starts gets messages repeated, once per transcript
 
     def _fetch_config(self, view: FederationState) -> FederationConfig:
         """Return the configuration whose hash the view's epoch names; NotFoundError: nobody has it."""
@@ -230,13 +247,14 @@ class NodeContext:
         view = self.chain.view
         if view.phase is not Phase.SCORED:
             return
+        # `history` is what has happened since the round's seal. A certificate in it has been overturned.
         for transition in view.history:
             if not isinstance(transition, Certify):
                 continue
             try:
-                evidence = self.archive.evidence(transition.manifest)
+                evidence = self.archive.evidence(transition.manifest)  # by the hash of the outcome
                 self.inbox.notebook.merge(evidence, self.index)
-                self.inbox.notebook.opened = evidence.opened
+                self.inbox.notebook.opened = evidence.opened  # the sum, under secure aggregation
             except (InvalidValueError, NotFoundError) as error:
                 self.reporter.note("wait", str(error))
 

@@ -1,56 +1,79 @@
-"""Where a network's training stands as a node sees it: who is drawn, and whether it is finished.
+"""Says which members train a neural network in this round, and whether the training is finished.
+
+There is no server to sample clients or to stop early. Each node computes both from the same public inputs:
+the configuration's `training` settings, the certified rounds that the contract lists, and the last round's
+*manifest*, its certified outcome with a verdict on each member.
+
+- With a `fraction` below 1, only some members are *drawn* to train. The manifest says who has been reliable.
+- The training ends after an agreed number of certified rounds, or with a `patience` once most members' losses
+  have not fallen for so many rounds. The manifest says whose have not.
+
+In a task that trains no network, all members are drawn and nothing is finished here.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ledgerfed.consensus.draw import drawn, has_draws
 from ledgerfed.consensus.finish import Finish, finish_of
 
 if TYPE_CHECKING:
     from ledgerfed.node.rounds.context import NodeContext
-    from ledgerfed.protocol.manifest import Manifest
+
+
+class _Answers(NamedTuple):
+    """The `drawn` members and the `finish`, with the `inputs` for which they were computed."""
+
+    inputs: object
+    drawn: frozenset[int]
+    finish: Finish | None
 
 
 class Course:
-    """Answers for the node's present round, in its own thread; all train for ever in any other task.
+    """The course of the training in the node's present round; only for the thread that runs the rounds.
 
-    A `fraction` or a `patience` needs the last certified manifest; NotFoundError: it has not arrived.
+    `drawn` and `finish` may have to fetch the last manifest, and raise NotFoundError if no peer has it.
+
+    Args:
+        node: its `chain` has the configuration in force and the contract's state (`view`). `ports.blobs` is
+            its store of documents by hash, and `archive` reads a manifest from there or from a peer.
     """
 
     def __init__(self, node: NodeContext) -> None:
         self._node = node
-        self._known: tuple[object, frozenset[int], Finish | None] | None = None
+        self._answers: _Answers | None = None
 
     def is_known(self) -> bool:
-        """Return whether the answers need nothing from peers."""
-        certified = self._node.chain.view.certified
-        return not self._needs_manifest() or self._node.ports.blobs.has(certified[-1].manifest)
+        """Return whether `drawn` and `finish` need nothing from peers."""
+        certified_rounds = self._node.chain.view.certified
+        return not self._needs_manifest() or self._node.ports.blobs.has(certified_rounds[-1].manifest)
 
     def drawn(self) -> frozenset[int]:
-        """Return the registry indices whose updates count in this round."""
-        return self._now()[0]
+        """Return the indices of the members whose updates count in this round."""
+        return self._current_answers().drawn
 
     def finish(self) -> Finish | None:
-        """Return how the training has ended; None while it goes on."""
-        return self._now()[1]
+        """Return when and why the training has ended; None while it goes on."""
+        return self._current_answers().finish
 
-    def _now(self) -> tuple[frozenset[int], Finish | None]:
+    def _current_answers(self) -> _Answers:
+        """Compute the answers once for each round, and again if the settings behind them change."""
         config, view = self._node.chain.config, self._node.chain.view
-        key = view.opened_at, config.training, config.min_updates
-        if self._known is None or self._known[0] != key:
-            last = self._last()
-            finish = finish_of(config, [done.round for done in view.certified], last)
-            self._known = key, drawn(config, view.round, len(view.members), last), finish
-        return self._known[1:]
-
-    def _last(self) -> Manifest | None:
-        return self._node.archive.last(self._node.chain.view) if self._needs_manifest() else None
+        # `opened_at` is a hash that identifies the round, even across forks of the chain.
+        inputs = view.opened_at, config.training, config.min_updates
+        if self._answers is None or self._answers.inputs != inputs:
+            last_manifest = self._node.archive.last(view) if self._needs_manifest() else None
+            round_numbers = [certified.round for certified in view.certified]
+            finish = finish_of(config, round_numbers, last_manifest)
+            trainers = drawn(config, view.round, len(view.members), last_manifest)
+            self._answers = _Answers(inputs, trainers, finish)
+        return self._answers
 
     def _needs_manifest(self) -> bool:
+        """Return whether there is a manifest, and a `patience` or a `fraction` that reads it."""
         config = self._node.chain.config
         has_patience = config.training is not None and config.training.patience > 0
         return bool(self._node.chain.view.certified) and (has_patience or has_draws(config))

@@ -13,8 +13,8 @@ the *certificate*. Pieces arrive in any order, in messages called *fragments*, a
 Rules:
 - a piece enters only after a check: leaves by signature, openings by the leaf on the ledger, commitments by
   their signature over the sealed round, reveals by their commitment;
-- under secure aggregation, reveals are receipts for shares. They come with their commitments, and only those
-  that are anchored stay;
+- under secure aggregation nobody can score an update. A reveal then only says whose secret shares its
+  validator has. It comes at once with its commitment, and stays only if that is anchored;
 - a piece that cannot be checked yet waits, and is checked again when the ledger or the known leaves change.
   So are the pieces already accepted, because a forced leaf changes what an opening must hash to;
 - waiting pieces are limited per sender, so that nobody can displace the others' or fill the memory;
@@ -50,13 +50,14 @@ from ledgerfed.protocol.typed_data import (
 )
 
 MAX_WAITING = 8
-"""Waiting fragments per sender: leaf, opening, commitment, reveal, two sets, and a proposal or two."""
+"""Waiting fragments per sender, enough for an honest one: its leaf, opening, commitment and reveal, the
+sealed and the anchored set, and once or twice the whole evidence, proposed for the round's decision."""
 MAX_SUBJECTS = 4
-"""Transcripts per validator whose signatures are kept; an honest validator signs one."""
+"""Outcomes per validator whose signatures are kept; an honest one signs one, and again after a challenge."""
 _SUBJECTS = {Fault.TWO_LEAVES: "leaf", Fault.TWO_COMMITMENTS: "commitment", Fault.TWO_RECEIPTS: "subject"}
-"""What a statement of each kind is about, by its field."""
+"""For each kind of conflict, the field in which the two signed statements differ."""
 Signed = TypeVar("Signed", SignedLeaf, SignedScoreCommitment, Statement)
-"""What a member signs at most once in a round; a statement here is a receipt."""
+"""What a member signs at most once in a round; a `Statement` here is a receipt."""
 _Key = TypeVar("_Key")
 UNSIGNED: Final = bytes(SIGNATURE_BYTES)
 """Holds the place of the signature in a statement that has yet to be signed."""
@@ -67,21 +68,27 @@ _Item = TypeVar("_Item")
 class Notebook:
     """The pieces of one round, as one node has verified them. Members are named by their index.
 
+    A round's phase is OPEN until the seal, SEALED until the commitments are anchored, and then SCORED.
+    Members sign over a *transcript*, the ledger's running hash, which ties a statement to one round on one
+    branch of the chain. A fragment is a `RoundEvidence` with only some pieces.
+
     Attributes:
         config: the federation's rules.
-        view: the ledger's state, against which pieces are checked; it names the round.
-        leaves: each member's signed leaf.
+        view: the ledger's state, against which pieces are checked. It has the round's number, the transcript
+            at which the round opened (`opened_at`), the `seal`, the `forced` leaves and the `score_root`.
+        leaves: each member's first signed leaf, whether or not it is sealed.
         sealed: the leaves under the seal's root, once they are known and all their signatures are valid.
-        rooted: the same leaves even if a signature is invalid, which is enough to prove a broken receipt.
+        rooted: the same leaves even if a signature is invalid. That is enough to prove that the member that
+            sealed has left out a leaf for which it signed a receipt.
         openings: each member's opening.
         commitments: each validator's signed commitment to its scores.
         scored: the commitments under the anchored root, once they are known.
         reveals: each validator's scores.
-        certificates: each validator's signatures, by the transcript (the ledger's running hash) they sign.
+        certificates: each validator's signatures of outcomes, by the transcript to which the outcome leads.
         receipts: the receipts, by their signer and the member whose leaf they acknowledge.
         conflicts: two contradicting statements, by the kind of fault and their signer.
-        opened: under secure aggregation, the round's sum, once this node has opened it.
-        _waiting: each sender's fragments that cannot be checked yet, oldest first.
+        opened: under secure aggregation, the round's sum, once this node has recovered it from the shares.
+        _waiting: each sender's fragments that cannot be checked yet, oldest first; a dict is an ordered set.
     """
 
     config: FederationConfig
@@ -117,11 +124,11 @@ class Notebook:
         self._take_in(fragment)
         if not self._is_final(fragment):
             self._keep_waiting(fragment, sender)
-        if sets_before != (self.sealed, self.scored):
+        if sets_before != (self.sealed, self.scored):  # now openings or reveals can be checked
             self._retry_waiting()
 
     def take_certificate(self, statement: Statement) -> None:
-        """Add a validator's signature over a transcript if it is valid."""
+        """Add a validator's signature of an outcome if it is valid; its `subject` is the transcript."""
         signer, subject = statement.signer, statement.subject
         if statement.round != self.view.round or signer not in self.view.active_validators:
             return
@@ -129,7 +136,7 @@ class Notebook:
         digest = certificate_digest(self.view.federation, statement.round, subject)
         if subject not in signatures and self._has_signed(signer, digest, statement.signature):
             signatures[subject] = statement.signature
-            if len(signatures) > MAX_SUBJECTS:  # the oldest: disputes make honest validators sign again
+            if len(signatures) > MAX_SUBJECTS:  # drop the oldest: after a challenge, the newest counts
                 del signatures[next(iter(signatures))]
 
     def take_receipt(self, statement: Statement) -> None:
@@ -139,7 +146,7 @@ class Notebook:
             self._take_statement(self.receipts, (signer, index), Fault.TWO_RECEIPTS, statement)
 
     def signatures(self, subject: bytes) -> dict[int, bytes]:
-        """Return the signatures over a transcript by committee index, ascending."""
+        """Return the signatures of the transcript `subject` by validator, without those that were removed."""
         signers = sorted(self.certificates.keys() & set(self.view.active_validators))
         return {
             signer: self.certificates[signer][subject]
@@ -148,11 +155,18 @@ class Notebook:
         }
 
     def sealable(self) -> tuple[SignedLeaf, ...]:
-        """Return the leaves whose signatures last as long as the round can be sealed, by index."""
+        """Return the leaves that may be sealed, by index.
+
+        A leaf is signed with a `deadline`, a block. It must last as long as the round can be sealed.
+        """
         return tuple(leaf for leaf in _ascending(self.leaves) if leaf.deadline >= self.view.leaf_deadline)
 
     def anchorable(self) -> RoundEvidence:
-        """Return the score commitments to anchor, with the reveals that the privacy mode adds to them."""
+        """Return the score commitments to anchor.
+
+        With open updates these are all, without reveals. Under secure aggregation they are those that have
+        their reveals, with them, and none until the reveals show enough members for a sum.
+        """
         scores = self.fragment(commitments=_ascending(self.commitments), reveals=_ascending(self.reveals))
         return mode_of(self.config).anchorable(self.config, scores)
 
@@ -170,15 +184,16 @@ class Notebook:
         """Return everything collected as one evidence document, in canonical order."""
         commitments = self.scored if self.scored is not None else _ascending(self.commitments)
         return RoundEvidence(
-            self.view.federation,
-            self.view.round,
-            self.view.opened_at,
-            self.sealed or (),
-            self.view.history if self.view.phase is not Phase.OPEN else (),
-            _ascending(self.openings),
-            commitments,
-            _ascending(self.reveals),
-            self.opened,
+            federation=self.view.federation,
+            round=self.view.round,
+            opened_at=self.view.opened_at,
+            leaves=self.sealed or (),
+            # The ledger's changes since the seal. In an open round, the view's may be the last round's.
+            history=self.view.history if self.view.phase is not Phase.OPEN else (),
+            openings=_ascending(self.openings),
+            commitments=commitments,
+            reveals=_ascending(self.reveals),
+            opened=self.opened,
         )
 
     def fragment(
@@ -198,7 +213,7 @@ class Notebook:
         """Yield all pieces of evidence that are here, leaves first, since the others are checked by them."""
         yield self.fragment(leaves=_ascending(self.leaves))
         yield self.evidence()
-        yield self.fragment(commitments=_ascending(self.commitments))
+        yield self.fragment(commitments=_ascending(self.commitments))  # also those that are not anchored
 
     def _is_of_this_round(self, fragment: RoundEvidence) -> bool:
         """Return whether the fragment is of this round, on this branch, from members of this federation."""
@@ -211,6 +226,7 @@ class Notebook:
         )
 
     def _take_in(self, fragment: RoundEvidence) -> None:
+        """Add the pieces that pass their checks; leaves check openings, and commitments check reveals."""
         self._take_leaves(fragment)
         self._take_openings(fragment)
         self._take_commitments(fragment)
@@ -223,7 +239,7 @@ class Notebook:
         seal = self.view.seal
         # The member that sealed publishes the set. If it died first, the leaves that are here may be it.
         for leaves in (fragment.leaves, _ascending(self.leaves)):
-            if seal is None or self.sealed is not None or len(leaves) != seal.n:
+            if seal is None or self.sealed is not None or len(leaves) != seal.n:  # `n` counts its leaves
                 continue
             if seal_root(self.config, self.fragment(leaves=leaves)) != seal.root:
                 continue
@@ -257,10 +273,12 @@ class Notebook:
 
     def _take_reveals(self, fragment: RoundEvidence) -> None:
         """Add the scores that hash to their commitment, unless their validator has a proven fault."""
-        early = self.commitments.values() if mode_of(self.config).reveals_at_once else ()
-        commitments = {item.index: item.commitment for item in self.scored or early}
+        # Before any are anchored, only secure aggregation accepts reveals: copying them gains nothing.
+        unanchored = self.commitments.values() if mode_of(self.config).reveals_at_once else ()
+        commitments = {signed.index: signed.commitment for signed in self.scored or unanchored}
         for reveal in fragment.reveals:
-            if len(reveal.scores) != self.config.capacity or reveal.index in self.view.discredited:
+            has_score_for_each_member = len(reveal.scores) == self.config.capacity  # for each possible index
+            if not has_score_for_each_member or reveal.index in self.view.discredited:
                 continue
             if commitments.get(reveal.index) == reveal.commitment(self.view.federation):
                 self.reveals[reveal.index] = reveal
@@ -271,8 +289,9 @@ class Notebook:
             return False
         if (fragment.commitments or fragment.reveals) and self.scored is None:
             return False
-        missing = any(opening.index not in self.openings for opening in fragment.openings)
-        return not missing or self.view.phase is Phase.SCORED
+        # An opening without a leaf may still pass if its member forces the leaf in, but not once SCORED.
+        lacks_leaf = any(opening.index not in self.openings for opening in fragment.openings)
+        return not lacks_leaf or self.view.phase is Phase.SCORED
 
     def _retry_waiting(self) -> None:
         """Check the waiting fragments again; one that passes may allow the next to pass."""
@@ -286,30 +305,33 @@ class Notebook:
         if sender >= len(self.view.members):
             return
         waiting = self._waiting.setdefault(sender, {})
-        waiting.pop(fragment, None)
+        waiting.pop(fragment, None)  # a repeated fragment becomes the newest
         waiting[fragment] = None
         if len(waiting) > MAX_WAITING:
             del waiting[next(iter(waiting))]
 
     def _take_statement(self, known: dict[_Key, Signed], key: _Key, fault: Fault, item: Signed) -> None:
         """Keep a member's first statement of a kind, and the proof of the `fault` if it signs another."""
-        first, subject = known.get(key), _SUBJECTS[fault]
+        first, subject_field = known.get(key), _SUBJECTS[fault]
         if item == first or not self._is_signed(item):
             return
         if first is None:
             known[key] = item
-        elif getattr(first, subject) != getattr(item, subject):
+        elif getattr(first, subject_field) != getattr(item, subject_field):
             self._accuse(fault, first, item)
         elif isinstance(item, SignedLeaf) and item.deadline > first.deadline:
             known[key] = item  # the same leaf, signed again to last longer
 
     def _accuse(self, fault: Fault, first: Signed, second: Signed) -> None:
         """Keep the proof that a member has signed two different statements of one kind."""
-        about = self.view.sealed_transcript if fault is Fault.TWO_COMMITMENTS else self.view.opened_at
+        # Score commitments are signed over the transcript after the seal and the forced leaves.
+        transcript = self.view.sealed_transcript if fault is Fault.TWO_COMMITMENTS else self.view.opened_at
         subjects = getattr(first, _SUBJECTS[fault]), getattr(second, _SUBJECTS[fault])
         signatures = first.signature, second.signature
         deadlines = getattr(first, "deadline", 0), getattr(second, "deadline", 0)  # only leaves have one
-        proof = TwoStatements(fault, self.view.round, first.index, about, subjects, signatures, deadlines)
+        proof = TwoStatements(
+            fault, self.view.round, first.index, transcript, subjects, signatures, deadlines
+        )
         self.conflicts.setdefault((fault, _signer(first)), proof)
 
     def _has_signed(self, index: int, digest: bytes, signature: bytes) -> bool:

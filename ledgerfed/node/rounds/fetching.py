@@ -5,13 +5,14 @@ peer has to be trusted: bytes with the right hash are the right bytes. The fetch
 puts what it finds into the node's *blob store*, from which it serves others in turn:
 
 1. the blob store;
-2. the committee's *proposals* of the round's evidence, one of which becomes the certified document;
+2. the committee's *proposals*: each is the round's signed messages (its *evidence*) as one validator has
+   them, and one becomes the certified document;
 3. one peer: the author if it is known, or else a validator that depends on this node's index, to spread load;
 4. at a *light* member (one outside the committee) of a large federation, each validator;
 5. all peers at once.
 
-An update's bytes are its *payload*, and its *opening* is the message that reveals their hash. A network's
-payload only lists further parts, its *shards*, which are pulled in the background.
+An update's bytes are its *payload*, and its *opening* is the message that reveals their hash. A neural
+network's payload only lists further parts, its *shards*, which are pulled in the background.
 """
 
 from __future__ import annotations
@@ -43,14 +44,28 @@ BATCH_SECONDS = 5.0
 """How long a request for many documents may take; after that they are fetched one by one."""
 TRIES_BEFORE_ALL = 8
 """While a validator does not answer, a light member asks all peers only at one attempt in so many."""
-MOST_KEPT, LONGEST_KEPT = 32, 1 << 18
+MAX_CACHED_DOCUMENTS, MAX_CACHED_BYTES = 32, 1 << 18
 """How many documents stay in memory during a round, and up to how many bytes each."""
 
 
 class Fetcher:
-    """Fetches documents and payloads, and serves this node's; `archive` decodes those of certified rounds.
+    """Fetches documents and payloads, and serves this node's to its peers. A `digest` is a hash.
 
-    `shards` pulls the parts of large models and updates, as `work`.
+    Args:
+        chain: has this node's index, the configuration, the newest block's number (`head`) and the contract's
+            state (`view`).
+        transport: sends requests to peers, which it names by their indices.
+        blobs: the blob store.
+        work: runs the pulls of shards in the background; without it they run at once.
+
+    Attributes:
+        archive: fetches and decodes the models and outcomes of certified rounds.
+        shards: pulls shards; its `has_all` says whether some are here, and starts to pull the others.
+        proposed: each validator's newest proposal, as its hash and its bytes. The node's listener fills it.
+        served: answers a request for one blob. It is the store, to which a running node adds the old rounds
+            that its member has moved into an audit bundle.
+        lacks_old_updates: whether the node still has to search for updates of earlier rounds. The searcher
+            sets it, and the node then asks the chain for blocks, since a pull is tried once a block.
     """
 
     def __init__(
@@ -62,15 +77,12 @@ class Fetcher:
         self.archive = Archive(self._fetch_cached, self.prefetch)
         self.shards = Shards(chain, transport, blobs, work or AtOnce())
         self.proposed: dict[int, tuple[bytes, bytes]] = {}
-        """Each validator's newest proposal with its hash: one of them is the evidence that is certified."""
         self.served: BlobSource = blobs
-        """What peers get: the store, to which a running node adds the rounds that it has moved."""
         self.lacks_old_updates = False
-        """Whether a search for them is still to come, which needs a new block (`kept_shards`)."""
         self._documents: dict[bytes, bytes] = {}  # by hash
         self._missed_in_block: dict[bytes, int] = {}  # by hash: when `has` last found that nobody has it
         self._held: set[tuple[bytes, int]] = set()  # hashes that are here, with the size limit that they met
-        self._shards_of: dict[Opening, tuple[bytes, ...]] = {}
+        self._shards_of: dict[Opening, tuple[bytes, ...]] = {}  # the hashes of each update's shards
         self._busy_counts = Counter[bytes]()  # by hash: the attempts at which a validator did not answer
 
     def begin_round(self) -> None:
@@ -83,7 +95,7 @@ class Fetcher:
         """Return what `fetch` does; each step reads the same few documents, so they stay for the round."""
         if (data := self._documents.get(digest)) is None:
             data = self.fetch(digest)
-            if len(self._documents) < MOST_KEPT and len(data) <= LONGEST_KEPT:
+            if len(self._documents) < MAX_CACHED_DOCUMENTS and len(data) <= MAX_CACHED_BYTES:
                 self._documents[digest] = data
         return data
 
@@ -109,10 +121,12 @@ class Fetcher:
 
     def _offers(self, digest: bytes, at_most: int, author: int | None) -> Iterator[bytes]:
         """Yield unchecked answers from places 2 to 5; each request is sent only if those before it failed."""
+        # Place 2.
         for proposal_hash, proposal in tuple(self.proposed.values()):
             if proposal_hash == digest:
                 yield proposal
 
+        # Place 3. It is skipped for a hash that nobody had at an earlier attempt.
         own = self._chain.index
         validators = [index for index in self._chain.view.active_validators if index != own]
         first_peer = author
@@ -121,6 +135,7 @@ class Fetcher:
         if first_peer is not None and first_peer != own and digest not in self._missed_in_block:
             yield self.ask(first_peer, BLOB, digest, at_most)
 
+        # Place 4. The `crowd_factor` is above 1 only in a large federation.
         if self._chain.is_light(self._transport) and self._transport.crowd_factor > 1:
             is_any_busy = False
             for peer in validators:
@@ -133,6 +148,7 @@ class Fetcher:
                 if self._busy_counts[digest] % TRIES_BEFORE_ALL != 0:
                     return
 
+        # Place 5. ANYBODY tells each peer that all are asked.
         for peer, answer in self._transport.request_all(BLOB, digest + ANYBODY, own):
             if answer == digest:  # the peer has long bytes, and sends them only when asked alone
                 yield self.ask(peer, BLOB, digest, at_most)
@@ -155,11 +171,14 @@ class Fetcher:
                 self._blobs.put(data)
 
     def serve_blobs(self, _sender: int, question: bytes) -> bytes:
-        """Return the answer to a `blobs` request (`node.rounds.messages`)."""
+        """Answer a peer's `prefetch` with the blobs that are here, at most one for each possible member."""
         return answer_blobs(self._blobs, question, self._chain.config.capacity)
 
     def ask(self, peer: int, protocol: str, data: bytes, at_most: int) -> bytes:
-        """Return a peer's answer; nothing if the request fails or the answer exceeds `at_most` bytes."""
+        """Return a peer's answer to a request, whose kind is `protocol`, such as BLOB.
+
+        The answer is empty if the request fails, or if it would exceed `at_most` bytes.
+        """
         try:
             answer = self._transport.request(peer, protocol, data, self._chain.index)
         except LedgerFedError:
@@ -193,13 +212,14 @@ class Fetcher:
             return True
         if opening not in self._shards_of:
             self._shards_of[opening] = needed_shards(config, opening, self.fetch(digest))
+            # Listed as *loose*, they are deleted later unless a certified round holds them.
             self.shards.loose.note(self._shards_of[opening], self._chain.view.round)
         return self.shards.has_all(
             self._shards_of[opening], f"the update of node {opening.index}", opening.index
         )
 
     def round_input(self, evidence: RoundEvidence, held: Iterable[bytes]) -> RoundInput:
-        """Return all that `decide` needs to compute the round's outcome from this evidence.
+        """Return all that a validator needs to compute the round's outcome from this evidence.
 
         `held` are the hashes of the payloads to include. The shards of updates are pulled by `holds`.
 
@@ -214,21 +234,21 @@ class Fetcher:
             if not (self.shards.has_all(base.shards, "the model") and has_first):
                 raise PendingError("the model has not arrived yet")
         return RoundInput(
-            config,
-            base,
-            self.archive.reputations(config, view),
-            evidence,
-            {digest: self.fetch(digest, config.gates.max_payload_bytes) for digest in held},
-            self.archive.history(config, view),
-            view.faulted,
-            self.archive.earlier_models(config, view),
-            view.contract,
-            view.batch_of(view.round),
-            view.epoch.holders,
-            self.archive.last(view),
-            self.shards.get,
+            config=config,
+            base=base,
+            reputations=self.archive.reputations(config, view),
+            evidence=evidence,
+            payloads={digest: self.fetch(digest, config.gates.max_payload_bytes) for digest in held},
+            history=self.archive.history(config, view),  # recent updates, to recognise a copy
+            faulted=view.faulted,  # the members with a fault proven since the last certified round
+            earlier=self.archive.earlier_models(config, view),  # from which a stale update may start
+            contract=view.contract,  # its version
+            batch=view.batch_of(view.round),  # the number of the sum, if rounds add updates up
+            holders=view.epoch.holders,  # the committee's addresses, for secure aggregation
+            last=self.archive.last(view),  # the outcome of the last certified round
+            shard=self.shards.get,
         )
 
     def serve_blob(self, _sender: int, question: bytes) -> bytes:
-        """Return the answer to a `blob` request (`node.rounds.messages`)."""
+        """Answer a peer's request for one blob: its bytes, its hash alone (see place 5), or nothing."""
         return answer_blob(self.served, question)

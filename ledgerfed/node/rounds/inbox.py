@@ -19,6 +19,8 @@ from ledgerfed.protocol.evidence import RoundEvidence
 SMALL_BYTES: Final = 4096
 """Fragments up to this size are cached once decoded, which bounds the cache's memory."""
 _read_small: Final = lru_cache(maxsize=128)(RoundEvidence.from_bytes)
+_HEADER_BYTES, _BYTES_PER_MEMBER, _BYTES_PER_SCORE = 4096, 2048, 16
+"""The allowances from which `Inbox.max_evidence_bytes` is added up."""
 
 
 def read_evidence(data: bytes) -> RoundEvidence:
@@ -29,8 +31,11 @@ def read_evidence(data: bytes) -> RoundEvidence:
 class Inbox:
     """The notebooks of this round and the last, and the committee's proposals.
 
+    `chain` has the configuration in force and the contract's state (`view`), by which a notebook checks the
+    messages. The view's `opened_at` is a hash that identifies the round, even across forks of the chain.
+
     Attributes:
-        reading: is held while the notebook changes; another thread that reads the notebook must hold it too.
+        reading: a lock that is held while the notebook changes; another thread needs it to read the notebook.
         notebook: the verified messages of the current round.
         last_notebook: those of the round before, which may still prove a fault; None at the start.
         proposals: each committee member's newest proposal with its hash, by the member's index.
@@ -44,14 +49,14 @@ class Inbox:
         self.proposals: dict[int, tuple[bytes, RoundEvidence]] = {}
 
     def begin_round(self) -> None:
-        """Begin another round's notebook; keep the last one, as its outcome can still be challenged."""
+        """Begin another round's notebook; the node calls this when `chain` shows another round."""
         view = self._chain.view
-        earlier = self.last_notebook
-        self.last_notebook = self.notebook
-        if earlier is not None and earlier.view.opened_at == view.opened_at:
+        round_before = self.last_notebook
+        self.last_notebook = self.notebook  # its outcome can still be challenged with the proof of a fault
+        if round_before is not None and round_before.view.opened_at == view.opened_at:
             # The round before is back: its certificate was overturned, or the chain has changed branch.
-            self.notebook = earlier
-            earlier.follow(view)
+            self.notebook = round_before
+            round_before.follow(view)  # checks its messages again
         else:
             self.notebook = Notebook(self._chain.config, view)
         self.proposals = {}
@@ -62,5 +67,7 @@ class Inbox:
         It allows for a header, the pieces of each possible member, and each validator's score of each.
         """
         config = self._chain.config
-        members, scores = config.capacity, len(config.committee) * config.capacity
-        return 4096 + 2048 * members + 16 * scores + mode_of(config).extra_bytes(config)
+        max_members = config.capacity
+        max_scores = len(config.committee) * max_members
+        sum_bytes = mode_of(config).extra_bytes(config)  # what secure aggregation adds; otherwise 0
+        return _HEADER_BYTES + _BYTES_PER_MEMBER * max_members + _BYTES_PER_SCORE * max_scores + sum_bytes

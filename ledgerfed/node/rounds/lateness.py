@@ -1,7 +1,11 @@
-"""Says after an abort which members were late with their updates, and by how much.
+"""Reports after an aborted round which members were late with their updates, and by how much.
 
-Only validators hear the updates, so only they say it. An update is late if it is opened after this validator
-has given its scores, or after the round has ended.
+Members first commit to their updates by hash. Once these commitments are fixed on the chain (*sealed*), each
+member reveals its update by an *opening*. A validator waits some time for the openings, and then commits to
+its scores of those that have come. An update is late if its opening arrives after that, or after the round
+has ended. Only validators are sure to receive the openings, so only they report.
+
+The reports help an operator to find the slow member. They decide nothing.
 
 Internal: it may change in any release.
 """
@@ -20,52 +24,80 @@ from ledgerfed.node.rounds.reporting import Reporter
 
 @dataclass(slots=True)
 class _Arrivals:
-    """When a round's updates could be opened, when the wait ended, and when each was `opened`, by index."""
+    """When the openings of one round arrived here, in monotonic seconds.
+
+    Attributes:
+        notebook: the round's verified messages: `openings` by member, and `commitments` to scores by
+            validator. Its `view.round` is the round's number.
+        wait_began: when this node first knew the sealed commitments, and so could accept openings.
+        wait_ended: when it committed to its scores or the round ended; None while it waits.
+        arrived_at: when each opening was first seen, by member.
+        reported_as_arrived: for each member that was reported, whether its opening had come by then. So a
+            member is reported once as missing, and once more if its opening still arrives.
+    """
 
     notebook: Notebook
-    began: float
-    ended: float | None = None
-    opened: dict[int, float] = field(default_factory=dict)
-    told: dict[int, bool] = field(default_factory=dict)
+    wait_began: float
+    wait_ended: float | None = None
+    arrived_at: dict[int, float] = field(default_factory=dict)
+    reported_as_arrived: dict[int, bool] = field(default_factory=dict)
 
 
 class Lateness:
-    """Follows the openings of this round and the last."""
+    """Times the openings of the last two sealed rounds, since a late one may come after its round's end.
+
+    Args:
+        chain: has this node's index and the contract's state (`view`).
+        inbox: has the notebook of the present round.
+        reporter: writes the node's log.
+        clock: returns monotonic seconds.
+    """
 
     def __init__(
         self, chain: ChainView, inbox: Inbox, reporter: Reporter, clock: Callable[[], float] = time.monotonic
     ) -> None:
-        self._chain, self._inbox, self._reporter, self._clock = chain, inbox, reporter, clock
+        self._chain = chain
+        self._inbox = inbox
+        self._reporter = reporter
+        self._clock = clock
         self._rounds: list[_Arrivals] = []
 
     def look(self) -> None:
-        """Note what has come since the last step, and report the late members of an aborted round."""
-        chain, notebook, now = self._chain, self._inbox.notebook, self._clock()
+        """Note what has come since the node's last step, and report the late members of an aborted round."""
+        chain, current_notebook, now = self._chain, self._inbox.notebook, self._clock()
         if not chain.is_validator:
             return
-        may_open = notebook.sealed is not None and chain.view.seal is not None
-        if may_open and all(one.notebook is not notebook for one in self._rounds):
-            self._rounds = [*self._rounds[-1:], _Arrivals(notebook, now)]
-        for arrivals in self._rounds:
-            own = arrivals.notebook
-            if arrivals.ended is None and (own is not notebook or chain.index in own.commitments):
-                arrivals.ended = now
-            arrivals.opened |= dict.fromkeys(own.openings.keys() - arrivals.opened.keys(), now)
-            if chain.view.aborted and chain.view.aborted[-1].round == own.view.round:
-                self._report(arrivals, now)
+        accepts_openings = current_notebook.sealed is not None and chain.view.seal is not None
+        if accepts_openings and all(arrivals.notebook is not current_notebook for arrivals in self._rounds):
+            self._rounds = [*self._rounds[-1:], _Arrivals(current_notebook, wait_began=now)]
 
-    def _report(self, arrivals: _Arrivals, now: float) -> None:
-        ended, number = arrivals.ended or now, arrivals.notebook.view.round
-        for member in sorted(arrivals.notebook.effective_leaves()):
-            opened = arrivals.opened.get(member)
-            if (opened is not None and opened < ended) or arrivals.told.get(member) == (opened is not None):
+        for arrivals in self._rounds:
+            notebook = arrivals.notebook
+            is_round_over = notebook is not current_notebook
+            has_scored = chain.index in notebook.commitments
+            if arrivals.wait_ended is None and (is_round_over or has_scored):
+                arrivals.wait_ended = now
+            for member in notebook.openings:
+                arrivals.arrived_at.setdefault(member, now)
+            aborts = chain.view.aborted  # those since the last certified round
+            if aborts and aborts[-1].round == notebook.view.round:
+                self._report_late_members(arrivals, now)
+
+    def _report_late_members(self, arrivals: _Arrivals, now: float) -> None:
+        wait_ended = arrivals.wait_ended or now
+        round_number = arrivals.notebook.view.round
+        committed_members = sorted(arrivals.notebook.effective_leaves())  # a *leaf* is such a commitment
+        for member in committed_members:
+            arrived_at = arrivals.arrived_at.get(member)
+            has_arrived = arrived_at is not None
+            was_in_time = arrived_at is not None and arrived_at < wait_ended
+            if was_in_time or arrivals.reported_as_arrived.get(member) == has_arrived:
                 continue
-            arrivals.told[member] = opened is not None
-            how = (
-                f"had not arrived here after {now - arrivals.began:.0f} s"
-                if opened is None
-                else f"arrived here {opened - ended:.0f} s too late"
-            )
-            waited = f"the validators waited for {ended - arrivals.began:.0f} s"
-            said = f"aborted: the update of {self._chain.name(member)} {how}; {waited}"
-            self._reporter.report("late", said, round_number=number)
+            arrivals.reported_as_arrived[member] = has_arrived
+            if arrived_at is None:
+                how_late = f"had not arrived here after {now - arrivals.wait_began:.0f} s"
+            else:
+                how_late = f"arrived here {arrived_at - wait_ended:.0f} s too late"
+            waited = f"the validators waited for {wait_ended - arrivals.wait_began:.0f} s"
+            detail = f"aborted: the update of {self._chain.name(member)} {how_late}; {waited}"
+            self._reporter.report("late", detail, round_number=round_number)

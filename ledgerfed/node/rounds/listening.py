@@ -3,7 +3,9 @@
 A round's *evidence* is its signed messages: the members' commitments to their updates (*leaves*), the
 *openings* that reveal them, and the validators' scores. It arrives in *fragments*, or whole as a committee
 member's *proposal*. The inbox's *notebook* verifies each piece. An update's bytes, its *payload*, come in a
-message of their own, and are stored once the opening has their hash.
+message of their own, and are stored once the opening has their hash. Committee members also send *receipts*
+for leaves, and their *signatures* of the outcome. A round is open until the Merkle root of its leaves is
+written to the chain, which *seals* it.
 
 A peer may read the chain sooner than this node. So a message of a round that has not begun here waits for it,
 and a payload for its opening. Each sender has its own limited room, so that nobody can fill the memory.
@@ -43,7 +45,17 @@ if TYPE_CHECKING:
 
 
 class Listener:
-    """Fills the inbox from the network."""
+    """Fills the inbox from the network. The node calls `listen` at each step.
+
+    Args:
+        chain: has this node's index, the configuration and the contract's state (`view`). The view's
+            `opened_at` is a hash that identifies the round, even across forks of the chain.
+        inbox: has the notebooks of this round and the last, and the proposals. `reading` is their lock.
+        publisher: sends this node's messages, and knows when a message or request is due again.
+        fetcher: sends a request to one peer.
+        transport: has the messages that have arrived, by topic.
+        blobs: the node's store of bytes by hash, from which peers can fetch.
+    """
 
     def __init__(
         self,
@@ -60,6 +72,7 @@ class Listener:
         self._fetcher = fetcher
         self._transport = transport
         self._blobs = blobs
+        # Messages of a round that has not begun here, each after its size.
         self._early: defaultdict[int, Newest[Message]] = defaultdict(Newest)  # by sender
         self._early_round = b""  # identifies the round in which the early messages came
         self._payloads: dict[int, bytes] = {}  # each sender's newest, until its opening is here
@@ -79,11 +92,12 @@ class Listener:
             for topic in TOPICS:
                 messages += self._transport.receive(topic, own)
             for message in messages:
+                # A payload has a size limit of its own.
                 if message.topic == PAYLOAD or len(message.data) <= inbox.max_evidence_bytes():
                     with suppress(InvalidValueError):
                         handlers[message.topic](message)
             self._store_payloads()
-        self._publisher.repeat_if_asked()
+        self._publisher.repeat_if_asked()  # for peers that have just started, and missed this node's messages
 
     def find_sealed_set(self) -> None:
         """Request the round's evidence if it is time to reveal updates, and the sealed leaves are unknown.
@@ -91,7 +105,9 @@ class Listener:
         The chain has only their root. A node that was away needs them to open its update and to score
         others', and the member that sealed them may be away now.
         """
-        if self._inbox.notebook.sealed is None and self._chain.head >= self._chain.view.end:
+        # Until block `end`, a member that was left out of the seal can still add its leaf.
+        is_time_to_reveal = self._chain.head >= self._chain.view.end
+        if self._inbox.notebook.sealed is None and is_time_to_reveal:
             self.find_missing("question for the sealed set")
 
     def find_missing(self, key: str) -> None:
@@ -110,17 +126,20 @@ class Listener:
             if answer:
                 with suppress(InvalidValueError):
                     self._inbox.notebook.merge(read_evidence(answer), peer)
+            # A *light* node, one outside the committee, stops asking once it has the sealed leaves.
             if chain.is_light(self._transport) and self._inbox.notebook.sealed is not None:
                 return
 
     def serve_held(self, _sender: int, opened_at: bytes) -> bytes:
-        """Return this node's evidence of the round; nothing before the leaves are sealed."""
+        """Answer a peer's `ask_validators` with this node's evidence of the round that opened at `opened_at`.
+
+        The answer is empty for another round, and before the seal. Any thread may call this.
+        """
         with self._inbox.reading:
             view, evidence = self._inbox.notebook.view, self._inbox.notebook.evidence()
-        is_this_round = view.phase is not Phase.OPEN and view.opened_at == opened_at
-        return (
-            evidence.to_bytes() if is_this_round else b""
-        )  # encoding takes long: the node goes on meanwhile
+        if view.phase is Phase.OPEN or view.opened_at != opened_at:
+            return b""
+        return evidence.to_bytes()  # outside the lock: encoding takes long, and the node goes on meanwhile
 
     def _release_early_messages(self) -> list[Message]:
         """Return the early messages when another round has begun."""
@@ -131,13 +150,14 @@ class Listener:
 
     def _keep_early(self, message: Message) -> None:
         """Keep a message for a round that has yet to begin here, once; a sender's oldest ones give way."""
-        capacity = self._chain.config.capacity
-        most_bytes = 2 * self._inbox.max_evidence_bytes()
+        capacity = self._chain.config.capacity  # the greatest possible number of members
+        max_bytes = 2 * self._inbox.max_evidence_bytes()
         if message.sender >= capacity:
             return
         waiting = self._early[message.sender]
         if all(message != earlier for _, earlier in waiting):
-            waiting.keep(len(message.data), message, capacity + MAX_WAITING, most_bytes)
+            max_messages = capacity + MAX_WAITING  # a receipt for each member, and the sender's fragments
+            waiting.keep(len(message.data), message, max_messages, max_bytes)
 
     def _decode_fragment(self, message: Message) -> RoundEvidence:
         """Return the evidence in a message, and keep the message if its round may be yet to come."""
@@ -161,6 +181,7 @@ class Listener:
             self._inbox.last_notebook.merge(fragment, message.sender)
 
     def _take_payload(self, message: Message) -> None:
+        """Keep a possible member's payload in memory, if it is within the size limit, until it is opened."""
         config = self._chain.config
         if message.sender < config.capacity and len(message.data) <= config.gates.max_payload_bytes:
             self._payloads[message.sender] = message.data
@@ -180,4 +201,4 @@ class Listener:
         if message.sender in view.active_validators and proposal.opened_at == view.opened_at:
             digest = keccak(message.data)
             self._inbox.proposals[message.sender] = digest, proposal
-            self._fetcher.proposed[message.sender] = digest, message.data
+            self._fetcher.proposed[message.sender] = digest, message.data  # to be found by hash if certified

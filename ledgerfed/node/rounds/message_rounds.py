@@ -1,15 +1,22 @@
-"""A node's part in a plan of messages (`protocol.messages`). Its task writes them, and this sends them.
+"""Runs a node's rounds for a task whose members exchange messages instead of model updates.
+
+Such a task, like the private linkage of records, has a *plan*: a fixed list of steps. In each round every
+member sends its message for the next step, where it would otherwise send an update. It commits to the message
+by hash, and reveals it once the commitments are fixed on the chain (*sealed*). A certified round completes
+the step, and an aborted one is repeated. A long message names further *parts* by hash, which peers pull. A
+member that takes no part in a step sends a *refusal*. The task writes the messages, and this file sends them.
 
 Rules:
-1. a member writes its message of a step only when it has all earlier ones, with their parts. So what is
-   certified and stays with its sender holds the plan up, until that member is removed;
-2. a message is written beside the agent, and is on the disk before the node commits to it. Every further
-   round of the same step carries the same bytes;
-3. an *irreplaceable* message, such as one with noise, is never followed by another of its step. A node that
+1. A member writes its message of a step only when it has all earlier ones, with their parts. So a member that
+   withholds the parts of a certified message holds the plan up, until it is removed.
+2. A message is written in the background, and is on the disk before the node commits to it. Every further
+   round of the same step carries the same bytes.
+3. An *irreplaceable* message, such as one with noise, is never followed by another of its step. A node that
    has none on its disk sends a refusal if it was restored from a backup: only the others could tell it what
-   the lost node has sent, and they may lie;
-4. a directory that was copied by hand does not know that it is old. Such a message leaves only after a seal,
-   so that node refuses if the chain has a sealed round of the step, or more steps than the model has.
+   the lost node has sent, and they may lie.
+4. A node whose directory was copied by hand does not know that it is old. But a message leaves only after a
+   seal. So a node without its irreplaceable message also refuses if a sealed round of the step was aborted,
+   or if the chain's number of certified rounds is not the number of steps that the node has read.
 
 Internal: it may change in any release.
 """
@@ -42,15 +49,20 @@ from ledgerfed.protocol.transcript import Phase
 IN_DOUBT: Final = (
     "its node was restored from a backup, and may have sent another message for this step before"
 )
+"""The text of the refusal of rules 3 and 4."""
 RETRY_SECONDS: Final = 10.0
 """The pause after a failure that a member can mend, such as a table that cannot be read."""
 COMPLETE: Final = Awaited("the plan is complete, and asks for no further message")
+"""`Awaited` is a text that marks a reason for sending nothing as no fault of the member."""
 HALTED: Final = "the plan is halted, since its proposer has left; close the study"
 _Result = TypeVar("_Result")
 
 
 class Correspondent(Protocol):
-    """A member's side of a plan of messages. Its methods run in threads beside the node's agent."""
+    """A member's side of a plan of messages. Its methods run in threads beside the node's agent.
+
+    A `log` has the plan, and all members' messages in the steps that are certified. Steps count from 0.
+    """
 
     def compose(self, log: MessageLog, /) -> Content:
         """Return the member's message for the step that follows those in the `log`.
@@ -97,11 +109,15 @@ class SentMessages:
 
 
 class _Job(Generic[_Result]):
-    """Work that is done once for each step, and repeated after a pause while it raises a LedgerFedError."""
+    """Work that is done once for each step, and repeated after a pause while it raises a LedgerFedError.
+
+    Attributes:
+        failure: the error of the last attempt that has ended; None if it succeeded, or none has ended.
+    """
 
     def __init__(self, work: Work) -> None:
-        self._work = work
-        self._step: int | None = None
+        self._work = work  # starts a job in the background, and has the clock
+        self._step: int | None = None  # the step that `_future` is for
         self._future: Future[_Result] | None = None
         self._retry_at: float | None = None
         self.failure: LedgerFedError | None = None
@@ -126,118 +142,153 @@ class _Job(Generic[_Result]):
 
 
 class MessageRounds(NodeTask):
-    """The `NodeTask` that sends what a member's `correspondent` writes, and keeps it as `sent`.
+    """The task that a node's agent runs for a plan of messages; the agent calls its methods again and again.
 
-    It `is_restored` if the member's approval comes from a backup; a later backup marks the node's journal.
+    The rounds are those that otherwise add up the members' totals, so their words appear here. A *batch* is
+    the sum that is due, here the step. The configuration's *roster* gives each member a *size*, which is 0
+    for one that has left or only reads. And the global "model" only records the certified messages.
+
+    Args:
+        node: the node's shared parts. `chain` has the configuration and the contract's state (`view`),
+            `fetcher.shards` pulls parts from peers, and `reporter` writes the log; its `note` drops repeats.
+        correspondent: writes the member's messages, and keeps its results.
+        sent: the messages that the member has committed to.
+        is_restored: whether the member's approval of the study comes from a backup. A backup that was made
+            after the study began leaves its mark in the node's journal instead.
     """
 
     def __init__(
         self, node: NodeContext, correspondent: Correspondent, sent: SentMessages, *, is_restored: bool
     ) -> None:
-        self._node, self._correspondent, self._sent = node, correspondent, sent
+        self._node = node
+        self._correspondent = correspondent
+        self._sent = sent
         self._is_restored = is_restored
         self._batches = Batches(node.chain, node.archive)
         self._composing: _Job[Content] = _Job(node.work)
         self._recording: _Job[None] = _Job(node.work)
-        self._read: tuple[object, MessageLog] | None = None
-        self._is_recorded = False
+        self._cached_log: tuple[object, MessageLog] | None = None  # after the model and roster that it is for
+        self._is_recorded = False  # whether the results of all certified steps are kept
 
     def follow(self) -> None:
         """Pull the parts of certified messages, and let the task keep its results."""
         node = self._node
-        node.reporter.report_queued()
+        node.reporter.report_queued()  # the reports of background threads
         self._is_recorded = False
         try:
-            log = self._log()
+            log = self._read_log()
         except NotFoundError:  # `may_send` reports it
             return
-        lacking = self._lacking_sender(log)
+        awaited_sender = self._pull_parts(log)
         for line in node.fetcher.shards.progress():
             node.reporter.report("note", line)
-        # The message goes first: recording depends on the member's data, and must not delay it.
-        if lacking is not None or self._is_composing(log) or not node.chain.config.size_of(node.index):
-            self._is_recorded = lacking is None and not node.chain.config.size_of(node.index)
+        if awaited_sender is not None:
             return
-        done = self._recording.poll(len(log.steps), partial(self._correspondent.record, log))
-        self._is_recorded = done is not None
+        # The message goes first: recording depends on the member's data, and must not delay it.
+        if self._is_composing(log) or not self._takes_part():
+            self._is_recorded = not self._takes_part()  # then there is nothing to record
+            return
+        recorded = self._recording.poll(len(log.steps), partial(self._correspondent.record, log))
+        self._is_recorded = recorded is not None
         if (failure := self._recording.failure) is not None:
             node.reporter.note("note", f"the results cannot be kept yet: {failure}", EVER)
 
     def may_send(self) -> bool:
+        """Return whether the member's message is ready; if not, log the reason, once while the node runs."""
         try:
-            why = self._why_not_ready()
+            reason = self._why_not_ready()
         except NotFoundError as error:
             self._node.reporter.note("wait", str(error))
             return False
-        if why is not None:
-            self._node.reporter.note(NO_UPDATE, why, EVER)
-        return why is None
+        if reason is not None:
+            self._node.reporter.note(NO_UPDATE, reason, EVER)
+        return reason is None
 
     def news(self) -> object:
+        """Return the hash that names the due step; to the agent, a new value is a reason for a round."""
         return self._batches.current().name
 
     def is_finished(self) -> bool:
+        """Return whether all steps of the plan are certified."""
         return self._batches.are_over()
 
     def has_more_to_tell(self) -> bool:
+        """Return whether results are still to be kept; the node waits for that after its last round."""
         return not self._is_recorded
 
     def update(self, start: RoundStart) -> Entry:
-        """Return the entry with the member's message, which is on the disk from now on (rule 2)."""
+        """Return the member's message in the form of an update. It is on the disk from now on (rule 2).
+
+        Raises:
+            InvalidValueError: the message is not ready; the text says why.
+        """
         del start  # it may name an older model; a step waits for the one in force
-        if why := self._why_not_ready():
-            raise InvalidValueError(why)
-        log, batch = self._log(), self._batches.current()
+        if reason := self._why_not_ready():
+            raise InvalidValueError(reason)
+        log, batch = self._read_log(), self._batches.current()
         step = len(log.steps)
         message = self._sent.load(step)
         if message is None:
-            content = self._content(log)
-            assert content is not None
-            message = content.message()
+            content = self._poll_content(log)
+            assert content is not None  # or the message would not be ready
+            message = content.message()  # the same, with the parts' hashes in place of the parts
             for part in content.parts:
-                self._node.ports.blobs.put(part)
+                self._node.ports.blobs.put(part)  # the store from which peers pull
             self._sent.store(step, message)
             if message.refusal:
-                said = f"this member sends nothing in the step {log.plan.steps[step]!r}: {message.refusal}"
-                self._node.reporter.report("note", said)
+                detail = f"this member sends nothing in the step {log.plan.steps[step]!r}: {message.refusal}"
+                self._node.reporter.report("note", detail)
+        # `batch.before` has the model and configuration with which the step begins.
         return Entry(
             base_model=batch.before.base.hash(),
             n_samples=batch.before.config.size_of(self._node.index),
-            terms=batch.name,
-            votes=(),
+            terms=batch.name,  # binds the message to this step
+            votes=(),  # numbers of which other tasks take medians
             public=message.to_bytes(),
         )
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
-        del index
+        """Return, in place of scores, whether each member's message is valid, invalid or absent.
+
+        `given` has the round's messages, and `held` are the members whose messages have arrived here.
+        """
+        del index  # every validator judges alike
         return open_receipts(given, held)
 
     def close(self) -> None:
+        """End the pulls of parts."""
         self._node.fetcher.shards.close()
 
-    def _log(self) -> MessageLog:
-        """Return the certified messages; NotFoundError: a document has not arrived."""
+    def _takes_part(self) -> bool:
+        """Return whether this member has a size in the roster, and so sends messages."""
+        return bool(self._node.chain.config.size_of(self._node.index))
+
+    def _read_log(self) -> MessageLog:
+        """Return the certified messages; NotFoundError: a document has not arrived.
+
+        `len(log.steps)` is the step that is due, and `log.present` are the members that have not left.
+        """
         node = self._node
         view, config = node.chain.view, node.chain.config
-        standing = view.model, config.roster
-        if self._read is None or self._read[0] != standing:
+        inputs = view.model, config.roster
+        if self._cached_log is None or self._cached_log[0] != inputs:
             log = read_log(config, view.federation, node.archive.base_model(view), node.fetcher.fetch)
-            self._read = standing, replace(log, read_part=self._read_part)
-        return self._read[1]
+            self._cached_log = inputs, replace(log, read_part=self._read_part)
+        return self._cached_log[1]
 
     def _read_part(self, digest: bytes) -> bytes:
         return bytes(self._node.fetcher.shards.get(digest))
 
-    def _lacking_sender(self, log: MessageLog) -> int | None:
-        """Pull all parts, and return a present member whose message is not whole here (rule 1)."""
-        lacking = []
+    def _pull_parts(self, log: MessageLog) -> int | None:
+        """Pull all missing parts, and return the first present member whose message lacks some (rule 1)."""
+        awaited_senders = []
         for step, member, message in log.messages():
             if not message.parts or member not in log.present:
                 continue
-            what = f"the message {log.plan.steps[step]!r} of {self._node.chain.name(member)}"
-            if not self._node.fetcher.shards.has_all(message.parts, what, member):
-                lacking.append(member)
-        return lacking[0] if lacking else None
+            label = f"the message {log.plan.steps[step]!r} of {self._node.chain.name(member)}"
+            if not self._node.fetcher.shards.has_all(message.parts, label, member):  # starts the pull
+                awaited_senders.append(member)
+        return awaited_senders[0] if awaited_senders else None
 
     def _is_composing(self, log: MessageLog) -> bool:
         """Return whether the member is about to send a message that it has not stored yet."""
@@ -246,33 +297,35 @@ class MessageRounds(NodeTask):
 
     def _why_not_ready(self) -> str | None:
         """Return why the member cannot send now, None if it can; start on its message if that is due."""
-        log, node = self._log(), self._node
-        if not node.chain.config.size_of(node.index):
+        log, node = self._read_log(), self._node
+        if not self._takes_part():
             return NO_SIZE
         if log.is_complete:
             return COMPLETE
-        if PROPOSER not in log.present:
+        if PROPOSER not in log.present:  # the member that proposed the study; the plan survives any other
             return HALTED
         step = len(log.steps)
-        if (sender := self._lacking_sender(log)) is not None:
+        if (sender := self._pull_parts(log)) is not None:
             return Awaited(f"this member waits for the parts of a message of {node.chain.name(sender)}")
-        if self._sent.load(step) is not None or self._content(log) is not None:
+        if self._sent.load(step) is not None or self._poll_content(log) is not None:
             return None
         if (failure := self._composing.failure) is not None:
             return f"this member cannot write its message for the step {log.plan.steps[step]!r}: {failure}"
         return Awaited(f"this member is writing its message for the step {log.plan.steps[step]!r}")
 
-    def _content(self, log: MessageLog) -> Content | None:
-        """Return what the member would send first in the step that is due; None while it is being written."""
+    def _poll_content(self, log: MessageLog) -> Content | None:
+        """Start to write the due step's message, which is not stored yet; return it once it is written."""
         step = len(log.steps)
         if self._correspondent.is_irreplaceable(step) and self._may_have_sent(step):
             return Content.refusing(IN_DOUBT)
-        done = self._composing.poll(step, partial(self._correspondent.compose, log))
-        return None if done is None else done.result()
+        composed = self._composing.poll(step, partial(self._correspondent.compose, log))
+        return None if composed is None else composed.result()
 
     def _may_have_sent(self, step: int) -> bool:
         """Return whether a message of this step may have left, although none is stored (rules 3 and 4)."""
-        if self._is_restored or self._node.signing.restored() is not None:
+        if self._is_restored or self._node.signing.restored() is not None:  # the journal's mark
             return True
         view = self._node.chain.view
-        return len(view.certified) != step or any(abort.phase != Phase.OPEN for abort in view.aborted)
+        # `aborted` has the rounds since the last certified one. A round is open until its seal.
+        was_sealed_before = any(abort.phase != Phase.OPEN for abort in view.aborted)
+        return len(view.certified) != step or was_sealed_before

@@ -1,36 +1,17 @@
-"""The messages between nodes: their topics, and the two that have a format of their own.
+"""The names of the messages between nodes, and the two messages that have a format of their own.
 
-A member commits to its update by a signed hash, its *leaf*, for which it gets a *receipt*. Later it reveals
-the update by an *opening* and the update's bytes, the *payload*. Validators send *commitments* to their
-scores, and then *reveals*. The *transcript* is the contract's running hash over its state changes.
-Rules:
-- everything that may become evidence (leaves, openings, commitments, reveals) is sent as a fragment of the
-  round's evidence document, so there is one format and one merge; a relayer's proposal is the whole document;
-- a `payload` message is the payload of the leaf that the sender opens next, so that nobody has to request it;
-- documents, and payloads that a node has missed, are requested by hash (`blob`); the answer is the bytes or
-  nothing. With ANYBODY after the hash the request goes to all peers at once: a peer that has more than
-  SHORT_BYTES answers with the hash alone, and one such peer is then asked for the bytes;
-- a `blobs` request is many hashes. The answer has the bytes of those that the peer holds, each after its
-  length in four bytes, up to BATCH_BYTES;
-- a `word` request holds the ledger's transcript as the asker sees it. A peer that sees the same transcript
-  answers with what it knows that the asker has signed in this round: a fragment, then receipts and
-  certificates, one a line;
-- a `held` request names a round by the transcript at which it opened; the answer is the validator's evidence
-  of that round, once its leaves are sealed;
-- a `settled` message is the 32-byte transcript that is final on the sending validator's chain
-  (`node.rounds.witnesses`);
-- a `statement` message is the hash of the member's statement and a secret, which together hash to the salt of
-  its opened leaf (`node.rounds.statements`);
-- a `bulletin` message is a member's federation file (`membership.announcements`), a `ballot` message its
-  votes (`membership.ballot_box`), and an `inquiry` asks the others to publish both again;
-- with hidden updates, a `share` request is a `ShareRequest`, and the answer the holder's share under HPKE. A
-  `vote` message is a holder's signature of a roster, and a `part` message its share of the sum;
-- the shards of models and updates are requested as `blob`s (`node.rounds.shards`), and a `pace` message
-  says how long the sender's training and scoring take (`node.rounds.pacing`);
-- an `attendance` message says in one word whether the sender can send an update
-  (`runtime.health.attendance`), and a `welcome` says the same to a member that has started;
-- a `refit` message is the transcript at which the round opened that the sender asks for;
-- a receipt and a certificate signature are each a `Statement`, in the bytes below.
+A node *publishes* a message under a topic, or sends a *request* to a peer and gets an answer. Each name below
+says what its message holds. In a round:
+
+1. each member commits to its update by a signed hash, its *leaf*, and gets a *receipt* for it from the
+   committee. The Merkle root of the leaves goes on the chain, which *seals* the round;
+2. each member reveals its update by an *opening*, which has the hash of the update's bytes, the *payload*;
+3. the validators send *commitments* to their scores of the updates, and then *reveals* with the scores;
+4. a validator proposes the round's *evidence*: all leaves, openings, commitments and reveals. Each validator
+   computes the outcome from it and signs that. A quorum's signatures are the *certificate*.
+
+The *transcript* is the contract's running hash over its state changes; nodes compare it to find out whether
+they see the same history. Bytes that are stored and requested by their hash are a *blob*.
 """
 
 from __future__ import annotations
@@ -41,24 +22,71 @@ from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.hashing import Hash, MemberIndex, Signature, require_range
 from ledgerfed.transport.in_process import ASIDE
 
-EVIDENCE, PROPOSAL, RECEIPT, SIGNATURE = "evidence", "proposal", "receipt", "signature"
+# The topics of every round.
+EVIDENCE = "evidence"
+"""Leaves, openings, commitments or reveals, as a *fragment*: the evidence document with only these pieces.
+
+So there is one format and one way to merge."""
 PAYLOAD = "payload"
+"""The payload of the leaf that the sender opens next, so that nobody has to request it."""
+PROPOSAL = "proposal"
+"""The whole evidence document, from which the sender proposes to decide the round."""
+RECEIPT = "receipt"
+"""A `Statement` that acknowledges a leaf."""
+SIGNATURE = "signature"
+"""A `Statement` that signs an outcome, for the certificate."""
 TOPICS = (EVIDENCE, PAYLOAD, PROPOSAL, RECEIPT, SIGNATURE)
-"""The topics a node subscribes to, processed in this order."""
+"""The topics that fill a node's inbox, processed in this order."""
 SETTLED = "settled"
+"""The 32-byte transcript that is final on the sending validator's chain. It confirms a seal or a change of
+members to nodes whose own chain endpoint could have made that up."""
 STATEMENT = "statement"
-BALLOT, INQUIRY = f"{ASIDE}ballot", f"{ASIDE}inquiry"
-PACE, ATTENDANCE, REFIT = f"{ASIDE}pace", f"{ASIDE}attendance", f"{ASIDE}refit"
-WELCOME = f"{ASIDE}welcome"
-BLOB, WORD, HELD = "blob", "word", "held"
-SHARE, VOTE, PART = "share", "vote", "part"
+"""The hash of a document that the member has signed, and a secret. Together they hash to the salt of its
+opened leaf, which ties the document to the update. It has nothing to do with the class `Statement`."""
+
+# The requests of every round.
+BLOB = "blob"
+"""A hash, such as that of a model, of a payload that the asker has missed, or of a part (*shard*) of either.
+The answer is the bytes, or nothing."""
+ANYBODY = b"?"
+"""Follows the hash in a `blob` request that goes to all peers at once."""
+SHORT_BYTES = 2048
+"""The longest blob with which a peer answers such a request, since it would come from every peer. For a
+longer one it answers with the hash alone, and one such peer is then asked for the bytes."""
 BLOBS = "blobs"
+"""Many hashes. The answer has those blobs that the peer holds, each after its length in four bytes."""
 BATCH_BYTES = 1 << 21
 """Bounds the answer to a `blobs` request."""
-ANYBODY = b"?"
-"""Follows the hash in a `blob` request that goes to all peers."""
-SHORT_BYTES = 2048
-"""The longest document with which a peer answers such a request; a longer one would come from every peer."""
+HELD = "held"
+"""The transcript at which a round opened. The answer is the validator's evidence of it, once it is sealed."""
+WORD = "word"
+"""The transcript as the asker sees it; a node that starts asks so, lest it contradict what it has signed.
+
+A peer that sees the same transcript answers with what it knows that the asker has signed in this round: a
+fragment, then receipts and signatures of outcomes, one a line."""
+
+# Under secure aggregation, members split their updates into secret shares for the committee, the *holders*.
+SHARE = "share"
+"""A request, in the form of a `ShareRequest`. The answer is the holder's share, encrypted with HPKE."""
+VOTE = "vote"
+"""A holder's signature of the *roster*, the list of the members whose updates are in the sum."""
+PART = "part"
+"""A holder's share of the sum."""
+
+# Topics beside the rounds. With the prefix ASIDE, a message that is still waiting does not count as unread,
+# which matters for the answer to `word`.
+BALLOT = f"{ASIDE}ballot"
+"""A member's votes on changes of the federation."""
+INQUIRY = f"{ASIDE}inquiry"
+"""Asks the others to publish their ballots again, and their federation files (the topic `bulletin`)."""
+PACE = f"{ASIDE}pace"
+"""How long the sender's training and scoring take, so that the others know how long to wait."""
+ATTENDANCE = f"{ASIDE}attendance"
+"""One word that says whether the sender can send an update."""
+WELCOME = f"{ASIDE}welcome"
+"""The same word, for a member that has just started."""
+REFIT = f"{ASIDE}refit"
+"""Asks the others for a new fit of a risk model; it begins with the transcript at which the round opened."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +119,7 @@ class ShareRequest(Document):
 
     Attributes:
         index: the member that asks, the holder.
-        terms: the hash that names the sum for which the key is signed.
+        terms: the hash of the public parameters of one sum; the key is signed for that sum only.
         key: the public key under which the shares are to be encrypted.
         wanted: the members whose shares it asks for.
         signature: the holder's signature of the key.
