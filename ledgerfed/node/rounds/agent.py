@@ -165,7 +165,7 @@ class NodeAgent:
         Parameters
         ----------
         last_round : int, optional
-            After this round the node only follows the ledger, and takes part in no further round.
+            The node takes part in no round after this one, but still reads ledger and messages.
 
         Returns
         -------
@@ -213,7 +213,7 @@ class NodeAgent:
             True if an empty block before the window's end gives the node nothing to do.
         """
         view = self.view
-        # In these two phases, `end` is the last block for an objection, and the phase's window follows it.
+        # While sealed or open, `end` is the last block for an objection, and the phase's window follows it.
         may_object = view.phase is not Phase.SCORED and view.block < view.end
         is_left_out = view.phase is Phase.SEALED and not self._trainer.is_included()
         return may_object and not is_left_out and self.is_content()
