@@ -37,7 +37,7 @@ from ledgerfed.audit.results import (
 from ledgerfed.audit.results.study_curves import LogRank
 from ledgerfed.audit.results.study_differences import with_differences
 from ledgerfed.audit.results.study_guards import redacted_terms, why_curve_is_redacted, why_withheld
-from ledgerfed.audit.results.study_incidence import as_estimated
+from ledgerfed.audit.results.study_incidence import add_incidence
 from ledgerfed.audit.results.study_model import note_inputs
 from ledgerfed.audit.results.study_parts import Part, flow_of
 from ledgerfed.audit.results.study_sites import add_summaries, site_notes, site_parts
@@ -263,7 +263,7 @@ def _fill_curves(empty: AnalysisResult, analysis: Curves, plan: AnalysisPlan) ->
         sizes = [at_risk[0] for at_risk in table["at_risk"]]
         table, plan, empty_levels = _drop_empty_groups(table, plan, analysis.by, sizes)
     if "blocks" in table:  # with weights or a competing event, the estimate is computed here from their sums
-        table = as_estimated(analysis, table)
+        table = add_incidence(analysis, table)
 
     rows = tuple(study_curves.make_rows(analysis, table, plan))
     notes = list(study_curves.make_notes(analysis, table, plan))

@@ -1,5 +1,9 @@
 """Tables of results as CSV, in which no text of a user becomes a formula, and safe names for their files.
 
+Results hold texts that users chose, such as the names of analyses, columns and levels. A spreadsheet runs a
+cell that starts like a formula, so such a text gets an apostrophe in front (a guard against CSV injection).
+And an analysis's name becomes that of a file, so it must not hold a path or name a device.
+
 Internal: it may change in any release.
 """
 
@@ -13,14 +17,17 @@ from typing import Final, Protocol
 
 from ledgerfed.display.text import in_cell
 
-_LONGEST: Final = 60
+_LONGEST_STEM: Final = 60
 """Letters of a file's name; at four bytes each, every file system takes them."""
-_DEVICES: Final = {"con", "prn", "aux", "nul", *(f"{port}{k}" for port in ("com", "lpt") for k in range(10))}
+_DEVICES: Final = {
+    *("con", "prn", "aux", "nul"),
+    *(f"{port}{digit}" for port in ("com", "lpt") for digit in range(10)),
+}
 """Names that Windows keeps for devices, whatever ending follows."""
 
 
 class OwnId(str):
-    """An id from the member's own table, which its reader has found to be no formula.
+    """A row's id from the member's own data, which was found to be no formula when that was read.
 
     A CSV file has it unchanged, so that it joins that table again: a telephone number keeps its plus sign.
     """
@@ -29,7 +36,7 @@ class OwnId(str):
 
 
 class Tabular(Protocol):
-    """Rows under a header."""
+    """Any table with the names of its columns, and rows that have a cell for each."""
 
     @property
     def header(self) -> Sequence[str]: ...
@@ -48,19 +55,26 @@ def csv_of(table: Tabular) -> str:
 
 
 def _escape_cell(cell: object) -> object:
-    """Return a cell that no spreadsheet runs as a formula."""
-    return in_cell(cell) if isinstance(cell, str) and not isinstance(cell, OwnId) else cell
+    """Return a text with its control characters made visible, and an apostrophe before a formula.
+
+    Numbers stay as they are, so a negative one keeps its sign.
+    """
+    if isinstance(cell, str) and not isinstance(cell, OwnId):
+        return in_cell(cell)
+    return cell
 
 
 def file_stems(names: Sequence[str]) -> list[str]:
     """Return for each table a name that is safe as a file, in a URL's path and as an anchor.
 
-    A plain name stays. The stems differ in more than case, and none is the name of another table.
+    A plain name stays. In any other, hyphens replace the unsafe characters. A stem gets a number, as in
+    "age-2", if it is a device, if an earlier stem differs from it at most in case, which some file systems
+    ignore, or if it is the name of another table.
     """
     stems: list[str] = []
     taken = set(_DEVICES)
     for name in names:
-        plain = re.sub(r"[^\w-]+", "-", name)[:_LONGEST].strip("-") or "analysis"
+        plain = re.sub(r"[^\w-]+", "-", name)[:_LONGEST_STEM].strip("-") or "analysis"
         stem, number = plain, 1
         while stem.casefold() in taken or (stem != name and stem in names):
             number += 1

@@ -1,8 +1,13 @@
 """What a propensity model did to the rows of a regression or of curves, in notes.
 
 A propensity model estimates each row's probability of the treatment, from which the row gets its weight.
-Members and a release get the same notes. `show_count` tells them apart: it is `exactly` for members, and a
-release passes its rule for redacting and rounding.
+The analysis's certified table (its exact result, as JSON) counts the rows whose weight was `capped`, and has
+the table of that model under `propensity`: its `status`, and the term that a failure is `about`.
+
+The study's members and a *release*, which is for other readers, get the same notes. `show_count` tells them
+apart: for members it is `exactly`, which changes no count. A release passes a function that rounds a count,
+and gives None for one that is too small to show. A `decisive` note is one that could change the reader's
+decision.
 
 Internal: it may change in any release.
 """
@@ -18,7 +23,7 @@ from ledgerfed.protocol.fit_methods import LARGEST_PROPENSITY_WEIGHT
 
 
 def rows_in_words(show_count: Counter, count: int) -> str:
-    """Return a number of rows as it may be shown."""
+    """Return a number of rows as it may be shown: "12 rows", "about 10 rows" or "a few rows"."""
     rows = show_count(count)
     if rows is None:
         return "a few rows"
@@ -37,7 +42,9 @@ def note_capped_weights(table: Table, show_count: Counter) -> Iterator[str]:
 
 def note_propensity(table: Table, show_count: Counter) -> Iterator[str]:
     """Yield a note if there is a propensity model that has no finite maximum, or has not reached it."""
-    status = table["propensity"]["status"] if "propensity" in table else "done"
+    if "propensity" not in table:
+        return
+    status = table["propensity"]["status"]
     if status == "separation":
         # The term can be a rare level, so a release does not name it.
         term = table["propensity"]["about"] if show_count is exactly else "a term"

@@ -1,7 +1,16 @@
-"""The calibration table and the decision curve, from the cells of ascending risk in one group.
+"""The calibration table and the decision curve of a risk model, for one group of patients.
+
+A group's totals in the certified table (the validation's exact result, as JSON) are its *stratum*. That
+divides the group's rows into *cells* of ascending predicted risk, in two ways:
+- narrow `bins`, which are merged into the *risk groups* of the calibration table;
+- `bands` between the plan's thresholds, for the decision curve. Band 0 lies below the first threshold, so the
+  bands from k on hold the rows that the k-th threshold flags. Subgroups have no bands.
 
 Net benefit is that of Vickers and Elkin (2006): true positives less false positives at the threshold's odds,
 for each patient. A patient is flagged whose risk is at or above the threshold.
+
+The rows made here are exact, for the study's members. `rounding` makes those for other readers, and both get
+their header from `calibration_part` and `benefit_part`.
 
 Internal: it may change in any release.
 """
@@ -15,12 +24,14 @@ from typing import Final
 
 from ledgerfed.audit.results.study_parts import Part
 from ledgerfed.audit.results.study_words import ALL, Row, Table
-from ledgerfed.audit.results.validation.groups import design_effect, wilson
+from ledgerfed.audit.results.validation.groups import design_effect, wilson_interval
 from ledgerfed.protocol.analysis_plan import MILLION
 from ledgerfed.protocol.validation import Validation
 
 CALIBRATION, NET_BENEFIT = "calibration", "net-benefit"
+"""The names of the two further tables (`Part`) in a result."""
 MOST_GROUPS: Final = 10
+"""A calibration table is usually by tenths of the predicted risk."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,9 +40,11 @@ class RiskCell:
 
     Attributes:
         rows: how many they are.
-        events, non_events: the patients with and without an event.
-        event_weight, non_event_weight: their rows, weighted for censoring.
-        total_risk: the sum of their risks; 0 between thresholds, where it is not summed.
+        events: the patients with an event.
+        non_events: the patients without one.
+        event_weight: the rows with an event, weighted so that they also stand for censored rows.
+        non_event_weight: the rows without an event, weighted likewise.
+        total_risk: the sum of the rows' risks; 0 in a band, where it is not summed.
     """
 
     rows: int
@@ -48,7 +61,7 @@ class RiskCell:
 
 
 def read_cells(cells: Sequence[Table]) -> list[RiskCell]:
-    """Return the cells of a certified table."""
+    """Return the bins, or the bands of one score, from their JSON."""
     return [
         RiskCell(
             rows=cell["rows"],
@@ -62,7 +75,7 @@ def read_cells(cells: Sequence[Table]) -> list[RiskCell]:
     ]
 
 
-def merge(cells: Sequence[RiskCell]) -> RiskCell:
+def merge_cells(cells: Sequence[RiskCell]) -> RiskCell:
     """Return the sum of cells, in which a patient with rows in several of them counts several times."""
     return RiskCell(
         rows=sum(cell.rows for cell in cells),
@@ -79,20 +92,27 @@ def risk_groups(stratum: Table) -> list[list[RiskCell]]:
     bins = [cell for cell in read_cells(stratum["bins"]) if cell.rows]
     if len(bins) <= MOST_GROUPS:
         return [[cell] for cell in bins]
-    tenths, below, rows = defaultdict(list), 0, merge(bins).rows
+    all_rows = merge_cells(bins).rows
+    bins_by_tenth: defaultdict[int, list[RiskCell]] = defaultdict(list)
+    rows_below = 0
     for cell in bins:
-        tenths[MOST_GROUPS * (2 * below + cell.rows) // (2 * rows)].append(cell)
-        below += cell.rows
-    return [*tenths.values()]
+        # A bin goes to the tenth in which its middle row lies.
+        tenth = MOST_GROUPS * (2 * rows_below + cell.rows) // (2 * all_rows)
+        bins_by_tenth[tenth].append(cell)
+        rows_below += cell.rows
+    return list(bins_by_tenth.values())
 
 
 def bands_of(stratum: Table) -> list[list[RiskCell]]:
-    """Return the cells between thresholds: of the model, and of the existing score if that is a risk."""
-    return [*map(read_cells, stratum["bands"])]
+    """Return the model's bands, and then those of an existing score that it is compared with.
+
+    That score has bands only if it is a risk too, with values from 0 to 1.
+    """
+    return [read_cells(bands) for bands in stratum["bands"]]
 
 
 def thresholds_of(analysis: Validation) -> list[float]:
-    """Return the risks at which the decision curve is computed."""
+    """Return the risks at which the decision curve is computed; the plan has them in millionths."""
     return [threshold / MILLION for threshold in analysis.thresholds]
 
 
@@ -102,45 +122,54 @@ def net_benefit(true_positives: float, false_positives: float, total: float, thr
 
 
 def calibration_part(group: str, rows: Sequence[Row]) -> Part:
-    """Return the calibration table of a group; the `rows` get their numbers here."""
+    """Return the calibration table of a group; the `rows` lack the first column, and are numbered here."""
     header = ("risk_group", "rows", "events", "expected", "observed", "lower", "upper")
     numbered = tuple((number, *row) for number, row in enumerate(rows, 1))
-    return Part(CALIBRATION, f"Calibration{_among(group)}", header, numbered)
+    return Part(CALIBRATION, f"Calibration{_name_patients(group)}", header, numbered)
 
 
 def benefit_part(group: str, rows: Sequence[Row]) -> Part:
-    """Return the decision curve of a group; `rounding` is how far a release may have moved a row."""
+    """Return the decision curve of a group.
+
+    Each row has the net benefit of the model, of the existing score (`against`) and of treating all, and how
+    far `rounding` for readers outside the study may have moved these.
+    """
     header = ("threshold", "model", "against", "treat_all", "rounding")
-    return Part(NET_BENEFIT, f"Net benefit{_among(group)}", header, tuple(rows))
+    return Part(NET_BENEFIT, f"Net benefit{_name_patients(group)}", header, tuple(rows))
 
 
 def exact_calibration(stratum: Table) -> list[Row]:
-    """Return the mean risk and the observed share of each risk group."""
+    """Return each risk group's rows, events and mean risk, and its observed share with a 95 % interval."""
     rows: list[Row] = []
-    for cell in map(merge, risk_groups(stratum)):
+    for cell in map(merge_cells, risk_groups(stratum)):
         observed: Row = (None, None, None)
         if cell.weight > 0:
             share = cell.event_weight / cell.weight
-            observed = share, *wilson(share, cell.weight / design_effect(stratum))
+            # Censoring and several rows of a patient make the effective size smaller than the weight.
+            effective_size = cell.weight / design_effect(stratum)
+            observed = share, *wilson_interval(share, effective_size)
         rows.append((cell.rows, cell.events, cell.total_risk / cell.rows, *observed))
     return rows
 
 
 def exact_benefit(analysis: Validation, stratum: Table) -> list[Row]:
     """Return the net benefit of the model, of the existing score and of treating all, at each threshold."""
-    model, *others = bands_of(stratum)
-    total = merge(model).weight
+    model_bands, *compared_scores = bands_of(stratum)
+    total = merge_cells(model_bands).weight
 
-    def benefit(flagged: Sequence[RiskCell], threshold: float) -> float:
-        cell = merge(flagged)
+    def benefit_of(flagged_bands: Sequence[RiskCell], threshold: float) -> float:
+        cell = merge_cells(flagged_bands)
         return net_benefit(cell.event_weight, cell.non_event_weight, total, threshold)
 
     rows: list[Row] = []
-    for cut, threshold in enumerate(thresholds_of(analysis), 1):
-        against = benefit(others[0][cut:], threshold) if others else None
-        rows.append((threshold, benefit(model[cut:], threshold), against, benefit(model, threshold), 0.0))
+    for first_flagged, threshold in enumerate(thresholds_of(analysis), 1):
+        against = benefit_of(compared_scores[0][first_flagged:], threshold) if compared_scores else None
+        model = benefit_of(model_bands[first_flagged:], threshold)
+        treat_all = benefit_of(model_bands, threshold)
+        rows.append((threshold, model, against, treat_all, 0.0))  # nothing is rounded
     return rows
 
 
-def _among(group: str) -> str:
+def _name_patients(group: str) -> str:
+    """Return the end of a title, such as " in the patients not in the training"."""
     return "" if group == ALL else f" in the patients {group}"

@@ -1,4 +1,11 @@
-"""The calibration plot and the decision curve of a validation, as data.
+"""The calibration plot and the decision curve of a validation, as data that a page or a plot draws.
+
+Both come from further tables (`Part`) of the result, which may be exact or redacted; a figure that is missing
+or redacted is None there, and has no point in a chart.
+- CALIBRATION has a row for each group of ascending risk: its mean risk (`expected`), and the `observed` share
+  with an event, with the `lower` and `upper` end of its interval.
+- NET_BENEFIT has a row for each `threshold` of risk, with the net benefit of each *strategy*: to treat by the
+  `model`, by an existing score, or to treat all.
 
 Internal: it may change in any release.
 """
@@ -13,7 +20,7 @@ from ledgerfed.audit.results.study import AnalysisResult
 from ledgerfed.audit.results.study_parts import Part
 from ledgerfed.audit.results.validation.cells import CALIBRATION, NET_BENEFIT
 from ledgerfed.audit.results.validation.groups import leading_record
-from ledgerfed.audit.results.validation.text import strategies
+from ledgerfed.audit.results.validation.text import label_strategies
 from ledgerfed.audit.results.value import CalibrationPlot, Curve, LineChart
 from ledgerfed.protocol.validation import Validation
 
@@ -21,16 +28,22 @@ _DEPTH: Final = 0.25
 """How far below 0 a decision curve is drawn, as a share of the prevalence; "treat all" falls without end."""
 
 
-def validation_charts(shown: AnalysisResult, analysis: Validation) -> Iterator[LineChart]:
+def validation_charts(result: AnalysisResult, analysis: Validation) -> Iterator[LineChart]:
     """Yield the calibration plot, and the decision curve if the model has two points on it."""
-    for part in shown.parts:
+    for part in result.parts:
         if part.name == CALIBRATION:
-            yield _calibration_plot(part)
-        elif part.name == NET_BENEFIT and sum(row["model"] is not None for row in part.records()) > 1:
-            yield _decision_curve(part, analysis, leading_record(shown.records())["observed"])
+            yield _make_calibration_plot(part)
+        elif part.name == NET_BENEFIT and len(_list_model_benefits(part)) > 1:
+            # Both tables are of the leading group of patients, the one that the model is judged by.
+            prevalence = leading_record(result.records())["observed"]
+            yield _make_decision_curve(part, analysis, prevalence)
 
 
-def _calibration_plot(part: Part) -> CalibrationPlot:
+def _list_model_benefits(part: Part) -> list[float]:
+    return [row["model"] for row in part.records() if row["model"] is not None]
+
+
+def _make_calibration_plot(part: Part) -> CalibrationPlot:
     rows = [row for row in part.records() if row["observed"] is not None]
     columns = ([row[name] for row in rows] for name in ("expected", "observed", "lower", "upper"))
     return CalibrationPlot(
@@ -44,14 +57,16 @@ def _calibration_plot(part: Part) -> CalibrationPlot:
     )
 
 
-def _decision_curve(part: Part, analysis: Validation, prevalence: float) -> LineChart:
-    rows, curves = part.records(), []
-    of_model = [row["model"] for row in rows if row["model"] is not None]
-    floor = min(-_DEPTH * prevalence, *of_model[:2])
-    for name, label in strategies(analysis, rows).items():
-        points = [(100 * row["threshold"], row[name]) for row in rows if row[name] is not None]
-        if visible := _until_below(points, floor):
-            curves.append(Curve(label, *zip(*visible, strict=True)))
+def _make_decision_curve(part: Part, analysis: Validation, prevalence: float) -> LineChart:
+    rows = part.records()
+    # The floor is lowered where the model's curve would otherwise have fewer than two points.
+    floor = min(-_DEPTH * prevalence, *_list_model_benefits(part)[:2])
+    curves = []
+    for strategy, label in label_strategies(analysis, rows).items():
+        points = [(100 * row["threshold"], row[strategy]) for row in rows if row[strategy] is not None]
+        if visible := _cut_at_floor(points, floor):
+            thresholds, benefits = zip(*visible, strict=True)
+            curves.append(Curve(label, thresholds, benefits))
     curves.append(Curve("treat none", [100 * rows[0]["threshold"], 100 * rows[-1]["threshold"]], [0, 0]))
     return LineChart(
         title=part.title,
@@ -63,9 +78,9 @@ def _decision_curve(part: Part, analysis: Validation, prevalence: float) -> Line
     )
 
 
-def _until_below(points: Sequence[tuple[float, float]], floor: float) -> list[tuple[float, float]]:
-    """Return a line up to where it first falls below the floor."""
-    line = [*takewhile(lambda point: point[1] >= floor, points)]
+def _cut_at_floor(points: Sequence[tuple[float, float]], floor: float) -> list[tuple[float, float]]:
+    """Return a line up to where it first falls below the floor; it then ends at the crossing."""
+    line = list(takewhile(lambda point: point[1] >= floor, points))
     if 0 < len(line) < len(points):
         (x0, y0), (x1, y1) = line[-1], points[len(line)]
         line.append((x0 + (x1 - x0) * (floor - y0) / (y1 - y0), floor))

@@ -1,4 +1,8 @@
-"""A validation for others to read, for `study_release`. `rounding` has the rules for counts.
+"""The *release* of a validation: its result for readers outside the study, who must learn no small count.
+
+The plan's `Rule` redacts a count below `min_cell` (`rule.count` gives None), and rounds any other to a
+multiple of the *step*, `round_to`. This module decides which groups are shown; `rounding` computes their
+counts.
 
 A result has a row for each *group*: all patients, those inside and outside the model's training, and the
 subgroups. The last two are each a *division* of all patients. A group's sums in the certified table are its
@@ -54,7 +58,8 @@ from ledgerfed.protocol.validation import Validation
 _LEAST_STEP: Final = 3
 """With a step of 2, the released count 2 would stand for no other."""
 _BINS_OF: Final = {"auroc": (0, "bins"), "against": (1, "against_bins")}
-"""For each score: its place in a stratum's `commonest`, and the key of its risk groups."""
+"""For each score: its place in a stratum's `commonest`, and the key of its *bins*, which count the
+outcomes in ascending ranges of the score."""
 _RELEASED_KEYS: Final = (
     "rows",
     "patients",
@@ -64,6 +69,8 @@ _RELEASED_KEYS: Final = (
     SHORT_FOLLOW_UP,
     CENSORED_BY_RISK,
 )
+"""The keys of a released table: its totals, who and how many were in the training, and the two warnings on
+censoring."""
 
 
 def is_too_small_validation(exact: AnalysisResult, rule: Rule) -> bool:
@@ -76,7 +83,10 @@ def is_too_small_validation(exact: AnalysisResult, rule: Rule) -> bool:
 def release_validation(
     bare: AnalysisResult, exact: AnalysisResult, plan: AnalysisPlan, rule: Rule
 ) -> AnalysisResult:
-    """Return `bare` with the released figures of a validation that is not too small."""
+    """Return the release of a validation that is not too small (`is_too_small_validation`).
+
+    `exact` is the members' result. `bare` is a copy of it without any figure, and gets those that are shown.
+    """
     analysis = exact.analysis
     assert isinstance(analysis, Validation)
     rule = _widen_step(rule)
@@ -84,34 +94,35 @@ def release_validation(
         return replace(
             bare,
             rows=exact.rows,
-            parts=tuple(part for part in exact.parts if part.name != FLOW),
+            parts=tuple(part for part in exact.parts if part.name != FLOW),  # the caller releases the flow
             notes=tuple(notes_of(analysis, exact.table, plan, exact.records(), exactly)),
             table={key: exact.table[key] for key in _RELEASED_KEYS if key in exact.table},
         )
 
     groups = groups_of(analysis, exact.table, plan)
     redacted = _find_redacted_groups(groups, ["auroc"], rule)
-    uncompared = set[str]()
+    uncompared: set[str] = set()  # the groups without the existing score's figures; rule 6
     if analysis.against is not None:
         uncompared = _find_redacted_groups(groups, ["auroc", "against"], rule)
     records = []
     for record in exact.records():
         name = record["group"]
-        public = empty_record(name)
+        released = empty_record(name)
         if name not in redacted:
             group = RoundedGroup(groups.by_name[name], rule)
-            public |= group.counts()
-            public |= group.observed()
-            public |= _round_estimates(record, is_compared=name not in uncompared)
-        records.append(public)
+            released |= group.counts()
+            released |= group.observed()
+            released |= _round_estimates(record, is_compared=name not in uncompared)
+        records.append(released)
 
-    name = leading_record(records)["group"]  # rule 7
-    leading = RoundedGroup(groups.by_name[name], rule)
+    # Rule 7: that group is the patients outside the training if their figures are shown, or else all.
+    leading_name = leading_record(records)["group"]
+    leading = RoundedGroup(groups.by_name[leading_name], rule)
     parts = [
-        cells.calibration_part(name, leading.calibration()),
-        cells.benefit_part(name, leading.benefit(cells.thresholds_of(analysis))),
+        cells.calibration_part(leading_name, leading.calibration()),
+        cells.benefit_part(leading_name, leading.benefit(cells.thresholds_of(analysis))),
     ]
-    if exact.table["heterogeneity"]:
+    if exact.table["heterogeneity"]:  # the comparison of sites, which has no count of patients
         parts.append(with_three_digits(spread_part(exact.table)))
     notes = (
         *_note_few_left_out(exact.table["left_out"], plan),
@@ -139,13 +150,14 @@ def _find_redacted_groups(groups: Groups, scores: Sequence[str], rule: Rule) -> 
     }
     if rule.min_cell <= 1:
         return redacted
-    for name, level in groups.by_level.items():  # rule 4
-        if any(_differ_by_few(level, stratum) for stratum in groups.by_training.values()):
+    for name, subgroup in groups.by_level.items():  # rule 4
+        if any(_differ_by_few(subgroup, stratum) for stratum in groups.by_training.values()):
             redacted.add(name)
     for division in (groups.by_training, groups.by_level):  # rule 5
-        sizes = {name: stratum["rows"] for name, stratum in division.items() if name not in redacted}
-        if sizes and sum(sizes.values()) != groups.whole["rows"]:
-            redacted.add(min(sizes, key=sizes.__getitem__))
+        shown_sizes = {name: stratum["rows"] for name, stratum in division.items() if name not in redacted}
+        lacks_rows = sum(shown_sizes.values()) != groups.whole["rows"]
+        if shown_sizes and lacks_rows:
+            redacted.add(min(shown_sizes, key=shown_sizes.__getitem__))
     return redacted
 
 
@@ -157,7 +169,8 @@ def _is_safe_to_release(stratum: Table, score: str, rule: Rule) -> bool:
         return True
     place, key = _BINS_OF[score]
     commonest, bins = stratum["commonest"][place], stratum[key]
-    # `commonest` has the rows of up to five of the score's fullest cells.
+    # `commonest` has the rows of up to five of the fullest cells in a fine histogram of the score. If hardly
+    # a row lies outside them, the score has few values. Each must then be a bin, to be checked.
     has_few_values = stratum["rows"] - sum(commonest) < rule.min_cell
     has_bin_for_each = sorted(cell["rows"] for cell in bins) == sorted(commonest)
     if has_few_values and not (has_bin_for_each and all(_has_both_outcomes(cell, rule) for cell in bins)):
@@ -169,18 +182,25 @@ def _is_safe_to_release(stratum: Table, score: str, rule: Rule) -> bool:
 
 
 def _has_both_outcomes(cell: Table, rule: Rule) -> bool:
+    """Return whether a stratum or a bin has events and non-events, neither redacted nor rounded to 0."""
     return bool(rule.count(cell["events"]) and rule.count(cell["non_events"]))
 
 
 def _differ_by_few(first: Table, second: Table) -> bool:
-    return bool(0 < sum(abs(first[key] - second[key]) for key in ("events", "non_events")) <= NEAR)
+    """Return whether two strata differ, but by so few patients (NEAR) that subtraction could show them."""
+    difference = abs(first["events"] - second["events"]) + abs(first["non_events"] - second["non_events"])
+    return bool(0 < difference <= NEAR)
 
 
 def _round_estimates(record: Record, *, is_compared: bool) -> dict[str, float]:
-    """Return the measures with normal intervals; rule 8."""
+    """Return the columns of the AUROCs, the calibration intercept and slope, and the Brier score; rule 8.
+
+    Unless the group `is_compared`, it lacks the existing score's AUROC, and the model's `gain` over that.
+    """
     rounded: dict[str, float] = {}
     for measure in RANGES:
-        if record[measure] is None or (measure in ("against", "gain") and not is_compared):
+        is_redacted = measure in ("against", "gain") and not is_compared
+        if record[measure] is None or is_redacted:
             continue
         value, error, lower, upper = (record[column] for column in columns_of(measure))
         decimals = max(0, 1 - floor(log10(error))) if error else 2
@@ -198,6 +218,7 @@ def _release_sizes(groups: Groups, records: Sequence[Record], rule: Rule) -> dic
     sizes["training"] = groups.training
     for record in records:
         if record["group"] == TRAINED:
+            # A redacted group has no count in its record, but the findings still say about how many they are.
             trained = record["patients"] or rule.count(groups.by_training[TRAINED]["patients"])
             sizes["trained"] = min(trained, sizes["patients"]) if trained else None
     return sizes
@@ -210,6 +231,7 @@ def _note_few_left_out(rows: int, plan: AnalysisPlan) -> Iterator[str]:
 
 
 def _note_rounding(rule: Rule, *, has_redactions: bool) -> Iterator[str]:
+    """Yield what was done to the figures; a `routine` note is shown only on request."""
     if has_redactions:
         yield (
             "a group's figures are redacted where they, or their difference from the other groups, could "

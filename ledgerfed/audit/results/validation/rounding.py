@@ -1,12 +1,20 @@
 """Rounds the counts of one group of a validation, and computes again all that would give them back.
 
+This is for a *release*, the result for readers outside the study. Its `Rule` redacts a count below `min_cell`
+(`rule.count` gives None), and rounds any other to a multiple of the *step*, `round_to`.
+
+A group's exact totals are its *stratum*. That divides its rows into *cells* of ascending predicted risk in
+two ways: into *bins*, which are merged into the risk groups of the calibration table, and into *bands*
+between the thresholds of the decision curve. A cell counts the patients with and without an event, and has
+the *weight* of their rows. The two differ if rows stand for censored ones, or if a patient has several rows.
+
 Risk groups and thresholds cut the same patients in two ways, so their differences are cells too. Hence:
-- only cumulative counts are rounded, all by one rule: events from the lowest risk up, and the others from the
-  highest down. A count below the step stands as the middle of its range, which is never shown as a count;
-- the rounded counts decide which risk groups are merged and which thresholds are redacted. So that decision
-  tells nothing more, even to a reader who has worked out the exact totals from the estimates;
-- where patients weigh more than 1, the step grows with their mean weight, and they are counted besides;
-- an interval is widened to hold that of any counts behind the rounded ones.
+1. only cumulative counts are rounded, all by one rule: events from the lowest risk up, and non-events from
+   the highest down. A count below the step stands as the middle of its range, never shown as a count;
+2. the rounded counts decide which risk groups are merged and which thresholds are redacted. So that decision
+   tells nothing more, even to a reader who has worked out the exact totals from the estimates;
+3. where patients weigh more than 1, the step grows with their mean weight, and they are counted besides;
+4. an interval is widened to hold that of any counts behind the rounded ones.
 
 Internal: it may change in any release.
 """
@@ -15,25 +23,37 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from math import ceil
+from typing import NamedTuple
 
 from ledgerfed.audit.results.study_release_counts import Rule
 from ledgerfed.audit.results.study_words import Row, Table
 from ledgerfed.audit.results.validation.cells import (
     RiskCell,
     bands_of,
-    merge,
+    merge_cells,
     net_benefit,
     read_cells,
     risk_groups,
 )
-from ledgerfed.audit.results.validation.groups import design_effect, is_weighted, observed_columns, wilson
+from ledgerfed.audit.results.validation.groups import (
+    design_effect,
+    is_weighted,
+    observed_columns,
+    wilson_interval,
+)
 from ledgerfed.display.numbers import decimals_for_size, share_decimals
 
 
 @dataclass(frozen=True, slots=True)
 class Rounded:
-    """A weighted count as it is released, and the most that it can differ from the exact one."""
+    """A weighted count as it is released.
+
+    Attributes:
+        value: the rounded weight.
+        error: the most that it can differ from the exact one.
+    """
 
     value: float
     error: float
@@ -42,154 +62,206 @@ class Rounded:
         return Rounded(self.value - other.value, self.error + other.error)
 
     @property
-    def ends(self) -> tuple[float, float]:
-        """The least and the greatest exact count behind it."""
-        return max(0.0, self.value - self.error), self.value + self.error
+    def least(self) -> float:
+        """The least exact weight behind it."""
+        return max(0.0, self.value - self.error)
+
+    @property
+    def greatest(self) -> float:
+        """The greatest exact weight behind it."""
+        return self.value + self.error
+
+
+class _MeanWeights(NamedTuple):
+    """The mean weight of a patient with an `event` and of a `non_event`: at least 1, and to two digits."""
+
+    event: float
+    non_event: float
 
 
 @dataclass(frozen=True, slots=True)
 class RoundedGroup:
-    """A `stratum` with enough events and non-events, as a `rule` shows it."""
+    """The figures of one group of patients, as a release shows them.
+
+    Attributes:
+        stratum: the group's exact totals; the caller has found that it has enough events and non-events.
+        rule: how counts are redacted and rounded.
+    """
 
     stratum: Table
     rule: Rule
 
     def counts(self) -> dict[str, int]:
-        """Return its counts; the rows are the sum of the rounded cells, if each patient is in one."""
+        """Return its rows, patients, events and non-events."""
         names = ("rows", "patients", "events", "non_events", "censored")
         counts = {name: self.rule.count(self.stratum[name]) or 0 for name in names}
         censored = counts.pop("censored")
-        if not self._is_clustered:
+        if not self._is_clustered:  # each patient is in one of the three, so the total is their sum
             counts["rows"] = counts["patients"] = counts["events"] + counts["non_events"] + censored
         return counts
 
     def observed(self) -> dict[str, float]:
-        """Return the observed share, the mean risk and their ratio."""
+        """Return the columns of the observed share with an event, of the mean risk and of their ratio."""
         bins = read_cells(self.stratum["bins"])
-        share, lower, upper = self._share(self._events(bins), self._non_events(bins))
-        size = self.counts()["rows"] / self._design_effect
-        risk = float(self.stratum["expected"])
-        decimals = max(share_decimals(risk, 2) + 1, decimals_for_size(self.counts()["rows"]))
-        return observed_columns(share, size, (lower, upper), round(risk, decimals))
+        share, lower, upper = self._estimate_share(self._round_events(bins), self._round_non_events(bins))
+        rows = self.counts()["rows"]
+        mean_risk = float(self.stratum["expected"])
+        # Three significant digits, or more where the last still stands for at least one of the rows.
+        decimals = max(share_decimals(mean_risk, 2) + 1, decimals_for_size(rows))
+        return observed_columns(share, rows / self._design_effect, (lower, upper), round(mean_risk, decimals))
 
     def calibration(self) -> list[Row]:
-        """Return the calibration table, with neighbouring risk groups merged until each is large enough."""
+        """Return the calibration table, with neighbouring risk groups merged until each is large enough.
+
+        A row has the rows, the events, the mean risk, and the observed share with its interval.
+        """
         groups = risk_groups(self.stratum)
-        bins, cuts, end = [cell for group in groups for cell in group], [0], 0
+        bins = [cell for group in groups for cell in group]
+
+        # A merged group ends as soon as it is large enough, if the bins that remain are so too.
+        starts, end = [0], 0
         for group in groups[:-1]:
             end += len(group)
-            if self._is_large(bins, cuts[-1], end) and self._is_large(bins, end, len(bins)):
-                cuts.append(end)
+            if self._is_large(bins, starts[-1], end) and self._is_large(bins, end, len(bins)):
+                starts.append(end)
+
         rows: list[Row] = []
-        for start, end in zip(cuts, [*cuts[1:], len(bins)], strict=True):
-            cell, (events, others) = merge(bins[start:end]), self._between(bins, start, end)
-            counts: Row = round(events.value + others.value), round(events.value)
-            if is_weighted(self.stratum):
-                counts = self.rule.count(cell.rows), None
-            rows.append((*counts, _round_risk(cell.total_risk / cell.rows), *self._share(events, others)))
+        for start, end in pairwise([*starts, len(bins)]):
+            merged = merge_cells(bins[start:end])
+            events, non_events = self._round_between(bins, start, end)
+            counts: Row
+            if is_weighted(self.stratum):  # the weights are no numbers of patients
+                counts = self.rule.count(merged.rows), None
+            else:
+                counts = round(events.value + non_events.value), round(events.value)
+            mean_risk = merged.total_risk / merged.rows
+            rounded_risk = round(mean_risk, share_decimals(mean_risk, 2))  # two significant digits
+            rows.append((*counts, rounded_risk, *self._estimate_share(events, non_events)))
         return rows
 
     def benefit(self, thresholds: Sequence[float]) -> list[Row]:
-        """Return the decision curve, with the most that rounding has moved each row."""
-        bins, scores = read_cells(self.stratum["bins"]), bands_of(self.stratum)
-        events, others = self._events(bins), self._non_events(bins)
-        total, total_error = events.value + others.value, events.error + others.error
+        """Return the decision curve.
+
+        A row has the threshold; the net benefit of the model, of any existing score and of treating all,
+        each None if it is redacted; and the most that rounding has moved any of the three.
+        """
+        bins = read_cells(self.stratum["bins"])
+        model_bands, *compared_scores = bands_of(self.stratum)
+        events, non_events = self._round_events(bins), self._round_non_events(bins)
+        total, total_error = events.value + non_events.value, events.error + non_events.error
+
         rows: list[Row] = []
-        for cut, threshold in enumerate(thresholds, 1):
-            against = self._flagged(scores[1], cut) if scores[1:] else None
+        for first_flagged, threshold in enumerate(thresholds, 1):  # band 0 lies below the first threshold
+            by_score = self._round_flagged(compared_scores[0], first_flagged) if compared_scores else None
+            by_model = self._round_flagged(model_bands, first_flagged)
             benefits: list[float | None] = []
-            error = 0.0
-            for flagged in (self._flagged(scores[0], cut), against, (events, others)):
+            largest_error = 0.0
+            for flagged in (by_model, by_score, (events, non_events)):
                 if flagged is None:
                     benefits.append(None)
                     continue
-                true, false = flagged
-                benefit = net_benefit(true.value, false.value, total, threshold)
-                moved = true.error + false.error * threshold / (1 - threshold) + abs(benefit) * total_error
-                error = max(error, moved / (total - total_error))
+                true_positives, false_positives = flagged
+                benefit = net_benefit(true_positives.value, false_positives.value, total, threshold)
                 benefits.append(benefit)
-            rows.append((threshold, *benefits, error))
+                # The error of a quotient: that of its numerator, and the share of that of its denominator.
+                numerator_error = true_positives.error + false_positives.error * threshold / (1 - threshold)
+                error = (numerator_error + abs(benefit) * total_error) / (total - total_error)
+                largest_error = max(largest_error, error)
+            rows.append((threshold, *benefits, largest_error))
         return rows
 
     @property
     def _is_clustered(self) -> bool:
+        """Whether a patient has several rows."""
         return bool(self.stratum["patients"] < self.stratum["rows"])
 
     @property
     def _design_effect(self) -> float:
+        """The factor by which weights and clusters raise a share's variance, rounded up to one decimal."""
         return ceil(10 * design_effect(self.stratum)) / 10
 
-    def _events(self, cells: Sequence[RiskCell]) -> Rounded:
-        return self._round(merge(cells).event_weight, self._units[0]) if cells else Rounded(0, 0)
-
-    def _non_events(self, cells: Sequence[RiskCell]) -> Rounded:
-        return self._round(merge(cells).non_event_weight, self._units[1]) if cells else Rounded(0, 0)
-
     @property
-    def _units(self) -> tuple[float, float]:
-        """The mean weights of a patient with and without an event, to two digits."""
-        whole = merge(read_cells(self.stratum["bins"]))
+    def _mean_weights(self) -> _MeanWeights:
+        whole = merge_cells(read_cells(self.stratum["bins"]))
         of_event = max(1.0, whole.event_weight / self.stratum["events"])
-        of_other = max(1.0, whole.non_event_weight / self.stratum["non_events"])
-        return float(f"{of_event:.2g}"), float(f"{of_other:.2g}")
+        of_non_event = max(1.0, whole.non_event_weight / self.stratum["non_events"])
+        return _MeanWeights(float(f"{of_event:.2g}"), float(f"{of_non_event:.2g}"))
 
-    def _round(self, weight: float, unit: float) -> Rounded:
-        count = self.rule.count(round(weight / unit))
-        error = self.rule.round_to // 2 + (0.5 if is_weighted(self.stratum) else 0)
-        return Rounded(unit * ((self.rule.min_cell - 1) / 2 if count is None else count), unit * error)
+    def _round_events(self, cells: Sequence[RiskCell]) -> Rounded:
+        if not cells:
+            return Rounded(0, 0)
+        return self._round_weight(merge_cells(cells).event_weight, self._mean_weights.event)
 
-    def _between(self, cells: Sequence[RiskCell], start: int, end: int) -> tuple[Rounded, Rounded]:
-        """Return the events and the non-events of `cells[start:end]`, as differences of cumulative counts."""
-        events = self._events(cells[:end]) - self._events(cells[:start])
-        return events, self._non_events(cells[start:]) - self._non_events(cells[end:])
+    def _round_non_events(self, cells: Sequence[RiskCell]) -> Rounded:
+        if not cells:
+            return Rounded(0, 0)
+        return self._round_weight(merge_cells(cells).non_event_weight, self._mean_weights.non_event)
 
-    def _is_large(self, cells: Sequence[RiskCell], start: int, end: int) -> bool:
-        events, others = self._between(cells, start, end)
-        if self.rule.min_cell <= 1:
-            return events.value + others.value > 0
-        return self._has_events(events, cells[start:end]) and self._has_non_events(others, cells[start:end])
+    def _round_weight(self, weight: float, mean_weight: float) -> Rounded:
+        """Round a weight as the number of patients that it stands for (rules 1 and 3)."""
+        count = self.rule.count(round(weight / mean_weight))
+        patients = (self.rule.min_cell - 1) / 2 if count is None else count
+        error: float = self.rule.round_to // 2
+        if is_weighted(self.stratum):  # the weight was first rounded to a whole patient
+            error += 0.5
+        return Rounded(mean_weight * patients, mean_weight * error)
 
-    def _has_events(self, weight: Rounded, cells: Sequence[RiskCell]) -> bool:
-        return self._is_enough(weight.ends[0] / self._units[0], [cell.events for cell in cells])
+    def _round_between(self, cells: Sequence[RiskCell], start: int, end: int) -> tuple[Rounded, Rounded]:
+        """Return the events and the non-events of `cells[start:end]`, from cumulative counts (rule 1)."""
+        events = self._round_events(cells[:end]) - self._round_events(cells[:start])
+        non_events = self._round_non_events(cells[start:]) - self._round_non_events(cells[end:])
+        return events, non_events
 
-    def _has_non_events(self, weight: Rounded, cells: Sequence[RiskCell]) -> bool:
-        return self._is_enough(weight.ends[0] / self._units[1], [cell.non_events for cell in cells])
+    def _is_large(self, bins: Sequence[RiskCell], start: int, end: int) -> bool:
+        """Return whether `bins[start:end]` may be shown as one risk group (rule 2)."""
+        events, non_events = self._round_between(bins, start, end)
+        if self.rule.min_cell <= 1:  # nothing is redacted, but a share needs a denominator
+            return events.value + non_events.value > 0
+        cells = bins[start:end]
+        return self._has_enough_events(events, cells) and self._has_enough_non_events(non_events, cells)
 
-    def _is_enough(self, least_weight: float, patients: Sequence[int]) -> bool:
-        distinct = max(patients) if self._is_clustered else sum(patients)
-        return self.rule.min_cell <= 1 or min(round(least_weight), distinct) >= self.rule.min_cell
+    def _has_enough_events(self, weight: Rounded, cells: Sequence[RiskCell]) -> bool:
+        return self._is_enough(weight.least / self._mean_weights.event, [cell.events for cell in cells])
 
-    def _flagged(self, bands: Sequence[RiskCell], cut: int) -> tuple[Rounded, Rounded] | None:
-        """Return the true and the false positives; None if they are redacted.
+    def _has_enough_non_events(self, weight: Rounded, cells: Sequence[RiskCell]) -> bool:
+        patients_by_cell = [cell.non_events for cell in cells]
+        return self._is_enough(weight.least / self._mean_weights.non_event, patients_by_cell)
 
-        A threshold that flags all but a few patients counts as flagging all, whoever the few are.
+    def _is_enough(self, patients_by_weight: float, patients_by_cell: Sequence[int]) -> bool:
+        """Return whether there are surely `min_cell` patients, both by weight and by count (rule 3)."""
+        # A patient with several rows can be counted in several cells, so only the fullest cell is sure.
+        distinct = max(patients_by_cell) if self._is_clustered else sum(patients_by_cell)
+        return self.rule.min_cell <= 1 or min(round(patients_by_weight), distinct) >= self.rule.min_cell
+
+    def _round_flagged(self, bands: Sequence[RiskCell], first_flagged: int) -> tuple[Rounded, Rounded] | None:
+        """Return the true and the false positives of the bands from `first_flagged` on; None if redacted.
+
+        They need enough true positives and enough true negatives. But a threshold that flags all but a few
+        patients counts as flagging all, whoever the few are.
         """
-        true, false = self._between(bands, cut, len(bands))
-        missed, spared = self._between(bands, 0, cut)
-        if not self._has_events(true, bands[cut:]):
+        true_positives, false_positives = self._round_between(bands, first_flagged, len(bands))
+        false_negatives, true_negatives = self._round_between(bands, 0, first_flagged)
+        if not self._has_enough_events(true_positives, bands[first_flagged:]):
             return None
-        if self._has_non_events(spared, bands[:cut]):
-            return true, false
-        few_events, few_others = (unit * self.rule.min_cell for unit in self._units)
-        if missed.value >= few_events or spared.ends[0] >= few_others:
+        if self._has_enough_non_events(true_negatives, bands[:first_flagged]):
+            return true_positives, false_positives
+
+        # The weights of `min_cell` patients, below which the unflagged ones are "a few".
+        few_events = self._mean_weights.event * self.rule.min_cell
+        few_non_events = self._mean_weights.non_event * self.rule.min_cell
+        if false_negatives.value >= few_events or true_negatives.least >= few_non_events:
             return None
-        events, others = self._between(bands, 0, len(bands))
+        events, non_events = self._round_between(bands, 0, len(bands))
         return (
             Rounded(events.value, events.error + few_events),
-            Rounded(others.value, others.error + few_others + spared.error),
+            Rounded(non_events.value, non_events.error + few_non_events + true_negatives.error),
         )
 
-    def _share(self, events: Rounded, others: Rounded) -> tuple[float, float, float]:
-        """Return the share with an event, and an interval that holds Wilson's of any exact counts."""
-        ends = [
-            end
-            for with_event in events.ends
-            for without in others.ends
-            if (total := with_event + without)
-            for end in wilson(with_event / total, total / self._design_effect)
-        ]
-        return events.value / (events.value + others.value), min(ends), max(ends)
-
-
-def _round_risk(risk: float) -> float:
-    return round(risk, share_decimals(risk, 2))
+    def _estimate_share(self, events: Rounded, non_events: Rounded) -> tuple[float, float, float]:
+        """Return the share with an event, and an interval around Wilson's of any exact counts (rule 4)."""
+        ends: list[float] = []
+        for with_event in (events.least, events.greatest):
+            for without_event in (non_events.least, non_events.greatest):
+                if total := with_event + without_event:
+                    ends.extend(wilson_interval(with_event / total, total / self._design_effect))
+        return events.value / (events.value + non_events.value), min(ends), max(ends)
