@@ -26,7 +26,7 @@ import pandas as pd
 import ledgerfed as lf
 from ledgerfed.audit.results.newton_steps import Step, penalty_matrix
 from ledgerfed.audit.results.step_scores import step_scores
-from ledgerfed.audit.risk_scores import TOLERANCE, disturbed
+from ledgerfed.audit.risk_scores import TOLERANCE, disturb_steps
 from ledgerfed.data.metrics import expit
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.score_inputs import ScoreInputs
@@ -100,7 +100,9 @@ def main() -> None:
     second = runpy.run_path(str(Path(__file__).parents[2] / "docs" / "verify_bundle.py"))
     ways = {kernel: under(kernel, given) for kernel in KERNELS}
     ways["pure Python"] = [in_pure_python(second, one) for one in given]
-    shaken = [[step_scores(one, steps) for steps in disturbed([*map(Step.of, one.updates)])] for one in given]
+    shaken = [
+        [step_scores(one, steps) for steps in disturb_steps([*map(Step.of, one.updates)])] for one in given
+    ]
     ways |= {f"disturbance {k}": [*found] for k, found in enumerate(zip(*shaken, strict=True))}
     for way, found in ways.items():
         off = np.abs(np.concatenate(found) - np.concatenate(usual))

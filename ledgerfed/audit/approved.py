@@ -1,11 +1,19 @@
-"""Compares a study's configuration with the settings that its members have signed, without any task's code.
+"""Checks that a study ran as its members approved it: a part of step 19 of an audit.
 
-Rules:
-- updates are hidden if, and only if, the settings say so, and with their epsilon and delta;
-- the settings of statistics, risks and networks hold the whole basis, but for the rules of approvals;
-- those of a forecast hold its target, encoders and `min_series`, and name every column that it reads;
-- a plan of messages declares the epsilon and delta of the settings;
-- what else a task of messages or a plug-in makes of its settings is not known.
+The members of a consortium sign a study's *proposal*, whose *settings* are JSON. The study's task, such as
+forecasting, turns those into the *configuration* under which its rounds are decided. The configuration's
+*basis* says what is computed: a plan of analyses, a model's features, or a network's layout. An audit loads
+no task's code, so it compares only what both documents state:
+
+1. Updates are hidden by secure aggregation if, and only if, the settings say so, and with the settings'
+   epsilon and delta of differential privacy.
+2. The settings of statistics, risks and networks hold the whole basis. Only a risk model's may grow, by the
+   *rules* (features that are conditions on columns) which members have added with their approvals.
+3. Those of a forecast hold its target, its encoders and `min_series`, the fewest series behind an update.
+   They name every column that the model reads.
+4. Where rounds carry messages in place of updates, their plan declares the epsilon and delta of the settings.
+
+What else a task of messages or a plug-in makes of its settings is not known, and not checked.
 
 Internal: it may change in any release.
 """
@@ -23,52 +31,76 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.risk_rule import Rule
 from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
 
-_BASIS_IN: Final = {STATISTICS: "plan", RISK: "basis", NETWORK: "basis", TRANSFORMER: "basis"}
+_BASIS_KEY: Final = {STATISTICS: "plan", RISK: "basis", NETWORK: "basis", TRANSFORMER: "basis"}
+"""The key under which the settings hold the whole basis, by task."""
 _PUBLIC_HOLIDAY: Final = "public holiday"
-"""The one channel that is no column."""
+"""The one input of a forecast that is no column of a member's table, so the settings do not list it."""
 
 
 def require_as_approved(
     proposal: StudyProposal, config: FederationConfig, rules: Sequence[Sequence[Rule]] = ()
 ) -> None:
-    """Raise VerificationError unless a study's first configuration keeps the module's rules.
+    """Raise VerificationError unless a study's first configuration passes checks 1 to 4.
 
-    `rules` are those of the approvals.
+    Args:
+        proposal: what the members have approved.
+        config: the configuration with which the study began.
+        rules: for each approval, the rules that it adds to a risk model.
     """
     settings = parse_canonical(proposal.settings.encode("utf-8", "replace"))
     try:
         if config.task_name == RISK and any(rules):
             basis = RiskBasis.from_document(settings["basis"]).with_further_rules(rules)
             settings = settings | {"basis": basis.document()}
-        has_mode, has_plan = _has_mode(settings.get("privacy"), config), _has_plan(settings, config)
+        has_approved_privacy = _matches_privacy(settings.get("privacy"), config)
+        has_approved_plan = _matches_plan(settings, config)
     except (AttributeError, KeyError, TypeError, ValueError) as error:
         raise VerificationError(f"the approved settings of {proposal.name!r} are malformed") from error
-    if other := [what for what, holds in (("plan", has_plan), ("privacy mode", has_mode)) if not holds]:
+
+    differences = []
+    if not has_approved_plan:
+        differences.append("plan")
+    if not has_approved_privacy:
+        differences.append("privacy mode")
+    if differences:
         raise VerificationError(
-            f"{proposal.name!r} ran with another {' and '.join(other)} than its members approved"
+            f"{proposal.name!r} ran with another {' and '.join(differences)} than its members approved"
         )
 
 
-def _has_mode(approved: Mapping[str, Any] | None, config: FederationConfig) -> bool:
+def _matches_privacy(approved: Mapping[str, Any] | None, config: FederationConfig) -> bool:
+    """Return whether check 1 holds. On either side, None stands for open updates."""
     if approved is None or config.privacy is None:
         return approved is None and config.privacy is None
-    if (noise := config.privacy.noise) is None:
+    noise = config.privacy.noise
+    if noise is None:
         return approved.get("epsilon") is None
-    stated = approved.get("epsilon") or 0, approved.get("delta") or noise.delta
-    return [*map(float, stated)] == [float(noise.epsilon), float(noise.delta)]
+    # Settings may leave delta open. They must state epsilon: 0 stands in for none, and equals no noise's.
+    epsilon = float(approved.get("epsilon") or 0)
+    delta = float(approved.get("delta") or noise.delta)
+    return (epsilon, delta) == (float(noise.epsilon), float(noise.delta))
 
 
-def _has_plan(settings: Mapping[str, Any], config: FederationConfig) -> bool:
+def _matches_plan(settings: Mapping[str, Any], config: FederationConfig) -> bool:
+    """Return whether that one of checks 2 to 4 holds which applies to the task; True if none does."""
     if (plan := config.message_plan) is not None:
         return (settings.get("epsilon"), settings.get("delta")) == (plan.epsilon, plan.delta)
-    if (key := _BASIS_IN.get(config.task_name)) is not None:
-        return canonical_json(settings[key]) == config.basis
-    if config.task_name != FORECAST:
-        return True
+    if config.task_name in _BASIS_KEY:
+        return canonical_json(settings[_BASIS_KEY[config.task_name]]) == config.basis
+    if config.task_name == FORECAST:
+        return _matches_forecast(settings, config)
+    return True
+
+
+def _matches_forecast(settings: Mapping[str, Any], config: FederationConfig) -> bool:
+    """Return whether check 3 holds."""
     basis = parse_canonical(config.basis)
-    named = {*settings["columns"], *settings["flags"], _PUBLIC_HOLIDAY}
-    named |= {one["column"] for one in settings.get("observed", ())}
-    read = {name for term in basis["channels"] for name in term["channels"]}
-    found = basis["target"]["name"], basis.get("encodings", []), config.min_series
+    # `columns` and `flags` are covariates that are known ahead, `observed` ones only up to the present.
+    approved_columns = {*settings["columns"], *settings["flags"], _PUBLIC_HOLIDAY}
+    approved_columns |= {covariate["column"] for covariate in settings.get("observed", ())}
+    # The basis calls an input a channel, and lists the terms of the regression that read some.
+    read_columns = {name for term in basis["channels"] for name in term["channels"]}
+
+    configured = basis["target"]["name"], basis.get("encodings", []), config.min_series
     approved = settings["target"], settings.get("encodings", []), settings["min_series"]
-    return found == approved and read <= named
+    return configured == approved and read_columns <= approved_columns

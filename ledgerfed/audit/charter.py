@@ -1,12 +1,18 @@
-"""Checks who has agreed to a study of a consortium (`protocol.charter`), and puts that into words.
+"""Step 19 of an audit: checks who has agreed to a consortium's study, and puts that into words.
+
+A consortium runs each study on a contract of its own. One member signs a *proposal* with the purpose and the
+settings, and each invited member signs an *answer*. The *charter* is the proposal with the approvals of the
+study's founders. An approval may have a *stake*: the size, in rows or examples, that its member declares.
 
 Rules:
-- the charter is the blob that the configuration names, so the study's transcript begins with it;
-- its members, name, task and declared sizes are those with which the contract began, and a network's first
-  sizes follow from the declared sizes (`protocol.sizes`);
-- its plan and privacy mode are those of the signed settings (`audit.approved`);
-- the contract began as its own owner, and until a quorum names another, only a quorum changes it;
-- later answers are founding members' own, but no certificate covers them: an exporter can leave one out.
+1. The study's configuration holds the charter's hash, so all its rounds attest it. The signatures are valid.
+2. The contract began with the charter's members, name and task, on the consortium's chain.
+3. The configuration has the plan and the privacy mode of the signed settings (`audit.approved`).
+4. The members' sizes in the configuration follow from the stakes.
+5. The contract began as its own owner, so that no member rules it alone. Until a quorum of the committee
+   names another owner, only a quorum changes members or configuration.
+6. Later answers, such as a member's leaving, are signed by founders. No round covers them, so whoever exports
+   the audit bundle can leave one out.
 
 Internal: it may change in any release.
 """
@@ -39,17 +45,36 @@ from ledgerfed.protocol.replay.events import (
 from ledgerfed.protocol.sizes import founding_sizes
 from ledgerfed.protocol.versions import rules_of
 
-_DID: Final = {
+_PAST_TENSE: Final = {
     Stance.APPROVE: "approved",
-    Stance.DECLINE: "left",
+    Stance.DECLINE: "left",  # a founding member can only have declined after its approval
     Stance.LEAVE: "left",
     Stance.CLOSE: "voted to close",
 }
+_PROPOSAL_KEYS: Final = (
+    "name",
+    "purpose",
+    "task",
+    "predecessor",
+    "invited",
+    "least",
+    "time",
+    "deadline",
+    "settings",
+)
+"""The fields of a proposal that the report's JSON repeats as they are."""
 
 
 @dataclass(frozen=True, slots=True)
 class Act:
-    """What the member with this registry index did, at a Unix `time` by its own clock."""
+    """One line in the story of a study's agreement.
+
+    Attributes:
+        member: who acted, by its index in the contract's registry of keys. The proposer has index 0.
+        did: what it did, such as "approved".
+        time: when, in Unix seconds by the member's own clock.
+        detail: its conditions or its reason; may be empty.
+    """
 
     member: int
     did: str
@@ -59,10 +84,14 @@ class Act:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CharterSummary:
-    """A verified `charter`, and its members' `later` answers.
+    """Who has agreed to a study, and what has changed since.
 
-    `deployed` is the time of the contract's block. `unsigned` are the keys that an epoch has registered, and
-    `owner` is the account to which a quorum has handed the contract, None while it is its own.
+    Attributes:
+        charter: the verified proposal and approvals; its `members` are the founders' addresses by index.
+        later: the founders' answers since their approvals.
+        deployed: the time of the block that deployed the study's contract, in Unix seconds.
+        unsigned: the events that registered a key after the founding, which has not signed the charter.
+        owner: the account to which a quorum has handed the contract; None while it is its own owner.
     """
 
     charter: Charter
@@ -76,23 +105,27 @@ class CharterSummary:
         """The proposal, the approvals by registry index, and the later answers by their times."""
         proposal, members = self.charter.proposal, self.charter.members
         proposed = Act(0, "proposed", proposal.time, f"for {proposal.least} members or more")
-        answers = *(one.answer for one in self.charter.approvals), *sorted(self.later, key=lambda a: a.time)
-        return proposed, *(
-            Act(members.index(one.author), _DID[one.stance], one.time, _detail(one, proposal))
-            for one in answers
-        )
+        approvals = [signed.answer for signed in self.charter.approvals]
+        acts = [proposed]
+        for answer in approvals + sorted(self.later, key=lambda answer: answer.time):
+            member = members.index(answer.author)
+            detail = _describe_answer(answer, proposal)
+            acts.append(Act(member, _PAST_TENSE[answer.stance], answer.time, detail))
+        return tuple(acts)
 
     def remarks(self, name: Callable[[int], str]) -> Iterator[str]:
-        """Yield what differs from a study of all who were invited, as sentences without a full stop."""
-        invited, members = (
-            len({*self.charter.proposal.invited, *self.charter.members}),
-            len(self.charter.members),
-        )
-        if invited > members:
-            yield f"{members} of the {invited} invited members founded the study"
-        for one in self.unsigned:
-            how = "got a new key" if one.index < members else "joined"
-            yield f"{name(one.index)} {how} in epoch {one.epoch}; that key has not signed the charter"
+        """Yield what differs from a study of all who were invited, as sentences without a full stop.
+
+        `name` gives a member's name for its index, here and below.
+        """
+        founder_count = len(self.charter.members)
+        # A founder may be a guest, whom the approvals have invited and the proposal has not.
+        invited_count = len({*self.charter.proposal.invited, *self.charter.members})
+        if invited_count > founder_count:
+            yield f"{founder_count} of the {invited_count} invited members founded the study"
+        for event in self.unsigned:
+            how = "got a new key" if event.index < founder_count else "joined"
+            yield f"{name(event.index)} {how} in epoch {event.epoch}; that key has not signed the charter"
         if self.owner is not None:
             yield f"a quorum has handed the contract to the owner {to_hex(self.owner)}"
 
@@ -100,29 +133,29 @@ class CharterSummary:
         """Return the JSON object; times are Unix seconds."""
         proposal, members = self.charter.proposal, self.charter.members
 
-        def said(answer: Answer) -> dict[str, Any]:
-            told = {key: value for key, value in answer.document().items() if key not in ("kind", "proposal")}
-            return {"member": members.index(answer.author), **told}
+        def encode_answer(answer: Answer) -> dict[str, Any]:
+            same_in_all = ("kind", "proposal")
+            fields = {key: value for key, value in answer.document().items() if key not in same_in_all}
+            return {"member": members.index(answer.author), **fields}
 
-        kept = "name", "purpose", "task", "predecessor", "invited", "least", "time", "deadline", "settings"
         return {
             "hash": to_hex(self.charter.hash()),
             "proposal": to_hex(proposal.hash()),
             "consortium": proposal.federation.document(),
             "proposer": to_hex(proposal.author),
-            **{key: plain(getattr(proposal, key)) for key in kept},
-            "approvals": [said(one.answer) for one in self.charter.approvals],
-            "later_answers": [*map(said, self.later)],
+            **{key: plain(getattr(proposal, key)) for key in _PROPOSAL_KEYS},
+            "approvals": [encode_answer(signed.answer) for signed in self.charter.approvals],
+            "later_answers": [encode_answer(answer) for answer in self.later],
             "deployed": self.deployed,
             "unsigned": [
-                {"member": one.index, "address": to_hex(one.member), "epoch": one.epoch}
-                for one in self.unsigned
+                {"member": event.index, "address": to_hex(event.member), "epoch": event.epoch}
+                for event in self.unsigned
             ],
             "owner": plain(self.owner),
         }
 
     def lines(self, name: Callable[[int], str]) -> Iterator[str]:
-        """Yield the same as plain text."""
+        """Yield the study's purpose, the acts and the remarks as plain text."""
         proposal = self.charter.proposal
         yield f"study {proposal.name} of the consortium {to_hex(proposal.federation.contract)}"
         yield f"purpose: {proposal.purpose}"
@@ -137,14 +170,22 @@ class CharterSummary:
 def check_charter(
     history: FederationHistory, config: FederationConfig, founded: FederationState
 ) -> CharterSummary:
-    """Return who has agreed to a study; `config` and `founded` are its first configuration and state.
+    """Check rules 1 to 6, and return who has agreed to the study.
+
+    Args:
+        history: the study's events, its documents by hash, and the later answers.
+        config: its first configuration.
+        founded: the state of its contract right after the deployment.
 
     Raises:
-        VerificationError, InvalidValueError: one of the module's rules is broken, or a signature is false.
+        VerificationError, InvalidValueError: a rule is broken, or a signature is false.
     """
+    # Rule 1. `same` raises unless two values are equal.
     assert config.charter is not None
     charter = Charter.from_bytes(blob("the charter", config.charter, history.blobs))
     charter.require_authentic()
+
+    # Rules 2 and 3. The proposal's `federation` is the consortium; the history's is the study.
     proposal, study = charter.proposal, history.federation
     same("the chain of the proposal", proposal.federation.chain_id, study.chain_id)
     same("the name in the configuration", config.name, proposal.name)
@@ -152,41 +193,61 @@ def check_charter(
     require_as_approved(proposal, config, charter.rules)
     if founded.members != charter.members:
         raise VerificationError(
-            f"the contract began with {_spelt(founded.members)}, and the study was approved by "
-            f"{_spelt(charter.members)}"
+            f"the contract began with {_join_addresses(founded.members)}, and the study was approved by "
+            f"{_join_addresses(charter.members)}"
         )
-    if config.roster and config.roster != tuple(one.answer.stake for one in charter.approvals):
+
+    # Rule 4. A study of statistics or messages lists the stakes themselves, as its `roster`. A network
+    # (`training`) and some risk models (`bounds_cases`) list sizes, of which older versions of the protocol
+    # leave out those that are far above the others.
+    stakes = tuple(signed.answer.stake for signed in charter.approvals)
+    if config.roster and config.roster != stakes:
         raise VerificationError("the roster has other stakes than the members signed with their approvals")
     if config.training is not None or config.bounds_cases:
-        agreed = config.sizes if config.training is None else config.training.sizes
-        stated = founding_sizes((approval.answer.stake for approval in charter.approvals), rules_of(config))
-        same("the first agreed sizes, which follow from the approvals,", agreed, stated)
+        configured_sizes = config.sizes if config.training is None else config.training.sizes
+        approved_sizes = founding_sizes(stakes, rules_of(config))
+        same("the first agreed sizes, which follow from the approvals,", configured_sizes, approved_sizes)
+
+    # Rule 5, at the deployment; `_check_ownership` follows the later events.
     if not founded.contract.quorum_governs:
         raise VerificationError(f"no quorum can govern a study on contract {founded.contract.version}")
     same("the first owner, which must be the contract itself,", founded.owner, study.contract)
+
+    # Rule 6.
     answers = history.answers or ()
     if answers != later_answers(charter, answers):
         raise VerificationError("the later answers are not founding members', once each and in their order")
-    for one in answers:
-        one.require_authentic(proposal)
+    for signed in answers:
+        signed.require_authentic(proposal)
+
+    # An epoch is a run of rounds with the same members; the founders' keys are those of epoch 0.
+    later_keys = (event for event in history.events if isinstance(event, MemberRegistered) and event.epoch)
     return CharterSummary(
         charter=charter,
-        later=tuple(one.answer for one in answers),
+        later=tuple(signed.answer for signed in answers),
         deployed=history.events[0].at.timestamp,
-        unsigned=tuple(e for e in history.events if isinstance(e, MemberRegistered) and e.epoch),
-        owner=_other_owner(history.events, study.contract),
+        unsigned=tuple(later_keys),
+        owner=_check_ownership(history.events, study.contract),
     )
 
 
 def later_answers(charter: Charter, answers: Iterable[SignedAnswer]) -> tuple[SignedAnswer, ...]:
-    """Return what founding members have said since their approvals: by registry index, number and hash."""
-    approvals = {one.answer.author: (index, one.answer) for index, one in enumerate(charter.approvals)}
-    found = {}
-    for one in answers:
-        index, approval = approvals.get(one.answer.author, (0, None))
-        if approval is not None and one.answer != approval and one.answer.number >= approval.number:
-            found[index, one.answer.number, one.answer.hash()] = one
-    return tuple(found[key] for key in sorted(found))
+    """Select what founding members have said since their approvals, once each, in a bundle's order.
+
+    A member numbers its answers as it gives them. The order is by member's index, that number, and hash.
+    """
+    founders = {
+        signed.answer.author: (index, signed.answer) for index, signed in enumerate(charter.approvals)
+    }
+    selected = {}
+    for signed in answers:
+        answer = signed.answer
+        if answer.author not in founders:
+            continue
+        index, approval = founders[answer.author]
+        if answer != approval and answer.number >= approval.number:
+            selected[index, answer.number, answer.hash()] = signed
+    return tuple(selected[key] for key in sorted(selected))
 
 
 def in_utc(seconds: int) -> str:
@@ -194,15 +255,17 @@ def in_utc(seconds: int) -> str:
     return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%d %H:%M UTC")
 
 
-def _other_owner(events: Sequence[LedgerEvent], contract: bytes) -> bytes | None:
-    """Return the last owner unless it is the contract, which never calls itself.
+def _check_ownership(events: Sequence[LedgerEvent], contract: bytes) -> bytes | None:
+    """Check rule 5 on all events; return the last owner, or None if that is the `contract`'s own address.
 
-    A constructor of another's making could have stored another owner than it announced.
+    The contract never calls itself, so while it is its own owner, each of an owner's acts must come right
+    after a quorum's signatures. If one does not, somebody else owns it: a constructor of another's making
+    could have stored another owner than it announced.
     """
     owner = None
     for before, event in pairwise(events):
-        is_owners = isinstance(event, EpochProposed | OwnershipProposed | OwnershipTransferred)
-        if is_owners and owner == contract and not isinstance(before, QuorumSigned):
+        is_act_of_owner = isinstance(event, EpochProposed | OwnershipProposed | OwnershipTransferred)
+        if is_act_of_owner and owner == contract and not isinstance(before, QuorumSigned):
             raise VerificationError(
                 f"{type(event).__name__} in block {event.at.block_number} has no quorum, while the contract "
                 "was its own owner"
@@ -212,22 +275,23 @@ def _other_owner(events: Sequence[LedgerEvent], contract: bytes) -> bytes | None
     return None if owner == contract else owner
 
 
-def _detail(answer: Answer, proposal: StudyProposal) -> str:
+def _describe_answer(answer: Answer, proposal: StudyProposal) -> str:
+    """Return the conditions of an approval in words, or the reason of any other answer."""
     if answer.stance is not Stance.APPROVE:
         return answer.reason
     size = "" if answer.stake is None else f", with the size {answer.stake.size}"
     clauses = [f"for {answer.fewest(proposal)} members or more{size}"]
     if answer.invites:
-        clauses.append(f"it invites {_spelt(answer.invites)}")
+        clauses.append(f"it invites {_join_addresses(answer.invites)}")
     if answer.rules:
         clauses.append(f"it proposes {len(answer.rules)} of the model's rules")
     if answer.reason:
         clauses.append(answer.reason)
     if answer.exposes:
-        exposed = _spelt(answer.exposes)
+        exposed = _join_addresses(answer.exposes)
         clauses.append(f"it accepts that the difference from an earlier study shows the figures of {exposed}")
     return "; ".join(clauses)
 
 
-def _spelt(members: Sequence[bytes]) -> str:
+def _join_addresses(members: Sequence[bytes]) -> str:
     return ", ".join(map(to_hex, members))

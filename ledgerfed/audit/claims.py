@@ -1,4 +1,12 @@
-"""The one table of an audit: what was proved, what is only signed, and what nobody can check.
+"""The table of an audit's claims: what was proved, what is only signed, and what nobody can check.
+
+An audit verifies a *bundle*, the archive of a federation's history, in numbered steps. Each claim names the
+steps behind it:
+
+     3  configuration        9  signatures             13  block proofs        17  a risk model's scores
+     5  first state         10  chain of models        14  proofs of bounds    18  the stated epsilon
+     6  contract's events   11  rounds decided again   15  who is in each sum  19  a study's approvals
+     8  revealed updates    12  last state             16  the hidden sums     20  a study's messages
 
 Rules:
 - a claim is proved only if every step behind it has passed; a bundle that fails proves nothing;
@@ -28,12 +36,12 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.task import CONSORTIUM, RISK
 
+# The numbers of steps in `audit.verify` that other modules need by name.
 PLACES: Final = 13
 RISK_SCORES: Final = 17
 EPSILON: Final = 18
 CHARTER: Final = 19
 MESSAGES: Final = 20
-"""Numbers of steps in `audit.verify`."""
 
 
 class Standing(StrEnum):
@@ -48,7 +56,14 @@ class Standing(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Claim(Record):
-    """A row of the table: `about` is a key for programs, `what` a phrase, `steps` are those that check it."""
+    """A row of the table.
+
+    Attributes:
+        standing: what the claim is worth.
+        about: a key for programs.
+        what: the claim, as a phrase that follows its standing.
+        steps: the numbers of the steps that check it.
+    """
 
     standing: Standing
     about: str
@@ -60,9 +75,16 @@ class Claim(Record):
 class Checked:
     """What a verification without a failure has covered.
 
-    `passed` are step numbers. `pinned`, `complete` and `located` are those of `AuditReport`; `anchored` is
-    the last round whose anchor was compared, and `stamp` the sentence of a time stamp that was checked.
-    `confirmed` is the checkpoint that the reader gave. `messages` is None before a verification.
+    Attributes:
+        passed: the numbers of the steps that passed.
+        pinned: the reader gave facts that identify the federation, such as its genesis hash.
+        complete: the history ends with the block, or the contract's running hash, that the reader gave.
+        located: a chain that the reader trusts has all the blocks with events.
+        scores: for each round of a risk model, whose scores follow from the updates.
+        anchored: the last round whose certificate was compared with its copy on a second chain.
+        stamp: the sentence of a time stamp that was checked.
+        confirmed: the checkpoint that the reader gave: another member's hash of the history up to a round.
+        messages: what a study's messages show; None without messages, and before a verification.
     """
 
     passed: Collection[int]
@@ -83,19 +105,34 @@ _SECRECY: Final = Claim(
 
 def claims_of(config: FederationConfig, checked: Checked) -> tuple[Claim, ...]:
     """Return the table of a verified bundle."""
-    found = chain(_of_history(checked), _of_decisions(config, checked), _of_members(config), _of_task(config))
-    found = chain(found, _of_charter(config))
-    rows = (
-        c if {*c.steps} <= {*checked.passed} else replace(c, standing=Standing.NOT_CHECKED) for c in found
+    claims = chain(
+        _claims_on_history(checked),
+        _claims_on_decisions(config, checked),
+        _claims_on_members(config),
+        _claims_on_task(config),
+        _claims_on_charter(config),
     )
-    return tuple(sorted(rows, key=lambda claim: [*Standing].index(claim.standing)))
+    rows = []
+    for claim in claims:
+        has_passed = all(step in checked.passed for step in claim.steps)
+        rows.append(claim if has_passed else replace(claim, standing=Standing.NOT_CHECKED))
+    order = list(Standing)
+    return tuple(sorted(rows, key=lambda claim: order.index(claim.standing)))
 
 
 def claims_before_verifying(config: FederationConfig, *, has_proofs: bool) -> tuple[Claim, ...]:
-    """Return the table of a reader with all trust inputs, if the bundle holds and no score is false."""
-    steps = {*range(1, MESSAGES + 1)} - (set() if has_proofs else {PLACES})
-    best = claims_of(config, Checked(steps, pinned=True, complete=True, located=has_proofs))
-    return tuple(replace(c, standing=Standing.PROVABLE) if c.standing is Standing.PROVED else c for c in best)
+    """Return the table of a reader with all facts from outside, if the bundle holds and no score is false.
+
+    `has_proofs` says whether the bundle has the block headers and Merkle proofs for step 13.
+    """
+    steps = set(range(1, MESSAGES + 1))
+    if not has_proofs:
+        steps.remove(PLACES)
+    at_best = claims_of(config, Checked(steps, pinned=True, complete=True, located=has_proofs))
+    return tuple(
+        replace(claim, standing=Standing.PROVABLE) if claim.standing is Standing.PROVED else claim
+        for claim in at_best
+    )
 
 
 def claim_lines(claims: Iterable[Claim]) -> Iterator[str]:
@@ -107,36 +144,46 @@ def plug_in_note(config: FederationConfig | None) -> str:
     """Return what an audit says of a task from another package; empty for a built-in task."""
     if config is None or config.plug_in is None:
         return ""
-    result = "its model" if config.plan is None else "the totals"
     if config.message_plan is not None:
         result = "its messages"
+    elif config.plan is not None:
+        result = "the totals"
+    else:
+        result = "its model"
     return f"task {config.plug_in} is a plug-in; the meaning of {result} is not verified"
 
 
 def _proved(about: str, what: str, *steps: int) -> Claim:
+    """Return a claim that these steps prove; `claims_of` makes it "not checked" unless all have passed."""
     return Claim(Standing.PROVED, about, what, steps)
 
 
-def _given(is_given: bool, claim: Claim, remedy: str) -> Claim:
-    return claim if is_given else Claim(Standing.NOT_CHECKED, claim.about, f"{claim.what}; {remedy}")
+def _claim_if(has_evidence: bool, claim: Claim, remedy: str) -> Claim:
+    """Return the claim if the audit had what it takes, else the same as "not checked", with the remedy."""
+    if has_evidence:
+        return claim
+    return Claim(Standing.NOT_CHECKED, claim.about, f"{claim.what}; {remedy}")
 
 
-def _of_history(checked: Checked) -> Iterator[Claim]:
+def _claims_on_history(checked: Checked) -> Iterator[Claim]:
+    """Yield the claims that the history is the real one: its beginning, its end, its blocks and keys."""
     has_proofs = PLACES in checked.passed
     origin = _proved("origin", "that this is the federation that the reader means", 5)
-    yield _given(checked.pinned, origin, "give --genesis")
+    yield _claim_if(checked.pinned, origin, "give --genesis")
     end_steps = (12, PLACES) if has_proofs else (12,)
     end = _proved("end", "that no round up to the named end was invented or left out", *end_steps)
-    if (point := checked.confirmed) is None or checked.complete:
-        yield _given(checked.complete, end, f"give {'--block' if has_proofs else '--transcript'} or --rpc")
+    if (checkpoint := checked.confirmed) is None or checked.complete:
+        yield _claim_if(checked.complete, end, f"give {'--block' if has_proofs else '--transcript'} or --rpc")
     else:
-        yield _proved("checkpoint", f"that nothing up to round {point.round} was invented or left out", 12)
-        later = f", of which the bundle has {point.later_events}" if point.later else ""
-        what = f"what followed round {point.round}{later}; give --transcript, as the contract holds it now"
+        what = f"that nothing up to round {checkpoint.round} was invented or left out"
+        yield _proved("checkpoint", what, 12)
+        later = f", of which the bundle has {checkpoint.later_events}" if checkpoint.later else ""
+        remedy = "give --transcript, as the contract holds it now"
+        what = f"what followed round {checkpoint.round}{later}; {remedy}"
         yield Claim(Standing.NOT_CHECKED, "end", what)
     if has_proofs:
         places = _proved("places", "in which blocks of the chain the events stand, and when", PLACES)
-        yield _given(checked.located, places, "give --rpc")
+        yield _claim_if(checked.located, places, "give --rpc")
     else:
         what = "the events' blocks and times, and the contract's code: the bundle has no proofs of them"
         yield Claim(Standing.NOT_CHECKED, "places", what)
@@ -147,25 +194,28 @@ def _of_history(checked: Checked) -> Iterator[Claim]:
     yield _proved("signatures", "which keys took part, and that a quorum signed each result", 6, 9)
 
 
-def _of_decisions(config: FederationConfig, checked: Checked) -> Iterator[Claim]:
+def _claims_on_decisions(config: FederationConfig, checked: Checked) -> Iterator[Claim]:
+    """Yield the claims on what the rounds have computed, which depend on what members send in them."""
     if config.task_name == CONSORTIUM:
         what = "the consortium's studies: each has a bundle of its own, from `ledgerfed audit export --study`"
         yield Claim(Standing.NOT_CHECKED, "studies", what)
         return
     if config.message_plan is not None:
-        yield from _of_messages(config.message_plan, checked.messages)
+        yield from _claims_on_messages(config.message_plan, checked.messages)
         return
     if config.plan is not None:
-        yield from _of_plan(config)
+        yield from _claims_on_plan(config)
         return
     if config.privacy is not None:
-        yield from _of_sums(config)
+        yield from _claims_on_sums(config)
         return
+
+    # Open updates. The gates are the checks that each must pass; validators then score it.
     yield _proved("gates", "which of the committed updates pass the gates", 8, 11)
     what = "that each weight and each model follow from the updates and the signed scores, bit for bit"
     yield _proved("models", what, 10, 11)
     if config.risk is not None:
-        yield from _of_risk_scores(checked.scores)
+        yield from _claims_on_risk_scores(checked.scores)
     else:
         what = (
             "the validators' scores, which come from their private data. They decide which updates count: a "
@@ -175,22 +225,29 @@ def _of_decisions(config: FederationConfig, checked: Checked) -> Iterator[Claim]
     yield Claim(Standing.SIGNED, "arrival", "which updates reached the validators in time")
 
 
-def _of_risk_scores(scores: Sequence[RoundScores]) -> Iterator[Claim]:
-    doubted = [one.round for one in scores if one.false or one.only_signed]
+def _claims_on_risk_scores(scores: Sequence[RoundScores]) -> Iterator[Claim]:
+    """Yield the claims on a risk model's scores, which the audit computes again from the public updates."""
+    doubted = [result.round for result in scores if result.false or result.only_signed]
     what = f"that the validators' scores follow from the public updates, to within {TOLERANCE / ONE:.5f}"
-    if not doubted or any(one.confirmed for one in scores):
-        but = f", but for the false or only signed ones in {in_rounds(doubted)}" if doubted else ""
-        yield _proved("scores", what + but, RISK_SCORES)
-    if false := [one.round for one in scores if one.false]:
-        moved = [one.round for one in scores if one.moved]
+    if not doubted or any(result.confirmed for result in scores):
+        if doubted:
+            what += f", but for the false or only signed ones in {in_rounds(doubted)}"
+        yield _proved("scores", what, RISK_SCORES)
+    if false := [result.round for result in scores if result.false]:
+        moved = [result.round for result in scores if result.moved]
         effect = f"they changed a weight in {in_rounds(moved)}" if moved else "they changed no weight"
         yield _proved("false scores", f"that scores in {in_rounds(false)} are false; {effect}", RISK_SCORES)
-    if signed := [one.round for one in scores if one.only_signed]:
+    if signed := [result.round for result in scores if result.only_signed]:
         what = f"scores in {in_rounds(signed)} that rest on an update outside the bundle, or on rounding"
         yield Claim(Standing.SIGNED, "scores", what)
 
 
-def _of_plan(config: FederationConfig) -> Iterator[Claim]:
+def _claims_on_plan(config: FederationConfig) -> Iterator[Claim]:
+    """Yield the claims on a plan of sums, such as one of statistics, in which each round adds updates up.
+
+    A member's *size* is its declared limit of rows, and its *pull* how far a fit would move without it. An
+    `AnalysisPlan` is one of statistics, not a plug-in's; by its version, it opens the pulls or hides them.
+    """
     is_hidden = config.privacy is not None
     yield _proved("plan", "that the plan and the members' sizes were fixed before any result", 3, 5, 6)
     what = "that every update in a sum lies within the bounds of its member's size and votes"
@@ -212,7 +269,8 @@ def _of_plan(config: FederationConfig) -> Iterator[Claim]:
     yield Claim(Standing.UNCHECKABLE, "once", "that a member answered every sum from the same rows")
 
 
-def _of_messages(plan: MessagePlan, messages: MessageFindings | None) -> Iterator[Claim]:
+def _claims_on_messages(plan: MessagePlan, messages: MessageFindings | None) -> Iterator[Claim]:
+    """Yield the claims on a plan whose rounds carry messages, of which long ones come in *parts*."""
     yield _proved("plan", "that the plan and the members' sizes were fixed before any message", 3, 5, 6)
     what = (
         "that each certified step has one signed message of every member that had not left, and that the "
@@ -226,7 +284,7 @@ def _of_messages(plan: MessagePlan, messages: MessageFindings | None) -> Iterato
         what = f"the messages that were sealed in {rounds} and not certified: no bundle holds them"
         yield Claim(Standing.NOT_CHECKED, "uncertified", what)
     if plan.protocol == PROTOCOL:
-        yield from _of_intersection(messages)
+        yield from _claims_on_intersection(messages)
     else:
         what = f"what the messages say: this audit does not know the protocol {plan.protocol!r}"
         yield Claim(Standing.NOT_CHECKED, "content", what)
@@ -235,14 +293,18 @@ def _of_messages(plan: MessagePlan, messages: MessageFindings | None) -> Iterato
         yield Claim(Standing.UNCHECKABLE, "noise", what)
 
 
-def _of_intersection(messages: MessageFindings | None) -> Iterator[Claim]:
+def _claims_on_intersection(messages: MessageFindings | None) -> Iterator[Claim]:
+    """Yield the claims on an intersection sum, in which hospitals reply to a service's encrypted table.
+
+    Before a verification there is no `content`, and the claims are those that it could prove.
+    """
     content = None if messages is None else messages.intersection
     what = (
         "that the service's table has at most its declared size, rounded up to whole parts, and that every "
         "encrypted row lies within the bound on which epsilon rests"
     )
     has_table = content is None or content.rows is not None
-    yield _given(has_table, _proved("table", what, MESSAGES), "the bundle has no whole table")
+    yield _claim_if(has_table, _proved("table", what, MESSAGES), "the bundle has no whole table")
     what = (
         "that each hospital has at most one certified reply, in the step for it, and none to a table that it "
         "had refused"
@@ -262,7 +324,11 @@ def _of_intersection(messages: MessageFindings | None) -> Iterator[Claim]:
     yield from (Claim(Standing.UNCHECKABLE, about, what) for about, what in uncheckable.items())
 
 
-def _of_sums(config: FederationConfig) -> Iterator[Claim]:
+def _claims_on_sums(config: FederationConfig) -> Iterator[Claim]:
+    """Yield the claims on a model that is trained under secure aggregation.
+
+    The validators are the *holders* of the updates' secret shares, and a *roster* lists the members in a sum.
+    """
     yield _proved("bounds", "that every hidden update in a sum lies within its bounds", 14)
     yield _proved("sums", "that each sum is that of the updates on a roster that a quorum signed", 15, 16)
     yield _proved("models", "that each model follows from these sums, bit for bit", 10, 11)
@@ -271,7 +337,7 @@ def _of_sums(config: FederationConfig) -> Iterator[Claim]:
     )
     yield _SECRECY
     if config.has_descent:
-        yield from _of_descent()
+        yield from _claims_on_descent()
     else:
         yield Claim(Standing.UNCHECKABLE, "once", "that a patient or a value entered only one sum")
     if config.privacy is not None and (noise := config.privacy.noise) is not None:
@@ -280,7 +346,11 @@ def _of_sums(config: FederationConfig) -> Iterator[Claim]:
         yield Claim(Standing.UNCHECKABLE, "noise", "that the members added that noise")
 
 
-def _of_descent() -> Iterator[Claim]:
+def _claims_on_descent() -> Iterator[Claim]:
+    """Yield the claims on a risk model that is fitted by gradient descent, on sums of hidden gradients.
+
+    Such a fit tests each member's *direction*, its first gradient, against the sum of the others'.
+    """
     what = (
         "that each hidden direction agrees with the others' at least as far as its member declared, and "
         "that each rejection follows from these levels"
@@ -294,14 +364,15 @@ def _of_descent() -> Iterator[Claim]:
     yield Claim(Standing.UNCHECKABLE, "noise", "that the members added noise to their gradients")
 
 
-def _of_members(config: FederationConfig) -> Iterator[Claim]:
+def _claims_on_members(config: FederationConfig) -> Iterator[Claim]:
+    """Yield what rests on the members' word: their reports, their data, and who they are."""
     if config.task_name == CONSORTIUM:
         yield Claim(Standing.UNCHECKABLE, "names", "who stands behind a key")
         return
-    told = "their statements, and how much data they have"
+    reported = "their statements, and how much data they have"
     if config.privacy is None and config.task_name == RISK:
-        told = "their statements, their numbers of cases and events, and how well the model predicts"
-    yield Claim(Standing.SIGNED, "reports", f"what members report: {told}")
+        reported = "their statements, their numbers of cases and events, and how well the model predicts"
+    yield Claim(Standing.SIGNED, "reports", f"what members report: {reported}")
     data = "that a member trained on true data of its own"
     if config.plan is not None:
         data = "that a member answered from true rows of its own, which no other member has"
@@ -310,12 +381,14 @@ def _of_members(config: FederationConfig) -> Iterator[Claim]:
     if config.network is not None:
         data += ", with the agreed code, and put no backdoor into its update"
     yield Claim(Standing.UNCHECKABLE, "data", data)
-    if said := caveats(config):
-        yield Claim(Standing.UNCHECKABLE, "few members", f"that every member was honest; {'; '.join(said)}")
+    if weaknesses := caveats(config):  # of a federation too small to tolerate a dishonest member
+        what = f"that every member was honest; {'; '.join(weaknesses)}"
+        yield Claim(Standing.UNCHECKABLE, "few members", what)
     yield Claim(Standing.UNCHECKABLE, "names", "who stands behind a key, and that the model suits a purpose")
 
 
-def _of_charter(config: FederationConfig) -> Iterator[Claim]:
+def _claims_on_charter(config: FederationConfig) -> Iterator[Claim]:
+    """Yield the claims on a consortium's study, whose *charter* is its proposal with the signed approvals."""
     if config.charter is None:
         return
     what = "that every founding member approved this purpose and these settings before the study began"
@@ -324,10 +397,13 @@ def _of_charter(config: FederationConfig) -> Iterator[Claim]:
     yield _proved("owner", what, CHARTER)
     what = "when members proposed, approved, left or voted to close: each time is its signer's own"
     yield Claim(Standing.SIGNED, "times", what)
-    ran = "privacy mode" if config.plug_in else "plan and privacy mode"
     if config.message_plan is not None:
-        ran = "epsilon and delta"
-    yield _proved("approved", f"that the study ran with the approved {ran}", CHARTER)
+        compared = "epsilon and delta"
+    elif config.plug_in:
+        compared = "privacy mode"
+    else:
+        compared = "plan and privacy mode"
+    yield _proved("approved", f"that the study ran with the approved {compared}", CHARTER)
     what = "that the rest of its configuration follows from the approved settings; each node checks that"
     yield Claim(Standing.NOT_CHECKED, "settings", what)
     what = "that the signers were members of the consortium, and what the study's predecessor was"
@@ -336,7 +412,7 @@ def _of_charter(config: FederationConfig) -> Iterator[Claim]:
     yield Claim(Standing.NOT_CHECKED, "answers", what)
 
 
-def _of_task(config: FederationConfig) -> Iterator[Claim]:
+def _claims_on_task(config: FederationConfig) -> Iterator[Claim]:
     if note := plug_in_note(config):
         yield Claim(Standing.NOT_CHECKED, "task", note)
 

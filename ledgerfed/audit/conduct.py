@@ -1,4 +1,13 @@
-"""What a verdict says about a member: reports, the API and the dashboard tell a crash from cheating by it."""
+"""Sorts verdicts into five kinds, by which reports, the API and the dashboard tell a crash from cheating.
+
+A certified round has a verdict on each member, whose `Reason` says what became of the member's update:
+
+- `admitted`: it passed every check;
+- `not-drawn`: none was due, because the round drew only some of the members to train;
+- `missing`: none came. A node that crashed looks just so;
+- `refused`: it failed a check, by mistake or on purpose;
+- `breach`: the member's own signatures prove a fault.
+"""
 
 from __future__ import annotations
 
@@ -8,21 +17,30 @@ from ledgerfed.protocol.manifest import Reason
 
 Conduct = Literal["admitted", "missing", "refused", "breach", "not-drawn"]
 
+_MISSING = (
+    Reason.ABSENT,  # the member did not commit to an update
+    Reason.WITHHELD,  # it committed, and the update did not arrive in time
+    Reason.OFF_ROSTER,  # under secure aggregation, too few of its secret shares arrived to be in the sum
+    Reason.EXCLUDED,  # it is left out of this fit for its first update, and has no other to send
+)
+_BREACHES = (
+    Reason.FAULT,  # a fault of the member was proved to the contract
+    Reason.EQUIVOCATION,  # it signed commitments to two different updates
+    Reason.FALSE_PROOF,  # the proof that its hidden update is bounded does not hold
+)
+
 
 def conduct_of(reason: Reason) -> Conduct:
-    """Return the kind of a verdict.
-
-    `missing`: no update came, with or without a commitment, or too few of its shares did; a node that crashed
-    looks just so, and one that a fit has left out has none to send. `refused`: it failed a check, by mistake
-    or on purpose. `breach`: the member's own signatures prove a fault. `not-drawn`: no update was due.
-    """
+    """Return the kind of a verdict with this reason."""
     if reason is Reason.ADMITTED:
         return "admitted"
     if reason is Reason.NOT_DRAWN:
         return "not-drawn"
-    if reason in (Reason.ABSENT, Reason.WITHHELD, Reason.OFF_ROSTER, Reason.EXCLUDED):
+    if reason in _MISSING:
         return "missing"
-    return "breach" if reason in (Reason.FAULT, Reason.EQUIVOCATION, Reason.FALSE_PROOF) else "refused"
+    if reason in _BREACHES:
+        return "breach"
+    return "refused"
 
 
 def is_refusal(reason: Reason) -> bool:

@@ -1,8 +1,14 @@
-"""Computes the code that a released contract has on the chain with a given configuration.
+"""What an audit knows of the federation's smart contract, RoundLedger: its code, its events and its storage.
 
-Vyper appends the immutables to the runtime code, and every immutable of RoundLedger (depth, windows, leaves
-on chain) follows from the configuration and holds for all epochs, so the whole code can be computed and
-compared by hash. The artifact is read as package data: an auditor needs neither a compiler nor a chain.
+The package holds the compiler's output, the *artifact*, for each released version of the contract. So an
+auditor needs neither a compiler nor a chain to tell which version a federation runs.
+
+Vyper appends a contract's immutable values to its runtime code. RoundLedger has three, which follow from the
+federation's configuration and never change. So the whole code can be computed, and compared by hash:
+
+- DEPTH, the depth of the Merkle trees, which have a place for each member;
+- WINDOWS, how many blocks each phase of a round may last;
+- LEAVES_ON_CHAIN, whether the chain gets each member's commitment to its update, or only their Merkle root.
 """
 
 from __future__ import annotations
@@ -20,45 +26,50 @@ from ledgerfed.protocol.versions import CONTRACTS, NEWEST_CONTRACT, Contract
 
 
 def contract_code_hash(config: FederationConfig, contract: Contract = NEWEST_CONTRACT) -> bytes:
-    """Return the keccak-256 of the code that a RoundLedger deployed with `config` has on the chain."""
-    values = {
+    """Return the keccak-256 of the code that this version of the contract has, if deployed with `config`."""
+    immutables = {  # each number as one word of 32 bytes
         "DEPTH": word(config.depth),
         "WINDOWS": b"".join(word(window) for window in astuple(config.windows)),
         "LEAVES_ON_CHAIN": word(config.leaves_on_chain),
     }
-    layout = round_ledger(contract).layout["code_layout"]
-    ordered = sorted(layout, key=lambda name: int(layout[name]["offset"]))
-    return keccak(round_ledger(contract).runtime_code + b"".join(values[name] for name in ordered))
+    artifact = round_ledger(contract)
+    layout = artifact.layout["code_layout"]  # where the compiler puts each immutable
+    names_in_order = sorted(layout, key=lambda name: int(layout[name]["offset"]))
+    return keccak(artifact.runtime_code + b"".join(immutables[name] for name in names_in_order))
 
 
 def contract_of(config: FederationConfig, code_hash: bytes) -> Contract:
-    """Return the released contract that has this hash of its code; for any other code, the newest."""
-    known = (
-        found for found in reversed(CONTRACTS.values()) if contract_code_hash(config, found) == code_hash
-    )
-    return next(known, NEWEST_CONTRACT)
+    """Return the released version of the contract whose code has this hash under `config`.
+
+    For any other code it is the newest version. Step 3 of an audit refuses such code, unless the auditor
+    names its hash.
+    """
+    for contract in reversed(CONTRACTS.values()):
+        if contract_code_hash(config, contract) == code_hash:
+            return contract
+    return NEWEST_CONTRACT
 
 
 def unread_state(history: FederationHistory) -> FederationState:
-    """Return the state before the first event of a history, which is replayed under its own contract."""
+    """Return the empty state from which a history is replayed, under its version of the contract."""
     contract = contract_of(FederationConfig.from_bytes(history.config), history.code_hash)
     return FederationState(history.federation, contract=contract)
 
 
 @cache
 def contract_logs() -> dict[str, LogLayout]:
-    """Return the log layouts of the contract's events, by event name."""
+    """Return how each of the contract's events is encoded as a log's topics and data, by its name."""
     return {layout.event.__name__: layout for layout in event_layouts().values()}
 
 
 def transcript_slot() -> int:
-    """Return the storage slot in which the contract keeps its transcript, the same in every release."""
+    """Return the storage slot of the transcript, the running hash over all changes, in every version."""
     slot: int = round_ledger().layout["storage_layout"]["history"]["transcript"]["slot"]
     return slot
 
 
 def contract_source(contract: Contract = NEWEST_CONTRACT) -> str:
     """Return compiler version and source hashes of a packaged contract, for a report."""
-    compiler = round_ledger(contract).compiler
-    sources = ", ".join(f"{name} {digest}" for name, digest in sorted(round_ledger(contract).sources.items()))
-    return f"{compiler['name']} {compiler['version']} of {sources}"
+    artifact = round_ledger(contract)
+    sources = ", ".join(f"{name} {digest}" for name, digest in sorted(artifact.sources.items()))
+    return f"{artifact.compiler['name']} {artifact.compiler['version']} of {sources}"

@@ -1,6 +1,8 @@
 """What page one of a report says: the counts, and a few sentences on what a reader should look into.
 
-A finding names a few members and counts the others, so that it stays short; the report's body has them all.
+The report is that of an audit, which has verified a federation's history from its *bundle*. A finding names
+a few members and counts the others (`some_of`), so that it stays short; the numbered sections of the report's
+body have them all. A function's `name` gives a member's name for its index.
 
 Internal: it may change in any release.
 """
@@ -29,7 +31,9 @@ from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.task import CONSORTIUM
 
 _MOST_RANGES: Final = 4
+"""Rounds are listed in up to so many ranges, and otherwise only counted."""
 _MOST_GAPS: Final = 2
+"""So many cautions on a network's checks are quoted on page one."""
 _MOST_FAULTS: Final = 3
 """So many kinds of refusals and faulty messages fit on page one."""
 EXPERIMENTAL: Final = "The protocol is experimental, and has had no outside review."
@@ -43,7 +47,8 @@ def headline(report: AuditReport) -> str:
     checks += "".join(f", {count} {word}" for word, count in others.items() if count)
     if not report.passed or report.config is None or report.config.task_name == CONSORTIUM:
         return f"{checks}."
-    begun, certified = sum(not one.idle for one in report.rounds), _certified(report)
+    begun = sum(not summary.idle for summary in report.rounds)  # an idle round is only a pause
+    certified = _count_certified(report)
     rounds = pluralize(begun, "round")
     if certified < begun:
         rounds += f" ({certified:,} certified)"
@@ -58,18 +63,19 @@ def findings(report: AuditReport, name: Names) -> list[str]:
     if not report.passed or (config := report.config) is None:
         return []
     if config.task_name == CONSORTIUM:
-        return [*_breaches(report, name), *_course(report, name)]
-    return [
-        *_breaches(report, name),
-        *_rejections(report, config, name),
-        *(() if report.messages is None else _of_messages(report.messages, name)),
-        *_of_result(report, name),
-        *_course(report, name),
-    ]
+        return [*_describe_breaches(report, name), *_describe_course(report, name)]
+    sentences = [*_describe_breaches(report, name), *_describe_rejections(report, config, name)]
+    if report.messages is not None:
+        sentences += _describe_messages(report.messages, name)
+    return [*sentences, *_describe_result(report, name), *_describe_course(report, name)]
 
 
 def harm_findings(report: AuditReport, name: Names) -> list[tuple[str, str]]:
-    """Return what precedes the findings of a network, each behind its label: the worst harm, and gaps."""
+    """Return what precedes the findings of a network, each behind its label.
+
+    That is a warning of the member whose updates raised the others' loss the most, and cautions on where the
+    check of such harm may have missed something.
+    """
     labelled = []
     if warnings := report.harm_warnings(name):
         worst, *others = warnings
@@ -88,33 +94,38 @@ def main_limits(report: AuditReport) -> str:
     """Return what the absence of a finding does not show; empty if the audit failed, or has no updates."""
     if not report.passed or report.config is None or report.config.task_name == CONSORTIUM:
         return ""
-    return " ".join(_unseen(report.config))
+    return " ".join(_list_blind_spots(report.config))
 
 
 def convicted(report: AuditReport) -> set[int]:
     """Return the members of whose breach of the protocol the ledger holds proof."""
-    in_sums = report.privacy.faults if report.privacy else ()
-    return {fault.node for _, fault in in_sums}.union(*(dispute.culprits for dispute in report.disputes))
+    culprits: set[int] = set()
+    if report.privacy:  # under secure aggregation, a round's own messages can prove a fault
+        culprits.update(fault.node for _, fault in report.privacy.faults)
+    for dispute in report.disputes:
+        culprits.update(dispute.culprits)
+    return culprits
 
 
 def left_out(report: AuditReport, wanted: Callable[[Reason], bool]) -> dict[tuple[int, Reason], list[int]]:
     """Return the rounds in which an update did not count, by member and reason, for the wanted reasons."""
-    found: dict[tuple[int, Reason], list[int]] = {}
-    for one in report.rounds:
-        for index, reason in one.rejected:
-            if wanted(Reason(reason)):
-                found.setdefault((index, Reason(reason)), []).append(one.number)
-    return found
+    rounds: dict[tuple[int, Reason], list[int]] = {}
+    for summary in report.rounds:
+        for member, code in summary.rejected:
+            reason = Reason(code)
+            if wanted(reason):
+                rounds.setdefault((member, reason), []).append(summary.number)
+    return rounds
 
 
 def not_arrived(report: AuditReport) -> dict[int, list[int]]:
     """Return the rounds in which a member committed to an update that did not arrive, by member."""
-    found: dict[int, list[int]] = {}
-    for (index, _), rounds in left_out(
-        report, lambda why: why in (Reason.WITHHELD, Reason.OFF_ROSTER)
-    ).items():
-        found[index] = sorted(found.get(index, []) + rounds)
-    return found
+    # OFF_ROSTER: under secure aggregation, too few of the update's secret shares arrived.
+    by_reason = left_out(report, lambda reason: reason in (Reason.WITHHELD, Reason.OFF_ROSTER))
+    by_member: dict[int, list[int]] = {}
+    for (member, _), rounds in by_reason.items():
+        by_member[member] = sorted(by_member.get(member, []) + rounds)
+    return by_member
 
 
 def pluralize(count: int, noun: str) -> str:
@@ -122,24 +133,32 @@ def pluralize(count: int, noun: str) -> str:
     return f"1 {noun}" if count == 1 else f"{count:,} {noun}s"
 
 
-def _breaches(report: AuditReport, name: Names) -> Iterator[str]:
+def _describe_breaches(report: AuditReport, name: Names) -> Iterator[str]:
     if culprits := convicted(report):
-        who = _named(culprits, name)
+        who = _join_names(culprits, name)
         yield f"The ledger holds proof that {who} broke the protocol; see “Rejected updates”."
     else:
         yield "Nobody was convicted of breaking the protocol."
     if liars := report.false_scorers:
-        yield f"{_named(liars, name)} signed scores that do not follow from the updates (section 3)."
+        yield f"{_join_names(liars, name)} signed scores that do not follow from the updates (section 3)."
 
 
-def _rejections(report: AuditReport, config: FederationConfig, name: Names) -> Iterator[str]:
-    rejected, by_test = Counter[int](), Counter[int]()
-    for (index, reason), rounds in left_out(report, is_refusal).items():
-        is_by_test = config.has_descent and reason is Reason.REVERSED
-        (by_test if is_by_test else rejected)[index] += len(rounds)
+def _describe_rejections(report: AuditReport, config: FederationConfig, name: Names) -> Iterator[str]:
+    """Yield whose updates were rejected.
+
+    A risk model's fit by descent tests whether a member's gradient points against the others'. That is
+    statistical evidence only, so those rejections are counted apart, and without names.
+    """
+    rejected: Counter[int] = Counter()
+    by_test: Counter[int] = Counter()
+    for (member, reason), rounds in left_out(report, is_refusal).items():
+        if config.has_descent and reason is Reason.REVERSED:
+            by_test[member] += len(rounds)
+        else:
+            rejected[member] += len(rounds)
     if rejected:
-        of = pluralize(_certified(report), "round")
-        who = some_of([f"{name(index)} (in {count} of {of})" for index, count in rejected.most_common()])
+        total = pluralize(_count_certified(report), "round")
+        who = some_of([f"{name(member)} (in {count} of {total})" for member, count in rejected.most_common()])
         yield (
             f"Updates of these members were rejected: {who}. That can be an attack or an honest mistake; "
             "section 3 has the reasons."
@@ -152,19 +171,20 @@ def _rejections(report: AuditReport, config: FederationConfig, name: Names) -> I
         yield f"The test of directions rejected {pluralize(by_test.total(), 'update')} (section 3)."
 
 
-def _of_messages(messages: MessageFindings, name: Names) -> Iterator[str]:
+def _describe_messages(messages: MessageFindings, name: Names) -> Iterator[str]:
+    """Yield the findings of a study whose rounds carry messages, such as hospitals' replies to a service."""
     senders: dict[tuple[int, str], list[int]] = {}
     for finding in messages.findings:
         senders.setdefault((finding.step, finding.what), []).append(finding.member)
     for (step, what), members in [*senders.items()][:_MOST_FAULTS]:
-        yield f"In the step {messages.plan.steps[step]!r}, {_named(members, name)} {what} (section 3)."
+        yield f"In the step {messages.plan.steps[step]!r}, {_join_names(members, name)} {what} (section 3)."
     if len(senders) > _MOST_FAULTS:
         yield "Section 3 has further refusals or faulty messages."
     if messages.lacking:
-        who = _named({message.member for message in messages.lacking}, name)
+        who = _join_names({message.member for message in messages.lacking}, name)
         yield f"The bundle lacks parts of messages of {who}, which were not checked (section 3)."
     if sealed := [uncertified.round for uncertified in messages.uncertified]:
-        yield f"The bundle does not hold the uncertified messages of {_rounds(sealed)} (section 3)."
+        yield f"The bundle does not hold the uncertified messages of {_list_rounds(sealed)} (section 3)."
     if (content := messages.intersection) is None:
         yield from messages.content_in_words(name)
     elif content.rows is None:
@@ -172,11 +192,12 @@ def _of_messages(messages: MessageFindings, name: Names) -> Iterator[str]:
     elif content.replied is None:
         yield "The proofs of the service's table hold."
     else:
-        replied = _named(content.replied, name) or "none"
+        replied = _join_names(content.replied, name) or "none"
         yield f"The proofs of the service's table hold. Hospitals with one certified reply: {replied}."
 
 
-def _of_result(report: AuditReport, name: Names) -> Iterator[str]:
+def _describe_result(report: AuditReport, name: Names) -> Iterator[str]:
+    """Yield how far a plan of analyses is, and what casts doubt on a model or on admitted updates."""
     if report.study is not None:
         failed = [table.name for table in report.study.in_report.results(name).tables if table.problem]
         lacking = f" There is no result for {some_of(failed)} (section 1)." if failed else ""
@@ -188,30 +209,31 @@ def _of_result(report: AuditReport, name: Names) -> Iterator[str]:
         yield "Some admitted updates counted for less, or need a second look (section 2)."
 
 
-def _course(report: AuditReport, name: Names) -> Iterator[str]:
+def _describe_course(report: AuditReport, name: Names) -> Iterator[str]:
+    """Yield what was unusual in the course of the rounds, without being anybody's proven fault."""
     if late := not_arrived(report):
-        updates, who = (
-            pluralize(sum(map(len, late.values())), "committed update"),
-            pluralize(len(late), "member"),
-        )
+        updates = pluralize(sum(len(rounds) for rounds in late.values()), "committed update")
+        who = pluralize(len(late), "member")
         yield f"The committee did not get {updates} of {who}; that is no evidence of cheating (section 3)."
-    silent = [member.index for member in report.members if not member.took_part + member.refused]
-    if silent and _certified(report):
-        yield f"No certified round has an update of {_named(silent, name)} (section 2)."
-    if aborted := [one.number for one in report.rounds if one.phase == "aborted" and not one.idle]:
-        yield f"{_rounds(aborted).capitalize()} ended without a result (section 2)."
-    if unusual := [one.number for one in report.rounds if one.findings]:
-        yield f"Members reported changed data, or the model was damped, in {_rounds(unusual)} (section 2)."
+    silent = [member.index for member in report.members if not (member.took_part or member.refused)]
+    if silent and _count_certified(report):
+        yield f"No certified round has an update of {_join_names(silent, name)} (section 2)."
+    aborted = [summary.number for summary in report.rounds if summary.phase == "aborted" and not summary.idle]
+    if aborted:
+        yield f"{_list_rounds(aborted).capitalize()} ended without a result (section 2)."
+    if unusual := [summary.number for summary in report.rounds if summary.findings]:
+        when = _list_rounds(unusual)
+        yield f"Members reported changed data, or the model was damped, in {when} (section 2)."
     acts = report.charter.acts if report.charter else ()
     if leavers := {act.member for act in acts if act.did == "left"}:
-        yield f"{_named(leavers, name)} left the study; see “Governance”."
+        yield f"{_join_names(leavers, name)} left the study; see “Governance”."
     if changes := len(report.epochs) - 1:
         yield f"Members or rules changed {'once' if changes == 1 else f'{changes} times'}; see “Governance”."
 
 
 def unseen_in_messages(plan: MessagePlan) -> Iterator[str]:
     """Yield the main limits of an audit of messages."""
-    if plan.protocol != PROTOCOL:
+    if plan.protocol != PROTOCOL:  # the audit reads only that of linked outcomes
         yield "What the messages say was not checked."
         return
     yield (
@@ -226,14 +248,15 @@ def unseen_in_messages(plan: MessagePlan) -> Iterator[str]:
     yield EXPERIMENTAL
 
 
-def _unseen(config: FederationConfig) -> Iterator[str]:
-    if caveats(config):
+def _list_blind_spots(config: FederationConfig) -> Iterator[str]:
+    """Yield what can go wrong in such a federation without leaving a trace in its bundle."""
+    if caveats(config):  # it is too small to tolerate a dishonest member
         yield "With so few members, the result rests on the honesty of each."
     if config.message_plan is not None:
         yield from unseen_in_messages(config.message_plan)
     elif isinstance(config.plan, AnalysisPlan):
         yield "A lie within a member's bounds is not rejected."
-        if not config.plan.rule_set.hides_pulls:
+        if not config.plan.rule_set.hides_pulls:  # a pull is how far a fit would move without a member
             yield "A large pull on a fit is named beside that fit."
     elif config.has_descent:
         yield (
@@ -252,14 +275,14 @@ def _unseen(config: FederationConfig) -> Iterator[str]:
     yield f"Whether a member's {data} true, nobody else can see."
 
 
-def _certified(report: AuditReport) -> int:
-    return sum(one.phase == "certified" for one in report.rounds)
+def _count_certified(report: AuditReport) -> int:
+    return sum(summary.phase == "certified" for summary in report.rounds)
 
 
-def _rounds(numbers: Sequence[int]) -> str:
+def _list_rounds(numbers: Sequence[int]) -> str:
     listed = in_rounds(numbers)
     return listed if listed.count(",") < _MOST_RANGES else pluralize(len(numbers), "round")
 
 
-def _named(indices: Iterable[int], name: Names) -> str:
+def _join_names(indices: Iterable[int], name: Names) -> str:
     return some_of([*map(name, sorted(indices))])

@@ -1,13 +1,24 @@
-"""Checks the messages of an intersection sum (docs/protocol/linked.md), as far as that needs no secret.
+"""Step 20 of an audit, for linked outcomes: checks an intersection sum as far as that needs no secret.
 
-The audit fails if:
+A *service*, the study's PROPOSER, has rows about its users; all other members are *hospitals*, with outcomes
+of some of the same people. The service learns noisy sums of its rows by outcome. Each step is one round, in
+which every member sends a message (a body, and parts if it is long) or a refusal (docs/protocol/linked.md):
+
+    step      the service sends                           each hospital sends
+    TABLE     its encrypted rows, with proofs of bounds   its patients' ids, blinded
+    ANSWERS   its answers to the blinded ids              nothing, or a refusal of the table
+    REPLIES   nothing                                     its reply: encrypted totals with noise
+    SCORES    a summary of its fit, and sealed scores     nothing
+    RECEIPTS  nothing                                     nothing
+
+A hospital's differential privacy holds for one reply to a table with bounded rows. So the audit fails if:
 1. the service's table is false;
 2. a hospital sends content after its ids in another step than that of the replies;
 3. a hospital replies to a table that it has refused;
 4. the service says that it used a hospital without a well-formed reply.
 
-Any other malformed message is a finding: its receivers leave it out, and no promise rests on it. So is the
-refusal of a table that holds. A message that is not whole in the bundle is judged by its body alone.
+Any other malformed message is only a *finding* in the report: its receivers leave it out, and no promise
+rests on it. So is the refusal of a table that holds. If the bundle lacks parts, only the body is judged.
 
 Internal: it may change in any release.
 """
@@ -35,57 +46,71 @@ NotWhole = Collection[tuple[int, int]]
 def check_intersection(
     log: MessageLog, not_whole: NotWhole, progress: Progress | None = None
 ) -> tuple[IntersectionSum, list[Finding]]:
-    """Return what the messages show, and the findings; VerificationError: one of rules 1 to 4 applies."""
-    same("the steps of an intersection sum", log.plan.steps, STEPS)
-    verdicts, replies = _of_hospitals(log, ANSWERS), _of_hospitals(log, REPLIES)
-    refusers = [hospital for hospital, message in verdicts.items() if message.refusal]
-    repliers = [hospital for hospital, message in replies.items() if _has_content(message)]
-    findings = [*_malformed_messages(log, not_whole)]
+    """Return what the messages show, and the findings.
 
-    rows = None
+    Args:
+        log: the messages, as `log.steps[step][sender]`; it has only the steps that a round has certified.
+        not_whole: the messages whose parts cannot be read.
+        progress: is told how many rows of the table are verified, and of how many.
+
+    Raises:
+        VerificationError: the plan has other steps, or one of cases 1 to 4 applies.
+    """
+    same("the steps of an intersection sum", log.plan.steps, STEPS)
+    verdicts_on_table = _select_hospital_messages(log, ANSWERS)
+    replies = _select_hospital_messages(log, REPLIES)
+    refusers = [hospital for hospital, message in verdicts_on_table.items() if message.refusal]
+    repliers = [hospital for hospital, message in replies.items() if _has_content(message)]
+    findings = list(_find_malformed_messages(log, not_whole))
+
+    # Case 1. The `context` ties the proofs to this study, and the service's declared size bounds the rows.
+    row_count = None
     if _is_readable(log, TABLE, PROPOSER, not_whole):
         try:
-            rows = verify_table(log.context, log.content(TABLE, PROPOSER), log.sizes[PROPOSER], progress)
+            row_count = verify_table(log.context, log.content(TABLE, PROPOSER), log.sizes[PROPOSER], progress)
         except VerificationError as error:
             raise VerificationError(
                 f"the table of the service, node {PROPOSER}, is false: {error}. Hospitals that refused it: "
-                f"{_listed(refusers)}. Hospitals that replied all the same, and may have exposed their "
-                f"patients: {_listed(repliers)}"
+                f"{_join_nodes(refusers)}. Hospitals that replied all the same, and may have exposed their "
+                f"patients: {_join_nodes(repliers)}"
             ) from error
         for hospital in refusers:
-            reason = verdicts[hospital].refusal
+            reason = verdicts_on_table[hospital].refusal
             findings.append(Finding(ANSWERS, hospital, "refused a table whose proofs hold", reason))
 
+    # Case 2.
     for step in (ANSWERS, SCORES, RECEIPTS):
-        senders = [
-            hospital for hospital, message in _of_hospitals(log, step).items() if _has_content(message)
-        ]
-        if senders:
+        messages = _select_hospital_messages(log, step)
+        if senders := [hospital for hospital, message in messages.items() if _has_content(message)]:
             raise VerificationError(
-                f"{_listed(senders)} sent content in the step {STEPS[step]!r}, where a hospital has none to "
-                "send; it may be a further reply, for which epsilon does not hold"
+                f"{_join_nodes(senders)} sent content in the step {STEPS[step]!r}, where a hospital has none "
+                "to send; it may be a further reply, for which epsilon does not hold"
             )
+
+    # Case 3.
     if inconsistent := [hospital for hospital in repliers if hospital in refusers]:
         raise VerificationError(
-            f"{_listed(inconsistent)} refused the service's table, and then replied to it"
+            f"{_join_nodes(inconsistent)} refused the service's table, and then replied to it"
         )
 
-    replied = tuple(hospital for hospital in repliers if _is_reply(replies[hospital]))
-    if replied and log.steps[TABLE][PROPOSER].refusal:
+    well_formed = tuple(hospital for hospital in repliers if _is_reply(replies[hospital]))
+    if well_formed and log.steps[TABLE][PROPOSER].refusal:
         what = "replied although the service had sent no table"
-        findings += [Finding(REPLIES, hospital, what) for hospital in replied]
-    used = _used_hospitals(log)
-    if silent := [member for member in used or () if member not in replied]:
+        findings += [Finding(REPLIES, hospital, what) for hospital in well_formed]
+
+    # Case 4.
+    used = _read_used_hospitals(log)
+    if silent := [hospital for hospital in used or () if hospital not in well_formed]:
         raise VerificationError(
-            f"the service, node {PROPOSER}, says that it used a reply of {_listed(silent)}, and no such "
+            f"the service, node {PROPOSER}, says that it used a reply of {_join_nodes(silent)}, and no such "
             "reply is certified"
         )
-    has_replies = len(log.steps) > REPLIES
-    return IntersectionSum(rows=rows, replied=replied if has_replies else None, used=used), findings
+    replied = well_formed if len(log.steps) > REPLIES else None
+    return IntersectionSum(rows=row_count, replied=replied, used=used), findings
 
 
-def _malformed_messages(log: MessageLog, not_whole: NotWhole) -> Iterator[Finding]:
-    """Yield a finding on each message that has not its form, but for the table."""
+def _find_malformed_messages(log: MessageLog, not_whole: NotWhole) -> Iterator[Finding]:
+    """Yield a finding on each message that lacks the form of its step; the table is checked apart."""
 
     def is_malformed(step: int, member: int, require: Callable[[Content], object]) -> bool:
         if not _is_readable(log, step, member, not_whole):
@@ -96,16 +121,16 @@ def _malformed_messages(log: MessageLog, not_whole: NotWhole) -> Iterator[Findin
             return True
         return False
 
-    for hospital in _of_hospitals(log, TABLE):
+    for hospital in _select_hospital_messages(log, TABLE):
         if is_malformed(TABLE, hospital, partial(require_ids, size=log.sizes[hospital])):
             yield Finding(TABLE, hospital, "sent malformed ids")
     if is_malformed(ANSWERS, PROPOSER, partial(require_answers, sizes=log.sizes)):
         yield Finding(ANSWERS, PROPOSER, "sent malformed answers")
-    for hospital, message in _of_hospitals(log, REPLIES).items():
+    for hospital, message in _select_hospital_messages(log, REPLIES).items():
         if not message.refusal and not _is_reply(message):
             yield Finding(REPLIES, hospital, "sent a malformed reply")
     if len(log.steps) > SCORES and not log.steps[SCORES][PROPOSER].refusal:
-        has_summary = _used_hospitals(log) is not None
+        has_summary = _read_used_hospitals(log) is not None
         if not has_summary or is_malformed(SCORES, PROPOSER, require_scores):
             yield Finding(SCORES, PROPOSER, "sent malformed scores")
     for step in (REPLIES, RECEIPTS):
@@ -113,8 +138,8 @@ def _malformed_messages(log: MessageLog, not_whole: NotWhole) -> Iterator[Findin
             yield Finding(step, PROPOSER, "sent content where none is due")
 
 
-def _used_hospitals(log: MessageLog) -> tuple[int, ...] | None:
-    """Return the hospitals that the service's summary names; None if no summary is certified."""
+def _read_used_hospitals(log: MessageLog) -> tuple[int, ...] | None:
+    """Return the hospitals whose replies the service says it used; None if no such summary is certified."""
     if len(log.steps) <= SCORES:
         return None
     try:
@@ -123,7 +148,7 @@ def _used_hospitals(log: MessageLog) -> tuple[int, ...] | None:
         return None
 
 
-def _of_hospitals(log: MessageLog, step: int) -> dict[int, Message]:
+def _select_hospital_messages(log: MessageLog, step: int) -> dict[int, Message]:
     """Return the hospitals' messages of a step; none if it is not certified."""
     messages = log.steps[step] if step < len(log.steps) else {}
     return {member: message for member, message in messages.items() if member != PROPOSER}
@@ -139,6 +164,7 @@ def _has_content(message: Message) -> bool:
 
 
 def _is_reply(message: Message) -> bool:
+    """Return whether a message has the form of a reply, which is a body without parts."""
     try:
         require_reply(message.body)
     except InvalidValueError:
@@ -146,5 +172,5 @@ def _is_reply(message: Message) -> bool:
     return not message.parts
 
 
-def _listed(members: Iterable[int]) -> str:
+def _join_nodes(members: Iterable[int]) -> str:
     return ", ".join(f"node {member}" for member in members) or "none"

@@ -1,9 +1,18 @@
-"""Checks the messages of a plan in a bundle, and their content if the audit knows the plan's protocol.
+"""Steps 8 and 20 of an audit, for a study whose rounds carry messages in place of updates.
+
+Such a study has a *plan*, a list of steps. Each certified round completes one step, with one message of every
+member that takes part; the replay of the rounds has checked that already. A long message is cut into *parts*,
+which it names by their hashes. A member that has nothing to give sends a *refusal* with its reason.
 
 Rules:
-- the bundle holds every part, but for those that `consensus.message_parts` lets it lack;
-- the replay has shown that each step has one message of every member with a size;
-- every refusal is a finding, and so is every round that was sealed and has no certificate.
+1. The audit bundle holds every part. A round certifies only their hashes, but members go on only once they
+   have the parts of all who are still present. So a part may be lacking only if its sender has no message in
+   the next certified step, and either has left or the plan has further steps.
+2. Every refusal is a *finding*: the report names it, and the audit still passes.
+3. Content is checked for the one protocol that the audit knows, the intersection sum, by which a service and
+   hospitals link their records. Of any other, only the hashes are.
+4. The report names each round that was *sealed* (its members' commitments were on the chain) and has no
+   certificate. Members may have read its messages, and no bundle holds them.
 
 Internal: it may change in any release.
 """
@@ -28,7 +37,16 @@ from ledgerfed.protocol.replay.rounds import RoundTrace
 def check_parts(
     newest: FederationConfig, steps: Sequence[Mapping[int, Message]], blobs: Mapping[bytes, bytes]
 ) -> tuple[LackingParts, ...]:
-    """Return the messages that are not whole; VerificationError: the bundle may not lack such a part."""
+    """Return the messages of which the bundle lacks parts.
+
+    Args:
+        newest: the last configuration, in which a member that has left has the size 0.
+        steps: for each certified step, its messages by their senders' indices.
+        blobs: the bundle's documents by hash. One that is too long for a part counts as lacking.
+
+    Raises:
+        VerificationError: the bundle may not lack such a part (rule 1).
+    """
     lacking = []
     for step, messages in enumerate(steps):
         for sender, message in sorted(messages.items()):
@@ -53,35 +71,46 @@ def check_messages(
     rounds: Sequence[RoundTrace],
     progress: Progress | None = None,
 ) -> MessageFindings:
-    """Return what the certified messages show; `progress` is told how many rows of a table are verified.
+    """Return what the certified messages show.
+
+    Args:
+        log: the plan, and the messages of its certified steps.
+        lacking: what `check_parts` has returned.
+        rounds: the contract's events of every round, also of those without a certificate.
+        progress: is told how many rows of an intersection sum's table are verified, and of how many.
 
     Raises:
         VerificationError: a member has broken the plan's protocol so that its promises do not hold.
     """
-    findings = {
-        (step, member): Finding(step, member, "sent a refusal", message.refusal)
-        for step, member, message in log.messages()
-        if message.refusal
-    }
+    # Rule 2. A message has one finding at most, so a fault that the protocol's check finds replaces this one.
+    findings: dict[tuple[int, int], Finding] = {}
+    for step, member, message in log.messages():
+        if message.refusal:
+            findings[step, member] = Finding(step, member, "sent a refusal", message.refusal)
+
+    # Rule 3.
     intersection = None
     if log.plan.protocol == PROTOCOL:
-        not_whole = {(message.step, message.member) for message in lacking}
+        not_whole = {(gap.step, gap.member) for gap in lacking}
         intersection, faults = check_intersection(log, not_whole, progress)
-        findings |= {(fault.step, fault.member): fault for fault in faults}
+        for fault in faults:
+            findings[fault.step, fault.member] = fault
+
     named_parts = sum(len(message.parts) for _, _, message in log.messages())
     return MessageFindings(
         plan=log.plan,
         steps=len(log.steps),
-        messages=sum(map(len, log.steps)),
-        parts=named_parts - sum(message.lacking for message in lacking),
+        messages=sum(len(messages) for messages in log.steps),
+        parts=named_parts - sum(gap.lacking for gap in lacking),
         findings=tuple(sorted(findings.values())),
         lacking=tuple(lacking),
-        uncertified=tuple(_uncertified_rounds(rounds, len(log.plan.steps))),
+        uncertified=tuple(_find_uncertified_rounds(rounds, len(log.plan.steps))),
         intersection=intersection,
     )
 
 
-def _uncertified_rounds(rounds: Sequence[RoundTrace], plan_steps: int) -> Iterator[UncertifiedRound]:
+def _find_uncertified_rounds(rounds: Sequence[RoundTrace], plan_steps: int) -> Iterator[UncertifiedRound]:
+    """Yield the rounds of rule 4, each with the step that was due; every certified round completes one."""
     step = 0
     for trace in rounds:
         if isinstance(trace.ended, Certified):

@@ -1,5 +1,11 @@
-"""What an audit has found in the messages of a plan, as values and sentences.
+"""What step 20 of an audit has found in a study's messages, as values and as sentences for the report.
 
+Some studies exchange messages in place of updates. Their *plan* is a list of steps, and each round that a
+quorum certifies completes one, with a message or a *refusal* of every member. A long message comes in
+*parts*. The audit reads the content of one protocol, the *intersection sum*: a service sends an encrypted
+table of its users, and hospitals reply with encrypted totals over those who are their patients.
+
+Members are given by their index in the contract's registry; a method's `name` gives the name for an index.
 A refusal's reason is a member's own text. Sentences quote it, and pages print it without any markup.
 
 Internal: it may change in any release.
@@ -53,7 +59,12 @@ class LackingParts:
 
 @dataclass(frozen=True, slots=True)
 class UncertifiedRound:
-    """A `round` that sealed entries for a `step` and has no certificate. No bundle holds those entries."""
+    """A round whose commitments reached the chain, and that has no certificate. No bundle has its messages.
+
+    Attributes:
+        step: the step that was due, from 0.
+        round: the round's number.
+    """
 
     step: int
     round: int
@@ -61,7 +72,7 @@ class UncertifiedRound:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class IntersectionSum:
-    """What the messages of that protocol show to anybody.
+    """What the messages of an intersection sum show to anybody.
 
     Attributes:
         rows: the rows of the service's table, whose proofs hold; None if no table was verified.
@@ -79,14 +90,14 @@ class MessageFindings:
     """The result of the audit's step on messages.
 
     Attributes:
-        plan: the plan.
+        plan: the name of the `protocol`, the names of its `steps`, and the declared `epsilon` and `delta`.
         steps: how many of its steps are certified.
         messages: how many messages these have.
         parts: how many parts of them the bundle has.
         findings: refusals and faults, by step and member.
         lacking: the messages that are not whole.
         uncertified: the sealed rounds without a certificate.
-        intersection: the content of that protocol; None for a protocol that this audit does not know.
+        intersection: the content of an intersection sum; None for any other protocol, which is unknown here.
     """
 
     plan: MessagePlan
@@ -131,9 +142,9 @@ class MessageFindings:
         else:
             yield f"The service's encrypted table has {content.rows:,} rows, and all its proofs hold."
         if content.replied is not None:
-            yield f"Hospitals with one certified, well-formed reply: {_listed(content.replied, name)}."
+            yield f"Hospitals with one certified, well-formed reply: {_join_names(content.replied, name)}."
         if content.used is not None:
-            yield f"The service says that it used the replies of: {_listed(content.used, name)}."
+            yield f"The service says that it used the replies of: {_join_names(content.used, name)}."
 
     def findings_in_words(self, name: Names) -> Iterator[str]:
         """Yield a sentence on each refusal and fault."""
@@ -161,7 +172,7 @@ class MessageFindings:
             )
 
     def lines(self, name: Names) -> Iterator[str]:
-        """Yield all of it as text."""
+        """Yield the sentences on content, findings and gaps."""
         yield from self.content_in_words(name)
         yield from self.findings_in_words(name)
         yield from self.gaps_in_words(name)
@@ -186,5 +197,5 @@ class MessageFindings:
         }
 
 
-def _listed(members: tuple[int, ...], name: Names) -> str:
+def _join_names(members: tuple[int, ...], name: Names) -> str:
     return ", ".join(map(name, members)) or "none"

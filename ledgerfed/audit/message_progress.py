@@ -1,6 +1,12 @@
-"""How far a plan of messages is, as tables and sentences. They follow from the certified model alone.
+"""Says how far a study of messages has come, as tables and sentences.
 
-Nothing here reads a message, so a refusal counts as one. `audit.message_checks` reads them.
+Such a study exchanges messages in place of updates. Its *plan* is a list of steps, and each certified round
+completes one, with a message of every member that takes part. A member's *size* is the limit that it has
+declared for its rows. The plan goes on if a member leaves, unless that is its proposer.
+
+All of this follows from the certified model, which here is only a record of the steps. Nothing here reads a
+message, so a member's refusal counts as one; `audit.message_checks` reads them. Members are given by their
+index in the contract's registry; a method's `name` gives the name for an index.
 
 Internal: it may change in any release.
 """
@@ -29,9 +35,10 @@ class MessageProgress:
     """A plan of messages with its certified steps.
 
     Attributes:
-        config: the newest configuration, which says who has left.
-        plan: its plan.
-        progress: what the newest certified model holds.
+        config: the newest configuration, in whose `roster` of sizes a member that has left has 0.
+        plan: the name of the `protocol`, the names of its `steps`, and the declared `epsilon` and `delta`.
+        progress: what the newest certified model holds: the members' `sizes` once a step is certified, and
+            in `sums` a record for each certified step, whose `entries` are None where a member sent nothing.
     """
 
     config: FederationConfig
@@ -91,14 +98,14 @@ class MessageProgress:
 
     def tables(self, name: Names) -> tuple[AnalysisResult, AnalysisResult]:
         """Return the table of the steps, and that of the members."""
-        steps = _table(
+        steps = _build_table(
             "steps",
             title="The steps of the plan, and who has a message in each",
             header=("step", "name", "state", "messages from"),
             rows=[self._step_row(step, name) for step in range(len(self.plan.steps))],
             note=_ON_STEPS,
         )
-        members = _table(
+        members = _build_table(
             "members",
             title="The members, and their declared sizes",
             header=("member", "size", "part"),
@@ -125,7 +132,9 @@ class MessageProgress:
         return name(member), size, f"{part}; has left" if member in self.leavers else part
 
 
-def _table(name: str, *, title: str, header: tuple[str, ...], rows: list[Row], note: str) -> AnalysisResult:
+def _build_table(
+    name: str, *, title: str, header: tuple[str, ...], rows: list[Row], note: str
+) -> AnalysisResult:
     return AnalysisResult(
         name=name,
         kind=MESSAGES,

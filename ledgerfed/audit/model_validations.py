@@ -1,5 +1,8 @@
 """What the validation studies of a risk study say of its model; page, REST, `results` and report show this.
 
+A *validation* is a study of statistics of its own, which measures a certified risk model on its sites' data.
+Its plan of analyses carries that model as a *manifest*, the certified outcome of the round that fitted it.
+
 Rules:
 - a study counts for the model whose manifest its plan holds, and for no other;
 - figures are shown only of that model. A study of another round's model is named, with that round;
@@ -41,7 +44,7 @@ class BundleEvidence:
 
     Attributes:
         file: its name.
-        checkpoint: its two hashes.
+        checkpoint: the two hashes by which another member can confirm its history.
         request: the command with which another member prints its own.
         shared_keys: how many members of the risk study have approved the validation.
     """
@@ -58,8 +61,8 @@ class ValidationStudy:
 
     Attributes:
         name: None for a reader who may not read the study.
-        model: as its plan holds it.
-        study: as its reader gets it; None if it has no rounds here.
+        model: the risk model that it measures, as its plan holds it.
+        study: its tables, exact or released as its reader gets them; None if it has no rounds here.
         sites: the names of its members, by its own registry indices.
         absence: why there is no `study`.
         evidence: the bundle that `study` was computed from, if it was.
@@ -82,12 +85,12 @@ class ValidationStudy:
         if self.study is None or not isinstance(plan := self.study.config.plan, AnalysisPlan):
             return []
         names = {analysis.name for analysis in plan.validations if plan.validates_model(analysis)}
-        return [shown for shown in self.study.tables(namer(self.sites)).values() if shown.name in names]
+        return [result for result in self.study.tables(namer(self.sites)).values() if result.name in names]
 
     @property
     def analyses(self) -> list[Validation]:
         """The plan's entries of the results that have figures."""
-        planned = (shown.analysis for shown in self.results if shown.rows)
+        planned = (result.analysis for result in self.results if result.rows)
         return [analysis for analysis in planned if isinstance(analysis, Validation)]
 
     @property
@@ -97,22 +100,22 @@ class ValidationStudy:
 
     def tables(self) -> list[Table]:
         """Return its results, under names that no table of the risk study has."""
-        return [replace(table_of(shown), name=f"{self.name}: {shown.name}") for shown in self.results]
+        return [replace(table_of(result), name=f"{self.name}: {result.name}") for result in self.results]
 
     def sentences(self) -> list[str]:
         """Return what it has found, or why it has no result."""
         if self.study is None:
             return [compose("{} has no result here: {}.", self.label, self.absence)]
         sentences, results = [], self.results
-        for shown in results:
-            label = self.label if len(results) == 1 else f"{self.label}, analysis “{shown.name}”,"
-            if shown.rows:
+        for result in results:
+            label = self.label if len(results) == 1 else f"{self.label}, analysis “{result.name}”,"
+            if result.rows:
                 scope = f"{label} has {len(self.sites)} sites"
-                if shown.analysis is not None and shown.analysis.subset:
-                    scope += f", and only the cases with {' and '.join(shown.analysis.subset)}"
-                sentences += [f"{scope}.", *headline(shown)]
-            elif shown.problem:
-                sentences.append(compose("{} has no result here: {}.", label, shown.problem))
+                if result.analysis is not None and result.analysis.subset:
+                    scope += f", and only the cases with {' and '.join(result.analysis.subset)}"
+                sentences += [f"{scope}.", *headline(result)]
+            elif result.problem:
+                sentences.append(compose("{} has no result here: {}.", label, result.problem))
             else:
                 sentences += [f"{label} has no result yet.", self.study.state_in_words(namer(self.sites))]
         return sentences
@@ -172,11 +175,11 @@ class ModelValidations:
         return [self.verdict, *(" ".join(sentences) for _, sentences in self.findings()), *self.closing]
 
     def released(self) -> ModelValidations:
-        """Return them under their plans' disclosure control."""
-        studies = (
-            replace(exact, study=exact.study and replace(exact.study, is_released=True))
-            for exact in self.studies
-        )
+        """Return the same for outside readers, with tables redacted and rounded as their plans say."""
+        studies = []
+        for validation in self.studies:
+            released = None if validation.study is None else replace(validation.study, is_released=True)
+            studies.append(replace(validation, study=released))
         return replace(self, studies=tuple(studies))
 
     def tables(self) -> list[Table]:
@@ -186,7 +189,9 @@ class ModelValidations:
     def put_first(self, results: Results) -> Results:
         """Return a risk study's results, with these before its tables and after its state."""
         measured = self.measured
-        without_table = (join(" ", said) for study, said in self.findings() if study not in measured)
+        without_table = (
+            join(" ", sentences) for study, sentences in self.findings() if study not in measured
+        )
         notes = (*results.notes[:1], self.verdict, *without_table, *self.closing, *results.notes[1:])
         details = {**results.details, "validation": self.document()}
         return replace(results, notes=notes, details=details).with_tables(*self.tables())

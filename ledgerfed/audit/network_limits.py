@@ -1,6 +1,9 @@
-"""What passes the gates of a network that earns its reputation, and which `rule` helps against it.
+"""A table of the attacks on a neural network that pass the checks of updates, and of what helps against each.
 
-docs/measurements/networks.md has the measurements behind each row.
+The report shows it beside the members' reputations, since a good one does not prove honest training. A *gate*
+is one of the checks that an update must pass. A *rule* is a robust way to aggregate the updates, which a
+federation may choose in place of the default. A *giant* is a member with more than twice the median number of
+examples. docs/measurements/networks.md has the measurements behind each row.
 
 Internal: it may change in any release.
 """
@@ -10,6 +13,7 @@ from __future__ import annotations
 from typing import Final
 
 HEADINGS: Final = ("what passes", "what it does", "which rule helps")
+"""The headings of the table's columns."""
 PASSING: Final = (
     (
         "other members' earlier updates",
@@ -31,4 +35,6 @@ PASSING: Final = (
     ("a backdoor from a third of the members", "takes hold", "none"),
     ("a backdoor from a giant", "takes hold", "median or multi-krum, which lose the giant's data"),
 )
+"""The table's rows."""
 PRICE: Final = "Both rules cost accuracy without an attack, most where a member alone holds a class."
+"""What the median and Multi-Krum cost."""

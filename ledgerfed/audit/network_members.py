@@ -1,10 +1,15 @@
-"""What the audit of a network says of each member: its agreed size, its claim, its weight, what it earned.
+"""What the audit of a neural network says of each member: its agreed size, claim, weight and reputation.
+
+Each update *claims* the number of examples that it was trained on, which nobody can check. So members may
+agree on each other's *sizes*, and a claim may count for less than it says. Sizes are part of the
+configuration, and change only with a new *epoch*, a run of rounds with the same members and configuration.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
@@ -21,11 +26,17 @@ from ledgerfed.protocol.versions import rules_of
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NetworkMemberFigures:
-    """The member `node` has the agreed `size` in the newest epoch, or by its first claim; 0 for none.
+    """One member's figures.
 
-    Its newest admitted update `claimed` so many examples, of which so many `counted`; None if it has none.
-    `weight` is its Q16 weight in the last certified round. In the rounds `earned_nothing` it was admitted
-    without reputation. In the epochs `sized_by_owner` the owner changed its size without a vote.
+    Attributes:
+        node: its index in the contract's registry.
+        size: its agreed size in the newest epoch, or else its first claim; 0 if it has neither.
+        claimed: the examples that its newest admitted update claimed; None if no verdict records a claim.
+        counted: for how many of them that update counted; None likewise.
+        weight: its weight in the last certified round, in fixed point, where 65536 stands for 1.
+        earned_nothing: the rounds in which its update was admitted and earned no reputation, for example
+            because it brought nothing new.
+        sized_by_owner: the epochs in which the federation's owner changed its size without a vote.
     """
 
     node: int
@@ -40,38 +51,62 @@ class NetworkMemberFigures:
 def member_figures(
     epochs: Sequence[Epoch], configs: Mapping[bytes, FederationConfig], manifests: Sequence[Manifest]
 ) -> Iterator[NetworkMemberFigures]:
-    """Yield the figures of each registry index; none under rules that know neither sizes nor novelty."""
-    known = [(epoch, configs[epoch.config_hash]) for epoch in epochs if epoch.config_hash in configs]
-    if not any(config.gates.step_memory or _training(config).sizes for _, config in known):
+    """Yield the figures of each member that has ever had an index, in that order.
+
+    Yield none if no epoch has agreed sizes or a `step_memory`, the record of earlier steps by which a round
+    tells whether an update is new.
+
+    Args:
+        epochs: all epochs, oldest first.
+        configs: their configurations by hash; that of an epoch without a certified round may be lacking.
+        manifests: the outcomes of the certified rounds, oldest first, with a verdict on each member.
+    """
+    configured = [(epoch, configs[epoch.config_hash]) for epoch in epochs if epoch.config_hash in configs]
+    if not any(config.gates.step_memory or _training_of(config).sizes for _, config in configured):
         return
+    _, newest_config = configured[-1]
     claims = last_claims(manifests)
-    weights = {v.index: v.weight for manifest in manifests[-1:] for v in manifest.verdicts}
-    unearned = [(v.index, one.round) for one in manifests for v in one.verdicts if earned_nothing(v)]
-    first = {v.index: dict(v.measures).get(FIRST_CLAIM, 0) for one in manifests[-1:] for v in one.verdicts}
-    imposed = [*_imposed(known)]
+
+    last_verdicts = manifests[-1].verdicts if manifests else ()
+    weights = {verdict.index: verdict.weight for verdict in last_verdicts}
+    # Where a verdict records a member's first claim among its measures, every later one repeats it.
+    first_claims = {verdict.index: dict(verdict.measures).get(FIRST_CLAIM, 0) for verdict in last_verdicts}
+
+    unearned_rounds: dict[int, list[int]] = defaultdict(list)
+    for manifest in manifests:
+        for verdict in manifest.verdicts:
+            if earned_nothing(verdict):
+                unearned_rounds[verdict.index].append(manifest.round)
+    imposed_epochs = _find_imposed_sizes(configured)
+
     for index in range(len(epochs[-1].members)):
         claim = claims.get(index)
         yield NetworkMemberFigures(
             node=index,
-            size=_training(known[-1][1]).size_of(index) or first.get(index, 0),
+            size=_training_of(newest_config).size_of(index) or first_claims.get(index, 0),
             claimed=None if claim is None else claim.claimed,
             counted=None if claim is None else claim.counted,
             weight=weights.get(index, 0),
-            earned_nothing=tuple(number for member, number in unearned if member == index),
-            sized_by_owner=tuple(number for member, number in imposed if member == index),
+            earned_nothing=tuple(unearned_rounds[index]),
+            sized_by_owner=tuple(imposed_epochs.get(index, ())),
         )
 
 
-def _imposed(epochs: Sequence[tuple[Epoch, FederationConfig]]) -> Iterator[tuple[int, int]]:
-    """Yield the member and the epoch of each change of a size that no quorum has signed."""
-    for (earlier, before), (epoch, after) in pairwise(epochs):
+def _find_imposed_sizes(epochs: Sequence[tuple[Epoch, FederationConfig]]) -> dict[int, list[int]]:
+    """Return, by member, the numbers of the epochs that changed its size without a quorum's signatures."""
+    imposed: dict[int, list[int]] = defaultdict(list)
+    for (earlier_epoch, earlier_config), (epoch, config) in pairwise(epochs):
         for index, address in enumerate(epoch.members):
-            if index >= len(earlier.members) and rules_of(after).approves_sizes:
-                continue  # a newcomer's size is part of its admission
-            is_changed = _training(before).size_of(index) != _training(after).size_of(index)
-            if is_changed and address != VACANT and not epoch.signers:
-                yield index, epoch.number
+            is_newcomer = index >= len(earlier_epoch.members)
+            if is_newcomer and rules_of(config).approves_sizes:
+                continue  # in these versions of the protocol, a newcomer's size is part of its admission
+            is_changed = _training_of(earlier_config).size_of(index) != _training_of(config).size_of(index)
+            has_left = address == VACANT
+            if is_changed and not has_left and not epoch.signers:  # without signers, the owner opened it
+                imposed[index].append(epoch.number)
+    return imposed
 
 
-def _training(config: FederationConfig) -> Training:
+def _training_of(config: FederationConfig) -> Training:
+    """Return a network's settings of training, which hold the agreed sizes; the defaults have none."""
     return config.training or Training()

@@ -1,9 +1,18 @@
-"""What report, API and dashboard say of a federation that trains a network, from its public documents."""
+"""What report, API and dashboard say of a federation that trains a neural network, from its public documents.
+
+In a round, members send the differences of their weights as updates. Validators check each by fixed *gates*,
+score it on their own data, and aggregate the admitted ones. Weights and updates are integers on a fixed grid,
+cut into *shards* that are named by their hashes. With a *public* data set, members instead exchange their
+predictions on it, and each distils a network of its own.
+
+Weights of updates and shares in the settings are in Q16: integers in which ONE, 65536, stands for 1.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import asdict, dataclass
+from itertools import groupby
 from typing import Any, Final
 
 from ledgerfed.audit.network_members import NetworkMemberFigures
@@ -45,18 +54,22 @@ _FLOAT32_BYTES: Final = 4
 
 @dataclass(frozen=True, slots=True)
 class Design:
-    """What a network federation trains, and by which of its `configs`, oldest first."""
+    """What a network federation trains, and how.
+
+    Attributes:
+        configs: its configurations, oldest first; each later one began an *epoch* of rounds.
+    """
 
     configs: tuple[FederationConfig, ...]
 
     @property
     def basis(self) -> NetworkBasis:
-        """The basis, which no epoch changes."""
+        """The agreed layout of the network's tensors and shards, which no epoch changes."""
         return read_network_basis(self.configs[-1].basis)
 
     @property
     def training(self) -> Training:
-        """What honest members do under the newest configuration."""
+        """The settings of training in the newest configuration, which honest members follow."""
         return self.configs[-1].training or Training()
 
     @property
@@ -64,28 +77,28 @@ class Design:
         """What is trained, to follow "train"."""
         if self.configs[-1].plug_in is None:
             return subject_of(self.basis)
-        return f"a vector of {self.basis.size:,} values in {_counted(len(self.basis.tensors), 'tensor')}"
+        return f"a vector of {self.basis.size:,} values in {_pluralize(len(self.basis.tensors), 'tensor')}"
 
     @property
     def facts(self) -> list[tuple[str, str]]:
         """The settings, each behind its name; those that epochs changed are told in their order."""
         basis = self.basis
         shards = f"{len(basis.spans):,} of at most {basis.shard_size:,} values, on a grid of 2^-{basis.scale}"
-        found = [("shards of a model", shards)]
-        for name, told in _SETTINGS.items():
-            words = [*map(told, self.configs)]
-            changes = [now for now, before in zip(words, [None, *words], strict=False) if now != before]
-            if any(changes):
-                found.append((name, "; later: ".join(changes)))
+        facts = [("shards of a model", shards)]
+        for name, describe in _SETTINGS.items():
+            # The setting's words under each configuration, without immediate repeats.
+            stages = [words for words, _ in groupby(map(describe, self.configs))]
+            if any(stages):
+                facts.append((name, "; later: ".join(stages)))
         if basis.classes is not None:
-            found.append(("classes, in their order", some_of(basis.classes)))
+            facts.append(("classes, in their order", some_of(basis.classes)))
         if basis.public is not None:
-            found.append(("SHA-256 of the public data set", basis.public.hex()))
-        return found
+            facts.append(("SHA-256 of the public data set", basis.public.hex()))
+        return facts
 
     @property
     def gossips(self) -> bool:
-        """Whether members were to gossip under any of the configurations."""
+        """Whether members were ever to gossip: to average with their neighbours between certified rounds."""
         return any(config.training and config.training.gossip_steps for config in self.configs)
 
     @property
@@ -119,9 +132,15 @@ class Design:
 
 @dataclass(frozen=True, slots=True)
 class AdmittedUpdate:
-    """The update of member `node` in a `round`: its `bytes` with all shards, and its `weight` in Q16.
+    """An update that passed a round's checks.
 
-    Its base model was `staleness` models older than the round's, so it counted with the factor `discount`.
+    Attributes:
+        round: the round's number.
+        node: its member's index in the contract's registry.
+        bytes: its size, with all its shards.
+        weight: its weight in the aggregation, in Q16.
+        staleness: by how many certified models the one that it was trained from was behind the round's.
+        discount: the factor with which it counted for that reason.
     """
 
     round: int
@@ -134,8 +153,15 @@ class AdmittedUpdate:
 
 @dataclass(frozen=True, slots=True)
 class NetworkFigures:
-    """A network federation's `design`, its last `model`, all admitted `updates`, oldest first,
-    the figures of its `members`, and their `exemptions` in any epoch."""
+    """What a network federation has done.
+
+    Attributes:
+        design: what it trains, and how.
+        model: the last certified model, as the hashes of its shards; `width` is the number of its values.
+        updates: all admitted updates, oldest first.
+        members: each member's agreed size in examples, its weight and what it earned.
+        exemptions: the members that were ever exempt from the check that an update does not harm the others.
+    """
 
     design: Design
     model: GlobalModel
@@ -164,7 +190,7 @@ class NetworkFigures:
         if not self.updates:
             return "No update has been admitted yet."
         traffic = (
-            f"{_counted(len(self.updates), 'admitted update')} took {self.sent_bytes:,} bytes, against "
+            f"{_pluralize(len(self.updates), 'admitted update')} took {self.sent_bytes:,} bytes, against "
             f"{self.float32_bytes:,} in float32: a ratio of 1 to {self.float32_bytes / self.sent_bytes:.1f}."
         )
         return f"{traffic} Gossip is not counted." if self.design.gossips else traffic
@@ -191,10 +217,11 @@ class NetworkFigures:
         for member in self.members:
             for epoch in member.sized_by_owner:
                 yield f"epoch {epoch}: the owner changed the size of member {member.node} without a vote"
-        for one in self.stale:
+        for update in self.stale:
+            lag = _pluralize(update.staleness, "model")
             yield (
-                f"round {one.round}: the update of member {one.node} was {_counted(one.staleness, 'model')} "
-                f"late, and counted with the factor {one.discount:.3g}"
+                f"round {update.round}: the update of member {update.node} was {lag} late, and counted with "
+                f"the factor {update.discount:.3g}"
             )
         yield from (self.traffic, COVERED)
 
@@ -204,7 +231,7 @@ def subject_of(basis: NetworkBasis) -> str:
     if basis.public is not None:
         return f"networks of their own, by distillation from {basis.size:,} shared predictions"
     kind = "a neural network" if basis.builtin is None else "the built-in Transformer"
-    return f"{kind} of {basis.size:,} values in {_counted(len(basis.tensors), 'tensor')}"
+    return f"{kind} of {basis.size:,} values in {_pluralize(len(basis.tensors), 'tensor')}"
 
 
 def layout_of(basis: NetworkBasis) -> dict[str, Any]:
@@ -219,76 +246,86 @@ def admitted_updates(
     payloads: Mapping[bytes, bytes],
     size_of: Callable[[bytes], int],
 ) -> Iterator[AdmittedUpdate]:
-    """Yield the admitted updates of a round that was replayed; `size_of` returns the bytes of a shard."""
+    """Yield the admitted updates of a round that was replayed.
+
+    Args:
+        config: the configuration in that round.
+        documents: its certified outcome, the `manifest`, and the signed messages behind it, the `evidence`.
+        payloads: the updates' documents by hash; each names its shards.
+        size_of: returns the bytes of a shard for its hash.
+    """
+    # An opening reveals the hash of a member's update. It is held if enough validators got it in time.
     for opening in held_openings(config, documents.evidence):
         verdict, payload = documents.manifest.verdicts[opening.index], payloads[opening.update_hash]
         if verdict.admitted:
             size = len(payload) + sum(map(size_of, needed_shards(config, opening, payload)))
-            late = dict(verdict.measures)["staleness"]
-            discount = (config.gates.stale_discount / ONE) ** late
-            yield AdmittedUpdate(opening.round, opening.index, size, verdict.weight, late, discount)
+            staleness = dict(verdict.measures)["staleness"]
+            discount = (config.gates.stale_discount / ONE) ** staleness
+            yield AdmittedUpdate(opening.round, opening.index, size, verdict.weight, staleness, discount)
 
 
-def _compression(config: FederationConfig) -> str:
+def _describe_compression(config: FederationConfig) -> str:
     training = config.training or Training()
     share = "all" if training.top_k == ONE else f"the largest {100 * training.top_k / ONE:.3g} %"
     return f"{share} of an update's values, in {training.bits} bits each"
 
 
-def _lateness(config: FederationConfig) -> str:
+def _describe_lateness(config: FederationConfig) -> str:
     gates = config.gates
     if not gates.stale_rounds:
         return "refused"
-    most, factor = _counted(gates.stale_rounds, "model"), gates.stale_discount / ONE
+    most, factor = _pluralize(gates.stale_rounds, "model"), gates.stale_discount / ONE
     return f"up to {most} late, with a discount factor of {factor:.3g} for each"
 
 
-def _gossip(config: FederationConfig) -> str:
+def _describe_gossip(config: FederationConfig) -> str:
     steps = (config.training or Training()).gossip_steps
-    return f"{_counted(steps, 'step')} before each certified round, not audited" if steps else "none"
+    return f"{_pluralize(steps, 'step')} before each certified round, not audited" if steps else "none"
 
 
-def _optimizer(config: FederationConfig) -> str:
+def _describe_optimizer(config: FederationConfig) -> str:
     optimizer = (config.training or Training()).optimizer
     if optimizer is None:
         return ""
-    return f"{optimizer.name} with {', '.join(map(' '.join, optimizer.numbers.items()))}"
+    numbers = ", ".join(f"{name} {value}" for name, value in optimizer.numbers.items())
+    return f"{optimizer.name} with {numbers}"
 
 
-def _proximal_term(config: FederationConfig) -> str:
+def _describe_proximal_term(config: FederationConfig) -> str:
     mu = (config.training or Training()).proximal_mu
     return "" if mu == "0" else f"proximal_mu {mu}, not audited"
 
 
-def _fraction(config: FederationConfig) -> str:
+def _describe_fraction(config: FederationConfig) -> str:
     fraction = (config.training or Training()).fraction
     return "" if fraction == ONE else f"{100 * fraction / ONE:.3g} % are drawn, at least {config.min_updates}"
 
 
-def _end(config: FederationConfig) -> str:
+def _describe_end(config: FederationConfig) -> str:
     training = config.training or Training()
     conditions = []
     if training.rounds:
-        conditions.append(f"after {_counted(training.rounds, 'certified round')}")
+        conditions.append(f"after {_pluralize(training.rounds, 'certified round')}")
     if training.patience:
         conditions.append(
-            f"when most members report no lower loss for {_counted(training.patience, 'round')}"
+            f"when most members report no lower loss for {_pluralize(training.patience, 'round')}"
         )
     return ", or ".join(conditions)
 
 
-def _counted(number: int, thing: str) -> str:
+def _pluralize(number: int, thing: str) -> str:
     return f"1 {thing}" if number == 1 else f"{number:,} {thing}s"
 
 
 _SETTINGS: Final[Mapping[str, Callable[[FederationConfig], str]]] = {
     "aggregation rule": lambda config: str(config.aggregation.rule),
     "validators score by": scoring_loss_in_words,
-    "server optimiser": _optimizer,
-    "FedProx": _proximal_term,
-    "agreed compression": _compression,
-    "stale updates": _lateness,
-    "gossip": _gossip,
-    "members that train in a round": _fraction,
-    "end of the training": _end,
+    "server optimiser": _describe_optimizer,
+    "FedProx": _describe_proximal_term,
+    "agreed compression": _describe_compression,
+    "stale updates": _describe_lateness,
+    "gossip": _describe_gossip,
+    "members that train in a round": _describe_fraction,
+    "end of the training": _describe_end,
 }
+"""What puts each setting into words, by its label. One whose words are always empty is left out."""

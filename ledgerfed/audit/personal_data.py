@@ -1,5 +1,9 @@
 """Says whether an audit bundle is personal data, from its federation's task and privacy mode.
 
+The bundle, the archive of a federation's history, holds no rows. But it holds the members' updates, or under
+secure aggregation their sums, and those can show something of the people behind the rows. `words_of` gives
+the phrases that depend on the task.
+
 Internal: it may change in any release.
 """
 
@@ -30,10 +34,12 @@ _OF_INTERSECTION: Final = (
 
 @dataclass(frozen=True, slots=True)
 class PersonalData(Record):
-    """What a bundle shows of the people in members' data, in `words`; no bundle says whether there are any.
+    """What a bundle shows of the people in members' data; no bundle says whether there are any.
 
-    `holds` is "open updates", "exact sums", "sums of gradients", "noisy sums" or "messages"; of a consortium,
-    "members".
+    Attributes:
+        holds: "open updates", "exact sums", "sums of gradients", "noisy sums" or "messages"; of a consortium,
+            "members".
+        words: sentences on how to treat the bundle, and why.
     """
 
     holds: str
@@ -47,13 +53,18 @@ class PersonalData(Record):
 
 def personal_data(config: FederationConfig) -> PersonalData:
     """Return what the bundle of a federation shows. None is called anonymous."""
-    if config.task_name == CONSORTIUM:
+    if config.task_name == CONSORTIUM:  # it only keeps members; each of its studies has a bundle of its own
         return PersonalData("members", words_of(config).of_open_updates)
+
+    # Rounds carry messages in place of updates. The audit knows one PROTOCOL, that of linked outcomes.
     if (plan := config.message_plan) is not None:
         words = _OF_INTERSECTION if plan.protocol == PROTOCOL else _OF_MESSAGES
         return PersonalData("messages", f"{words} {_CARE}")
-    if config.privacy is None:
+
+    if config.privacy is None:  # no secure aggregation
         return PersonalData("open updates", f"{words_of(config).of_open_updates} {_CARE}")
+
+    # From here on, only sums are opened. A fit by descent sums the same patients' gradients many times.
     if config.has_descent:
         words = (
             "Treat the audit bundle as personal data if the rows are about people. It holds no member's "
@@ -61,13 +72,15 @@ def personal_data(config: FederationConfig) -> PersonalData:
             f"differential privacy: with the models, they can show {words_of(config).sums_show}."
         )
         return PersonalData("sums of gradients", f"{words} {_CARE}")
-    if (noise := config.privacy.noise) is None or false_epsilon(noise):
-        shown = words_of(config).sums_show
+
+    noise = config.privacy.noise
+    if noise is None or false_epsilon(noise):  # noise that does not give its stated epsilon promises nothing
         words = (
             "Treat the audit bundle as personal data if the rows are about people. It holds no member's "
-            f"update, but its sums and models are not anonymous: they can show {shown}."
+            f"update, but its sums and models are not anonymous: they can show {words_of(config).sums_show}."
         )
         return PersonalData("exact sums" if noise is None else "noisy sums", f"{words} {_CARE}")
+
     words = (
         "Treat the audit bundle as personal data if the rows are about people, unless your own assessment "
         "finds it anonymous. It holds no member's update, only sums with differential privacy (epsilon "

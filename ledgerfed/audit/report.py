@@ -127,11 +127,11 @@ class RoundSummary(Record):
         manifest_hash: the hash of its manifest, the certified outcome; None without a certificate.
         transcript: the transcript after its last event.
         drift: how many members reported that their data have changed; None where none can.
-        stabilised: the Q16 factor by which a forecast model's roots were contracted, or None.
+        stabilised: the Q16 factor by which a forecast model was damped so that it cannot diverge, or None.
         ended: the time of its last block, in seconds since 1970; None during the round.
         fit: the progress of a risk model's fit; None for another task.
-        idle: it was aborted before any commitment was recorded, which is how contracts 1 and 2 end a pause.
-            That is no failure.
+        idle: it was aborted before any commitment was recorded, which is how versions 1 and 2 of the
+            contract end a pause. That is no failure.
     """
 
     number: int
@@ -281,40 +281,72 @@ class MemberSummary(Record):
 class AuditReport:
     """The result of one verification; `passed` and `verdict` give the answer.
 
-    A field is None, empty or False unless the step in its brackets passed. "No failure" means that none of
-    the steps failed.
+    A verification runs numbered steps on a *bundle*, the archive of a federation's history. A field is None,
+    empty or False unless the step in its brackets passed; "no failure" means that none of the steps failed.
+    The *transcript* is the contract's running hash of that history. Members are given by their indices.
 
-    Attributes:
-        digest: the SHA-256 of the archive (step 1).
-        federation: the chain's id and the contract's address (step 1).
-        steps: the result of each step.
-        rounds: a summary of each round (step 6).
-        disputes: the faults that were proved to the contract (step 6).
-        epochs: the runs of rounds with the same members and rules (step 6).
-        pinned: the auditor gave facts that identify the federation, so a step fails if it is another.
-        complete: the history ends with the transcript or block that the auditor gave (step 12 or 13).
-        config: the bundle's newest configuration (step 6).
-        members: each member's results (step 6).
-        statements: what members have signed about their purpose and data, which nobody can prove (step 8).
-        proved_by: the block whose hash proves the end of the history (step 13).
-        stamp: when the archive existed, if a time stamp was checked.
-        located: a chain that the auditor trusts has all the blocks with events (step 13).
-        risk: the figures of a risk federation's last model (step 11, and all after 13).
-        privacy: the sums that secure aggregation opened (step 11, and all after 13).
-        network: what a federation of neural networks has trained (step 11).
-        weights: that network's certified weights (no failure).
-        scores: for each round of a risk model with open updates, which scores follow from them (step 17).
-        anchored: the last round whose certificate was compared with its copy on a second chain (step 12).
-        manifests: the outcome of each certified round (step 11).
-        study: the results of a study with a fixed plan, such as one of statistics (no failure).
-        charter: who has agreed to a study of a consortium (step 19).
-        genesis: the first transcript (step 5).
-        checkpoint: the two hashes that another member can confirm (step 6).
-        confirmed: the auditor gave the same checkpoint (step 12).
-        linked: the bundle of the federation that this one continues was compared (step 5).
-        updates: the table of updates, a row for each member and certified round (no failure).
-        lacking_rounds: the later certified rounds that the bundle says it lacks (no failure).
-        messages: what the messages show, where rounds carry those in place of updates (no failure).
+    Attributes
+    ----------
+    digest : bytes or None
+        The SHA-256 of the archive (step 1).
+    federation : Federation or None
+        The chain's id and the contract's address (step 1).
+    steps : tuple of StepResult
+        The result of each step.
+    rounds : tuple of RoundSummary
+        A summary of each round (step 6).
+    disputes : tuple of DisputeSummary
+        The faults that were proved to the contract (step 6).
+    epochs : tuple of EpochSummary
+        The runs of rounds with the same members and rules (step 6).
+    pinned : bool
+        The auditor gave facts that identify the federation, so a step fails if it is another.
+    complete : bool
+        The history ends with the transcript or block that the auditor gave (step 12 or 13).
+    config : FederationConfig or None
+        The bundle's newest configuration (step 6).
+    members : tuple of MemberSummary
+        Each member's results (step 6).
+    statements : tuple of StatementSummary
+        What members have signed about their purpose and data, which nobody can prove (step 8).
+    proved_by : ChainHead or None
+        The block whose hash proves the end of the history (step 13).
+    stamp : str or None
+        When the archive existed, if a time stamp was checked.
+    located : bool
+        A chain that the auditor trusts has all the blocks with events (step 13).
+    risk : RiskFigures or None
+        The figures of a risk federation's last model (step 11, and all after 13).
+    privacy : SumFigures or None
+        The sums that secure aggregation opened (step 11, and all after 13).
+    network : NetworkFigures or None
+        What a federation of neural networks has trained (step 11).
+    weights : CertifiedWeights or None
+        That network's certified weights (no failure).
+    scores : tuple of RoundScores
+        For each round of a risk model with open updates, which scores follow from them (step 17).
+    anchored : int or None
+        The last round whose certificate was compared with its copy on a second chain (step 12).
+    manifests : tuple of Manifest
+        The outcome of each certified round (step 11).
+    study : Study or None
+        The results of a study with a fixed plan, such as one of statistics (no failure).
+    charter : CharterSummary or None
+        Who has agreed to a study of a consortium (step 19).
+    genesis : bytes or None
+        The first transcript (step 5).
+    checkpoint : Checkpoint or None
+        The two hashes that another member can confirm (step 6).
+    confirmed : bool
+        The auditor gave the same checkpoint (step 12).
+    linked : bool
+        The bundle of the federation that this one continues was compared (step 5).
+    updates : tuple of UpdateRow
+        The table of updates, a row for each member and certified round (no failure).
+    lacking_rounds : tuple of int
+        The later certified rounds that the bundle says it lacks (no failure).
+    messages : MessageFindings or None
+        What the messages show, where rounds carry those in place of updates (no failure).
     """
 
     digest: bytes | None
@@ -421,7 +453,15 @@ class AuditReport:
     def harm_warnings(self, name: Names = by_index) -> tuple[HarmWarning, ...]:
         """Return a warning for each member of a network whose updates raised the other members' loss.
 
-        There is none if a step failed. `name` gives a member's name for its index, here and below.
+        Parameters
+        ----------
+        name : callable, optional
+            Gives a member's name for its index.
+
+        Returns
+        -------
+        tuple of HarmWarning
+            The warnings, each with the member's `index` and a `text`; none if a step failed.
         """
         return warnings_of(self.config, self.manifests, name) if self.config and self.passed else ()
 
@@ -429,6 +469,16 @@ class AuditReport:
         """Return sentences on where a network's check of harm may have missed something.
 
         They name, for example, warnings that have ended and members that were exempt from the check.
+
+        Parameters
+        ----------
+        name : callable, optional
+            Gives a member's name for its index.
+
+        Returns
+        -------
+        list of str
+            The sentences; none for another task than a network, or if a step failed.
         """
         if self.config is None or self.network is None or not self.passed:
             return []
@@ -437,7 +487,18 @@ class AuditReport:
         return [*gaps_in_checks(self.config, self.manifests, name, exempted_by_owner(granted)), *ended]
 
     def harm_lines(self, name: Names = by_index) -> list[str]:
-        """Return the warnings of harm, and then the gaps in its check, as labelled sentences."""
+        """Return the warnings of harm, and then the gaps in its check, as labelled sentences.
+
+        Parameters
+        ----------
+        name : callable, optional
+            Gives a member's name for its index.
+
+        Returns
+        -------
+        list of str
+            The sentences, each beginning with "Warning:" or "Caution:".
+        """
         warnings = [f"Warning: {warning.text}." for warning in self.harm_warnings(name)]
         return warnings + [f"Caution: {gap}." for gap in self.gaps_in_checks(name)]
 
@@ -549,12 +610,29 @@ class AuditReport:
         )
 
     def require_passed(self) -> None:
-        """Raise VerificationError with the verdict if a step failed."""
+        """Raise an error unless the audit has passed.
+
+        Raises
+        ------
+        VerificationError
+            A step failed; the message is the verdict.
+        """
         if not self.passed:
             raise VerificationError(self.verdict)
 
     def document(self, name: Names = by_index) -> dict[str, Any]:
-        """Return the report as one JSON object; its warnings and cautions call members by `name`."""
+        """Return the report as one JSON object.
+
+        Parameters
+        ----------
+        name : callable, optional
+            Gives a member's name for its index, in warnings and cautions.
+
+        Returns
+        -------
+        dict
+            The verdict, steps, rounds, members and claims, and the results of the federation's task.
+        """
         federation = self.federation
         document: dict[str, Any] = {
             "passed": self.passed,
@@ -598,7 +676,18 @@ class AuditReport:
         return document
 
     def lines(self, name: Names = by_index) -> Iterator[str]:
-        """Yield the report as plain text, line by line; its warnings and cautions call members by `name`."""
+        """Yield the report as plain text, line by line.
+
+        Parameters
+        ----------
+        name : callable, optional
+            Gives a member's name for its index, in warnings, cautions and findings on messages.
+
+        Returns
+        -------
+        iterator of str
+            The steps, the history, the task's results, what is proved and what is not, and last the verdict.
+        """
         # What each step found.
         width = max(len(step.title) for step in self.steps)
         for step in self.steps:

@@ -1,4 +1,9 @@
-"""The shards of a network federation's history, which are read one at a time and never all held at once."""
+"""Reads the shards of a neural network from an audit bundle, the archive of a federation's history.
+
+A *shard* is a piece of a model's weights or of an update, named by its keccak-256. A history's shards may be
+larger than the memory, so they stay in the archive and are read one at a time. The file can change between
+two reads, so each read checks the hash again.
+"""
 
 from __future__ import annotations
 
@@ -12,10 +17,16 @@ from ledgerfed.protocol.vector import ReadShard
 
 
 class Shards(Mapping[bytes, bytes]):
-    """Shards by keccak-256; each is read when it is asked for, which raises what `read` raises."""
+    """A mapping from keccak-256 to shard that holds only the hashes, and reads a shard when it is asked for.
+
+    Args:
+        digests: the hashes of its shards.
+        read: returns a shard by its hash. A look-up raises what this raises.
+    """
 
     def __init__(self, digests: Iterable[bytes], read: ReadShard) -> None:
-        self._digests, self._read = dict.fromkeys(digests), read
+        self._digests = dict.fromkeys(digests)  # a set that keeps their order
+        self._read = read
 
     def __getitem__(self, digest: bytes) -> bytes:
         if digest not in self._digests:
@@ -23,7 +34,7 @@ class Shards(Mapping[bytes, bytes]):
         return self._read(digest)
 
     def __contains__(self, digest: object) -> bool:
-        return digest in self._digests
+        return digest in self._digests  # the inherited method would read the shard
 
     def __iter__(self) -> Iterator[bytes]:
         return iter(self._digests)
@@ -34,9 +45,13 @@ class Shards(Mapping[bytes, bytes]):
 
 @dataclass(frozen=True, slots=True)
 class ShardFile:
-    """The shards in the bundle at `path`: where each begins, and its size, by keccak-256.
+    """The shards in one bundle's file.
 
-    A shard that it lacks is looked for in the `earlier` bundles.
+    Attributes:
+        path: the file, a zip archive without compression.
+        places: the offset of each shard in the file, and its size in bytes, by keccak-256.
+        earlier: bundles into which the shards of old rounds were moved; a shard that this one lacks is
+            looked for there.
     """
 
     path: Path
@@ -44,15 +59,20 @@ class ShardFile:
     earlier: tuple[ShardFile, ...] = ()
 
     def holder(self, digest: bytes) -> ShardFile | None:
-        """Return the first of these bundles that has a shard."""
-        return next((one for one in (self, *self.earlier) if digest in one.places), None)
+        """Return the bundle that has a shard: this one, or else the first earlier one; None if none has."""
+        for bundle in (self, *self.earlier):
+            if digest in bundle.places:
+                return bundle
+        return None
 
     def size(self, digest: bytes) -> int:
-        """Return the bytes of a shard that is in one of these bundles."""
-        return (self.holder(digest) or self).places[digest][1]
+        """Return how many bytes a shard has; KeyError: neither this bundle nor an earlier one has it."""
+        holder = self.holder(digest) or self
+        _, size = holder.places[digest]
+        return size
 
     def read(self, digest: bytes) -> bytes:
-        """Return a shard.
+        """Return a shard from the bundle that has it, and check its hash.
 
         Raises:
             NotFoundError: the bundle has none with this hash.
@@ -77,7 +97,7 @@ class ShardFile:
 
 
 def require_shard(digest: bytes, data: bytes) -> bytes:
-    """Return the bytes of a shard; VerificationError: they have another hash."""
-    if (found := keccak(data)) != digest:
-        raise VerificationError(f"the shard {to_hex(digest)} hashes to {to_hex(found)}")
+    """Return a shard's `data` unchanged; VerificationError: their keccak-256 is not `digest`."""
+    if (actual := keccak(data)) != digest:
+        raise VerificationError(f"the shard {to_hex(digest)} hashes to {to_hex(actual)}")
     return data

@@ -1,4 +1,16 @@
-"""The members' signed statements; the ledger proves which member signed each, and when."""
+"""Finds the members' signed statements in a federation's history, for step 8 of an audit and for reports.
+
+In a *statement*, a member answers fixed questions, such as its purpose and where its data come from. Nobody
+can prove the answers. The ledger proves who signed them, and by when, through this chain of hashes:
+
+1. In each round, a member commits to its update by a salted hash, its *leaf*. The round is *sealed* when the
+   Merkle root of all leaves is written to the chain.
+2. The member then reveals the leaf's *opening*, which has the salt.
+3. To *bind* a statement, it has chosen as salt the hash of the statement's hash and a secret. It publishes
+   both those bytes and the statement as *blobs*, documents that are stored under their hashes.
+
+Anybody can choose any salt, so a statement counts only if the leaf's own member has signed it.
+"""
 
 from __future__ import annotations
 
@@ -19,10 +31,14 @@ from ledgerfed.protocol.statement import MemberStatement, bound_statement
 
 @dataclass(frozen=True, slots=True)
 class StatementSummary:
-    """A member's signed statement, and the rounds in which the ledger holds a hash of it.
+    """A member's signed statement, and the rounds that bind it.
 
-    `since` is the time of the block that sealed the first of them, in seconds since 1970; `salts` are those
-    of the leaves. `is_last`: the member has bound no newer one.
+    Attributes:
+        statement: the member's `index`, its `answers` by question, and its `signature`.
+        rounds: the certified rounds in which the member's leaf binds it, ascending.
+        since: the time of the block that sealed the first of them, in seconds since 1970.
+        salts: the salt of the leaf in each of those rounds.
+        is_last: the member has bound no other statement since.
     """
 
     statement: MemberStatement
@@ -50,11 +66,14 @@ class StatementSummary:
 
 
 def statements_in(history: FederationHistory) -> tuple[StatementSummary, ...]:
-    """Return the statements in a trusted history, such as one's own, without checking the certificates."""
-    traces = replay_events(unread_state(history), history.events).rounds
-    ended = [(trace, trace.ended) for trace in traces if isinstance(trace.ended, Certified)]
-    rounds = ((trace, unfold(event, history.blobs)) for trace, event in ended)
-    return statement_summaries(history.federation, rounds, history.blobs)
+    """Return the statements in a trusted history, such as one's own, without deciding its rounds again."""
+    replay = replay_events(unread_state(history), history.events)
+    certified = (
+        (trace, unfold(trace.ended, history.blobs))  # decodes the documents that the certificate names
+        for trace in replay.rounds
+        if isinstance(trace.ended, Certified)
+    )
+    return statement_summaries(history.federation, certified, history.blobs)
 
 
 def statement_summaries(
@@ -62,22 +81,34 @@ def statement_summaries(
     rounds: Iterable[tuple[RoundTrace, RoundDocuments]],
     blobs: Mapping[bytes, bytes],
 ) -> tuple[StatementSummary, ...]:
-    """Return the statements in the blobs that certified rounds bind, by member, the oldest first."""
-    found: dict[tuple[int, bytes], StatementSummary] = {}
-    newest: dict[int, bytes] = {}
-    for trace, item in rounds:
-        assert trace.sealed is not None
-        for opening in item.evidence.openings:
-            key = trace.epoch.members[opening.index]
-            statement = bound_statement(federation, opening.index, opening.salt, key, blobs.get)
+    """Return the statements that certified rounds bind, by member, and each member's oldest first.
+
+    Args:
+        federation: the chain and contract that a statement must name.
+        rounds: the certified rounds in order, each as its events on the chain and its decoded documents.
+        blobs: the history's documents by hash. A statement that is not among them is passed over.
+    """
+    summaries: dict[tuple[int, bytes], StatementSummary] = {}  # by member and the statement's hash
+    newest_digest: dict[int, bytes] = {}  # by member
+    for trace, documents in rounds:
+        assert trace.sealed is not None  # since the round is certified
+        for opening in documents.evidence.openings:
+            member = opening.index
+            address = trace.epoch.members[member]  # of the key that the member had in this round
+            statement = bound_statement(federation, member, opening.salt, address, blobs.get)
             if statement is None:
                 continue
             digest = keccak(statement.to_bytes())
-            first = StatementSummary(statement, (), trace.sealed.at.timestamp, ())
-            known = found.get((opening.index, digest), first)
-            found[opening.index, digest] = replace(
-                known, rounds=(*known.rounds, trace.number), salts=(*known.salts, opening.salt)
+            summary = summaries.get((member, digest))
+            if summary is None:
+                summary = StatementSummary(statement, rounds=(), since=trace.sealed.at.timestamp, salts=())
+            summaries[member, digest] = replace(
+                summary, rounds=(*summary.rounds, trace.number), salts=(*summary.salts, opening.salt)
             )
-            newest[opening.index] = digest
-    by_member = sorted(found.items(), key=lambda item: item[0][0])
-    return tuple(replace(entry, is_last=newest[member] == digest) for (member, digest), entry in by_member)
+            newest_digest[member] = digest
+
+    # The sort is stable, so each member's statements stay in the order in which they were first bound.
+    return tuple(
+        replace(summaries[member, digest], is_last=digest == newest_digest[member])
+        for member, digest in sorted(summaries, key=lambda key: key[0])
+    )

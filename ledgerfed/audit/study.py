@@ -1,6 +1,12 @@
-"""What command line, API, dashboard and report say of a federation of the scheme `sum`.
+"""What command line, API, dashboard and report say of a study with a fixed plan, such as one of statistics.
 
-The tables are those of the certified model. The configuration says whether the plan goes on.
+Such a study trains nothing. Its *plan* is fixed before anybody sees a result, and each round adds up the
+members' answers to the next questions. The "model" that a round certifies is the record of the totals so far,
+with the tables that follow from them. A plan is one of analyses, a plug-in's fixed list of sums, or a list of
+steps in which members exchange messages.
+
+Each member declares a *size*, the limit of its rows. If one leaves before the end, the same sums without it
+would show its own figures. So the plan restarts only if the leaver has allowed that, and is otherwise halted.
 
 Internal: it may change in any release.
 """
@@ -38,12 +44,19 @@ SIZES: Final = (
     "A size is the public limit of a member's rows, agreed at joining. It bounds what the member can add to "
     "a sum, and is no weight: every row counts once."
 )
-_PLAIN: Final = ("quantity", "kind", "position", "total")
+_TOTALS_HEADER: Final = ("quantity", "kind", "position", "total")
 
 
 @dataclass(frozen=True, slots=True)
 class MemberSize:
-    """A member's `size` in the sums so far, or in the first; 0 if it is in none."""
+    """A member's part in the plan.
+
+    Attributes:
+        node: its index in the contract's registry.
+        name: its name.
+        size: its size in the sums so far, or else in the first one; 0 if it is in none.
+        allows_restart: it has agreed that the plan may begin again without it if it leaves.
+    """
 
     node: int
     name: str
@@ -53,9 +66,13 @@ class MemberSize:
 
 @dataclass(frozen=True, slots=True)
 class Study:
-    """A plan as far as the certified `model` has taken it; `config` is the newest one.
+    """A plan, as far as its certified rounds have taken it. A method's `name` gives a member's for its index.
 
-    Its tables are exact, unless it `is_released`. The analyses that are `held` show only their titles.
+    Attributes:
+        config: the newest configuration. Its `roster` has each member's size, 0 once the member has left.
+        model: the newest certified model.
+        is_released: its tables are redacted and rounded for readers outside the study; otherwise exact.
+        held: the analyses that wait for the check of the site's custodian, and show only their titles.
     """
 
     config: FederationConfig
@@ -65,7 +82,7 @@ class Study:
 
     @property
     def in_report(self) -> Study:
-        """The study as a report has it: released, unless its plan has flags and so stays as it was."""
+        """The study as a report has it: released if its plan is of a version that rounds released tables."""
         if self.is_released:
             return self
         plan = self.config.plan
@@ -73,7 +90,7 @@ class Study:
 
     @property
     def progress(self) -> Progress:
-        """The totals and tables that the model holds."""
+        """The model's content: the `sums` so far, the `sizes` in them, the next sum's `asks`, and tables."""
         return progress_of(self.model)
 
     @property
@@ -94,8 +111,9 @@ class Study:
             return "running"
         if not progress.asks:
             return "finished"
-        if progress.sizes == sizes_of(self.config.roster):
+        if progress.sizes == sizes_of(self.config.roster):  # nobody has left
             return "running"
+        # A leaver blocks the plan unless it has allowed a restart.
         return "halted" if blocking_leavers(self.config, self.model) else "restarting"
 
     def state_in_words(self, name: Names) -> str:
@@ -129,6 +147,7 @@ class Study:
             words = "Updates are open: whoever may read them has every member's own figures."
         if not isinstance(plan := self.config.plan, AnalysisPlan):
             return words
+        # These texts also have a plain wording for a site's people, which `change_both` and `compose` keep.
         rule = change_both(str.capitalize, release_in_words(plan))
         if self.is_released and plan.rule_set.rounds_releases:
             return compose(
@@ -156,17 +175,19 @@ class Study:
         ]
 
     def tables(self, name: Names) -> dict[str, AnalysisResult]:
-        """Return each analysis, sum of a plug-in or table of messages, by its file's stem (`file_stems`)."""
-        found: tuple[AnalysisResult, ...]
+        """Return each analysis, sum of a plug-in or table of messages, by a stem for its file's name."""
+        tables: tuple[AnalysisResult, ...]
         if (messages := self.messages) is not None:
-            found = messages.tables(name)
-        elif isinstance(plan := self.config.plan, FixedPlan):
-            found = tuple(self._totals(plan, number) for number in range(len(plan.sums)))
+            tables = messages.tables(name)
+        elif isinstance(plan := self.config.plan, FixedPlan):  # a plug-in's
+            tables = tuple(self._build_totals_table(plan, number) for number in range(len(plan.sums)))
         else:
-            exact = _analyses(self.config, self.model, tuple(map(name, range(len(self.config.roster)))))
-            found = tuple(map(release_analysis, exact) if self.is_released else exact)
-            found = tuple(_held(shown) if shown.name in self.held else shown for shown in found)
-        return dict(zip(file_stems([shown.name for shown in found]), found, strict=True))
+            names = tuple(name(member) for member in range(len(self.config.roster)))
+            tables = _build_analyses(self.config, self.model, names)
+            if self.is_released:
+                tables = tuple(release_analysis(table) for table in tables)
+            tables = tuple(_withhold(table) if table.name in self.held else table for table in tables)
+        return dict(zip(file_stems([table.name for table in tables]), tables, strict=True))
 
     def results(self, name: Names) -> Results:
         """Return the tables as they are rendered, with how far the plan is."""
@@ -182,23 +203,24 @@ class Study:
             },
         )
 
-    def _totals(self, plan: FixedPlan, number: int) -> AnalysisResult:
-        is_in = number < len(self.progress.sums)
+    def _build_totals_table(self, plan: FixedPlan, number: int) -> AnalysisResult:
+        """Return the table of a plug-in's sum with this `number`, from 0; empty until it is certified."""
+        is_certified = number < len(self.progress.sums)
+        caveat = "what these numbers mean depends on the plug-in, and no audit verifies it"
         return AnalysisResult(
             name=f"sum-{number + 1}",
             kind=TOTALS,
-            status="done" if is_in else RUNNING,
-            header=_PLAIN,
-            rows=tuple(self._numbers(plan, number)) if is_in else (),
-            notes=("what these numbers mean depends on the plug-in, and no audit verifies it",)
-            if is_in
-            else (),
+            status="done" if is_certified else RUNNING,
+            header=_TOTALS_HEADER,
+            rows=tuple(self._decode_totals(plan, number)) if is_certified else (),
+            notes=(caveat,) if is_certified else (),
             problem=None,
             table={},
             title=f"Totals of sum {number + 1} of {len(plan.sums)}",
         )
 
-    def _numbers(self, plan: FixedPlan, number: int) -> Iterator[Row]:
+    def _decode_totals(self, plan: FixedPlan, number: int) -> Iterator[Row]:
+        """Yield a row for each number of each quantity in a sum; all but counts and flags are fixed-point."""
         quantities, progress = plan.sums[number], self.progress
         values = decode(quantities, progress.sums[number].total, largest=progress.largest)
         for place, (quantity, totals) in enumerate(zip(quantities, values, strict=True)):
@@ -207,14 +229,14 @@ class Study:
                 yield place, quantity.kind, position, total if is_whole else total / (1 << UNIT_BITS)
 
 
-def _held(shown: AnalysisResult) -> AnalysisResult:
+def _withhold(table: AnalysisResult) -> AnalysisResult:
     """Return only what the plan says of an analysis, in the same words whatever it is held for."""
     return AnalysisResult(
-        name=shown.name,
-        kind=shown.kind,
-        title=shown.title,
+        name=table.name,
+        kind=table.kind,
+        title=table.title,
         status=HELD,
-        header=shown.header,
+        header=table.header,
         rows=(),
         notes=(),
         problem="it waits until this site's custodian has checked and released it",
@@ -224,7 +246,7 @@ def _held(shown: AnalysisResult) -> AnalysisResult:
 
 
 @lru_cache(maxsize=4)
-def _analyses(
+def _build_analyses(
     config: FederationConfig, model: GlobalModel, names: tuple[str, ...]
 ) -> tuple[AnalysisResult, ...]:
     """Return the tables once for all parts of a page, which an open browser asks for again and again."""

@@ -1,4 +1,17 @@
-"""What report, API and dashboard say of a federation that opens only sums, from its public documents."""
+"""What report, API and dashboard say of a federation under secure aggregation, from its public documents.
+
+There, a round opens only the sum of the updates. Each member proves that its hidden update is bounded, and
+deals Shamir shares of it to the committee, the *holders*, who confirm them by *receipts*. A quorum signs the
+*roster*, the list of the members in the sum, and the holders' added shares then open the total. Each sum is
+numbered as a *batch*, and members are given by their index in the contract's registry.
+
+What a sum shows depends on how it is used, so several sentences here come in three forms:
+
+- by default, each batch has other patients or another span of time;
+- a *plan*, such as one of statistics, asks fixed questions of the same rows;
+- a *fit by descent* sums slightly noisy gradients of the same patients again and again, and once tests
+  whether each member's gradient, its *direction*, points against the others'.
+"""
 
 from __future__ import annotations
 
@@ -79,7 +92,13 @@ _FAULTS: Final[dict[FaultKind, str]] = {
 
 @dataclass(frozen=True, slots=True)
 class ProvenFault:
-    """A fault that the signature of member `node` in a round's evidence proves."""
+    """A fault that a member's own signature proves, among the signed messages of a round.
+
+    Attributes:
+        node: the member.
+        fault: its kind: a false proof of its update's bounds, a false share of the sum, or votes for two
+            different rosters.
+    """
 
     node: int
     fault: FaultKind
@@ -92,12 +111,22 @@ class ProvenFault:
 
 @dataclass(frozen=True, slots=True)
 class SumSummary:
-    """The sum that a certified `round` opened: of so many `numbers`, over the members on its `roster`.
+    """The sum that a certified round opened.
 
-    `holders` are the committee, and `signers` those of them that signed the roster. `cases` are declared,
-    not proved; they are None under differential privacy and in the scheme `sum`, where they are secret.
-    `of_units`: it gave the columns their shared units, and fitted no model. `descent` is its place in a fit
-    by descent, and in a test, `agreement` is what each member on the roster has proved, in that order.
+    Attributes:
+        round: the round's number.
+        batch: the sum's number, from 1.
+        roster: the members whose updates are in it.
+        holders: the committee.
+        signers: those of the holders that signed the roster.
+        cases: how many cases the members have declared, without proof. None where that is secret: under
+            differential privacy, and in a fixed plan such as one of statistics.
+        numbers: the length of the summed vector.
+        of_units: it gave the features their shared centre and scale, and fitted no model.
+        faults: those that the round's signed messages prove.
+        descent: its place in a fit by descent; None in any other fit.
+        agreement: in the round in which such a fit tests the members, how far each has proved that its
+            gradient goes with the others', in the roster's order.
     """
 
     round: int
@@ -122,18 +151,21 @@ class SumSummary:
         """The sum in one line."""
         what = "standardisation from the sum" if self.of_units else "sum"
         cases = f" with {self.cases} declared cases" if self.cases else ""
-        parts = [
-            *([] if self.descent is None else [self.descent.words]),
-            f"{what} of batch {self.batch}{cases}",
-            f"roster signed by {len(self.signers)} of {len(self.holders)} holders",
-            *(f"node {proven.node} {proven.words}" for proven in self.faults),
-        ]
+        parts = [] if self.descent is None else [self.descent.words]
+        parts.append(f"{what} of batch {self.batch}{cases}")
+        parts.append(f"roster signed by {len(self.signers)} of {len(self.holders)} holders")
+        parts += [f"node {proven.node} {proven.words}" for proven in self.faults]
         return "; ".join(parts)
 
 
 @dataclass(frozen=True, slots=True)
 class GivenUp:
-    """A `batch` whose `round` was aborted after the holders' receipts were anchored."""
+    """A sum that no certified round has, although the members may have opened it.
+
+    Attributes:
+        round: the round, which was aborted after the holders' receipts were committed to on the chain.
+        batch: the sum's number.
+    """
 
     round: int
     batch: int
@@ -141,9 +173,13 @@ class GivenUp:
 
 @dataclass(frozen=True, slots=True)
 class SumFigures:
-    """A federation's `sums` and the batches `given_up`, oldest first; `config` is the newest one.
+    """All sums of a federation, and sentences on what they disclose.
 
-    `begun` counts all batches whose receipts were anchored, so that their sums may have been opened.
+    Attributes:
+        config: the newest configuration.
+        sums: the certified sums, oldest first.
+        given_up: the others, oldest first.
+        begun: the number of all batches whose receipts reached the chain, so that they may have been opened.
     """
 
     config: FederationConfig
@@ -153,27 +189,31 @@ class SumFigures:
 
     @classmethod
     def of(cls, config: FederationConfig, state: FederationState, sums: Iterable[SumSummary]) -> SumFigures:
-        """Return these sums with what the ledger tells of the other batches."""
+        """Return these sums with what the contract's last `state` tells of the other batches."""
         given_up = tuple(GivenUp(number, state.batch_of(number)) for number in state.given_up)
-        begun = state.batch_of(state.round) - (state.current.scored is None)
+        begun = state.batch_of(state.round)
+        if state.current.scored is None:  # the round under way has no receipts on the chain yet
+            begun -= 1
         return cls(config, tuple(sums), given_up, begun)
 
     @property
     def faults(self) -> list[tuple[int, ProvenFault]]:
         """The proven faults, each behind its round's number."""
-        return [(one.round, proven) for one in self.sums for proven in one.faults]
+        return [(summary.round, proven) for summary in self.sums for proven in summary.faults]
 
     @property
     def fits(self) -> list[FitProgress]:
         """Each fit by descent, as the last of its sums here has left it."""
-        return [*{one.descent.fit: one.descent for one in self.sums if one.descent}.values()]
+        last_by_fit = {summary.descent.fit: summary.descent for summary in self.sums if summary.descent}
+        return list(last_by_fit.values())
 
     @property
     def promise(self) -> str:
         """Who could read an update, under the newest configuration."""
-        holders, faults, least = len(self.config.committee), self.config.faults, self.config.min_updates
-        if said := caveats(self.config):
-            return f"Others learn each sum, which only all {holders} holders can open. But {said[-1]}."
+        holders, least = len(self.config.committee), self.config.min_updates
+        faults = self.config.faults  # how many Byzantine holders the protocol tolerates
+        if weaknesses := caveats(self.config):  # of a committee of two or three, which tolerates none
+            return f"Others learn each sum, which only all {holders} holders can open. But {weaknesses[-1]}."
         members = f"at least {least}" if self.config.plan is None else f"all {least}"
         return (
             f"Others learn each sum and who is in it. Any {faults + 1} of the {holders} holders in "
@@ -192,8 +232,8 @@ class SumFigures:
         noise = self.config.privacy.noise if self.config.privacy else None
         if noise is None or (budget := self.budget) is None:
             return (LITTLE_NOISE if self.config.has_descent else NO_NOISE,)
-        if wrong := false_epsilon(noise):
-            return (f"The stated privacy is false: {wrong}.", "Honest members send nothing.", *LIMITS)
+        if objection := false_epsilon(noise):  # the noise is too small for the stated epsilon
+            return (f"The stated privacy is false: {objection}.", "Honest members send nothing.", *LIMITS)
         return (budget.promise, budget.spending, *LIMITS)
 
     def document(self) -> dict[str, Any]:
@@ -226,35 +266,50 @@ def verified_words(config: FederationConfig | None) -> str:
     """Return what it means that a hidden update is verified."""
     if config is not None and config.has_descent:
         return VERIFIED_IN_DESCENT
-    return VERIFIED_IN_A_PLAN if config is not None and config.task_name == STATISTICS else VERIFIED
+    if config is not None and config.task_name == STATISTICS:
+        return VERIFIED_IN_A_PLAN
+    return VERIFIED
 
 
 def reputation_words(config: FederationConfig | None) -> str:
     """Return what reputation means where updates are summed, or are messages."""
     if config is not None and config.message_plan is not None:
         return REPUTATION_OF_MESSAGES
-    return REPUTATION_IN_DESCENT if config is not None and config.has_descent else RELIABILITY
+    if config is not None and config.has_descent:
+        return REPUTATION_IN_DESCENT
+    return RELIABILITY
 
 
 def given_up_words(config: FederationConfig | None) -> str:
     """Return what becomes of a batch that was given up."""
     if config is not None and config.has_descent:
         return GIVEN_UP_IN_DESCENT
-    return GIVEN_UP if config is None or config.plan is None else ASKED_AGAIN
+    if config is not None and config.plan is not None:
+        return ASKED_AGAIN
+    return GIVEN_UP
 
 
 def sum_summary(
     config: FederationConfig, epoch: Epoch, manifest: Manifest, evidence: RoundEvidence
 ) -> SumSummary | None:
-    """Return the sum of a certified round; None if its updates were open. Any epoch's `config` serves."""
+    """Return the sum of a certified round; None if its updates were open.
+
+    Args:
+        config: the configuration of any epoch, since none changes the privacy mode.
+        epoch: the members and the committee in that round.
+        manifest: the round's certified outcome, with a verdict on each member.
+        evidence: the signed messages from which it was decided, with the opened total.
+    """
     sums, opened = manifest.sums, evidence.opened
     if sums is None or opened is None:
         return None
-    faults = (
-        *(ProvenFault(v.index, "false proof") for v in manifest.verdicts if v.reason is Reason.FALSE_PROOF),
-        *(ProvenFault(part.index, "false share") for part in opened.false_parts),
-        *(ProvenFault(vote.index, "two rosters") for vote in opened.double_votes),
-    )
+    faults = [
+        ProvenFault(verdict.index, "false proof")
+        for verdict in manifest.verdicts
+        if verdict.reason is Reason.FALSE_PROOF
+    ]
+    faults += [ProvenFault(part.index, "false share") for part in opened.false_parts]
+    faults += [ProvenFault(vote.index, "two rosters") for vote in opened.double_votes]
     return SumSummary(
         round=manifest.round,
         batch=sums.batch,
@@ -264,7 +319,7 @@ def sum_summary(
         cases=None if budget_of(config) or config.plan else sums.cases,
         numbers=len(opened.total),
         of_units=config.plan is None and is_totals(manifest),
-        faults=faults,
+        faults=tuple(faults),
         descent=FitProgress.of(config, manifest),
         agreement=tuple(level for level in map(agreement_of, manifest.verdicts) if level is not None),
     )

@@ -1,8 +1,12 @@
-"""The words in which an audit speaks of a federation's task.
+"""The words in which an audit speaks of a federation's task, such as forecasting or risk prediction.
+
+They name the task's results, and say what its audit bundle, the archive of its history, shows of people.
+The bundle holds either every member's update in the open, or under secure aggregation only their sums.
 
 Rules:
 - `BY_TASK` has a row for every built-in task, and no default;
-- all plug-ins share one row, which assumes nothing about their data or models. No plug-in's code is loaded.
+- all plug-ins, the tasks of other packages, share one row, which assumes nothing about their data or models.
+  No plug-in's code is loaded.
 
 Internal: it may change in any release.
 """
@@ -18,7 +22,13 @@ from ledgerfed.protocol.task import CONSORTIUM, FORECAST, LINKED, NETWORK, RISK,
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TaskWords:
-    """What members get (`results`), and what open updates and exact sums show of the people in the data."""
+    """The words for one task.
+
+    Attributes:
+        results: what members get from its model, as a plural noun.
+        of_open_updates: sentences on what a bundle with open updates shows of the people in the data.
+        sums_show: what sums without differential privacy can show of them, to follow "they can show".
+    """
 
     results: str
     of_open_updates: str
@@ -92,5 +102,7 @@ def words_of(config: FederationConfig) -> TaskWords:
     """Return the words for a federation's task."""
     if config.plug_in is not None:
         return _PLUG_IN
-    distils = config.network is not None and config.network.public is not None
-    return _DISTILLATION if distils else BY_TASK[config.task_name]
+    # With a public data set, members exchange their predictions on it in place of weights.
+    if config.network is not None and config.network.public is not None:
+        return _DISTILLATION
+    return BY_TASK[config.task_name]

@@ -1,5 +1,8 @@
 """Proves when an archive existed, by a signature of an authority outside the federation (RFC 3161).
 
+The archive is an audit bundle, a federation's history. The authority signs its hash (the *message imprint*)
+together with the time; the library calls that signed part `tst_info`.
+
 The time stamp is a file beside the archive, with its name and `.tsr`. Other programs can read it: `openssl ts
 -verify -in bundle.zip.tsr -data bundle.zip -CAfile authority.pem`.
 """
@@ -32,7 +35,9 @@ except ImportError as missing:
     raise ConfigurationError("for time stamps: pip install rfc3161-client") from missing
 
 _HASHES: Final = {
-    f"2.16.840.1.101.3.4.2.{k}": name for k, name in enumerate(("sha256", "sha384", "sha512"), 1)
+    "2.16.840.1.101.3.4.2.1": "sha256",
+    "2.16.840.1.101.3.4.2.2": "sha384",
+    "2.16.840.1.101.3.4.2.3": "sha512",
 }
 """The hash functions of stamps, by their object identifiers."""
 
@@ -45,25 +50,28 @@ def stamp_of(archive: Path) -> Path:
 def obtain_stamp(archive: Path, authority: str) -> Path:
     """Write the time stamp of an archive beside it, and return its path.
 
-    The authority at this URL gets the archive's SHA-256, nothing else.
+    The authority at this URL gets the archive's SHA-256, nothing else. `check_stamp` verifies its signature.
+
     Raises:
         ConfigurationError: the authority does not answer.
         VerificationError: the answer is no stamp of this archive.
     """
     # The library hashes only what is in memory, so its request for a stand-in gets the archive's digest.
-    request, digest = (
-        TimestampRequestBuilder(b"archive", HashAlgorithm.SHA256).build(),
-        _digest(archive, "sha256"),
-    )
-    asked = request.as_bytes().replace(request.message_imprint.message, digest)
-    kind = {"Content-Type": "application/timestamp-query"}
+    request = TimestampRequestBuilder(b"archive", HashAlgorithm.SHA256).build()
+    digest = _hash_file(archive, "sha256")
+    query = request.as_bytes().replace(request.message_imprint.message, digest)
+
+    headers = {"Content-Type": "application/timestamp-query"}
     try:
         with web_client(timeout=30) as client:
-            answer = client.post(authority, content=asked, headers=kind).raise_for_status().content
+            answer = client.post(authority, content=query, headers=headers).raise_for_status().content
     except WEB_ERRORS as error:
         reason = str(error).partition("\n")[0]
-        said = without_secrets(f"no time stamp from {authority} ({reason}); {archive} is written", authority)
-        raise ConfigurationError(said) from None  # the library's exception quotes the URL with its secrets
+        message = f"no time stamp from {authority} ({reason}); {archive} is written"
+        # A URL may hold a password or a token, and the library's exception quotes it, so that is dropped.
+        raise ConfigurationError(without_secrets(message, authority)) from None
+
+    # The parser is strict, and needs the answer's certificates sorted. The file keeps the answer as it came.
     try:
         stamp = decode_timestamp_response(in_der_order(answer)).tst_info
     except ValueError as error:
@@ -78,6 +86,7 @@ def check_stamp(archive: Path, authority: Path) -> str:
     """Verify the time stamp beside an archive, offline, and return a sentence on when the archive existed.
 
     `authority` has the root certificates (PEM) that the reader trusts, and any others that the stamp lacks.
+
     Raises:
         NotFoundError: one of the files is missing.
         VerificationError: the stamp is of another archive, or by another authority.
@@ -86,31 +95,39 @@ def check_stamp(archive: Path, authority: Path) -> str:
     if missing := [path for path in (stamp, authority) if not path.is_file()]:
         raise NotFoundError(f"there is no {missing[0]}; a time stamp lies beside its archive")
     try:
-        known = [*dict.fromkeys(load_pem_x509_certificates(authority.read_bytes()))]
+        certificates = list(dict.fromkeys(load_pem_x509_certificates(authority.read_bytes())))  # once each
     except ValueError as error:
         raise VerificationError(
             f"{authority} holds no certificates in PEM; convert one in DER with `openssl x509 -inform der`"
         ) from error
     try:
         answer = decode_timestamp_response(in_der_order(stamp.read_bytes()))
-        if (used := answer.tst_info.message_imprint.hash_algorithm.dotted_string) not in _HASHES:
-            raise RefusedError(f"its hash function {used} is none of {', '.join(_HASHES.values())}")
-        root = _vouching(known, answer, _digest(archive, _HASHES[used]))
+        hash_id = answer.tst_info.message_imprint.hash_algorithm.dotted_string
+        if hash_id not in _HASHES:
+            raise RefusedError(f"its hash function {hash_id} is none of {', '.join(_HASHES.values())}")
+        root = _find_vouching_root(certificates, answer, _hash_file(archive, _HASHES[hash_id]))
     except (RefusedError, ValueError) as error:
         raise VerificationError(f"{stamp} does not hold for {archive} and {authority}: {error}") from error
     time = answer.tst_info.gen_time.astimezone(UTC)
     return f"this archive existed at {time:%Y-%m-%d %H:%M:%S} UTC, as {root.subject.rfc4514_string()} vouches"
 
 
-def _vouching(known: Sequence[Certificate], answer: TimeStampResponse, digest: bytes) -> Certificate:
-    """Return the root to which a stamp of this digest leads; RefusedError: there is none, and why."""
-    roots, reasons = [one for one in known if one.subject == one.issuer], list[str]()
-    between = [one for one in known if one not in roots]
+def _find_vouching_root(
+    certificates: Sequence[Certificate], answer: TimeStampResponse, digest: bytes
+) -> Certificate:
+    """Return the first root certificate under which the answer is a valid stamp of this digest.
+
+    Raises:
+        RefusedError: there is none; the message has each different reason once.
+    """
+    roots = [certificate for certificate in certificates if certificate.subject == certificate.issuer]
+    intermediates = [certificate for certificate in certificates if certificate not in roots]
     if not roots:
         raise RefusedError("none of the certificates is a root; add the authority's root certificate")
+    reasons: list[str] = []
     for root in roots:
         try:
-            VerifierBuilder(roots=[root], intermediates=between).build().verify(answer, digest)
+            VerifierBuilder(roots=[root], intermediates=intermediates).build().verify(answer, digest)
         except RefusedError as error:
             reasons.append(str(error))
         else:
@@ -118,7 +135,7 @@ def _vouching(known: Sequence[Certificate], answer: TimeStampResponse, digest: b
     raise RefusedError("; ".join(dict.fromkeys(reasons)))
 
 
-def _digest(archive: Path, function: str) -> bytes:
+def _hash_file(archive: Path, function: str) -> bytes:
     """Return the hash of an archive, which may be larger than the memory."""
     with archive.open("rb") as stream:
         return hashlib.file_digest(stream, function).digest()

@@ -1,7 +1,10 @@
-"""Replays a network federation: each model's shards follow from those of the one before, and the updates.
+"""Step 11 of an audit for a neural network: computes each round's weights again, from the round before.
 
-A bundle holds only the genesis model's shards, so rounds are replayed in order, in one process. In memory are
-the base model, the new one, and the one that the auditor asked for; updates are read a shard at a time.
+A network's weights and updates are too large for one document, so they are cut into *shards*, and a model's
+document lists the hashes of its shards. An audit bundle holds the shards of the updates and of the first
+model, that of *genesis*, but of no later model. So rounds are replayed in order, in one process, and each
+hands its new shards to the next. In memory are the model that a round starts from, the new one, and the one
+that the auditor asked for; updates are read a shard at a time.
 """
 
 from __future__ import annotations
@@ -20,7 +23,14 @@ from ledgerfed.protocol.vector import ReadShard
 
 @dataclass(frozen=True, slots=True)
 class CertifiedWeights:
-    """The `model` that a `round` certified, 0 for genesis, with its `shards` by keccak-256."""
+    """A network's weights after a round that a quorum of validators has certified.
+
+    Attributes:
+        round: the round's number; 0 for genesis.
+        basis: the members' agreed description of the network, with the layout of its weights.
+        model: the model's document, which lists the hashes of its shards in order.
+        shards: the bytes of those shards, by keccak-256.
+    """
 
     round: int
     basis: NetworkBasis
@@ -42,23 +52,39 @@ def replay_network(
     wanted: int | None,
     progress: Progress | None = None,
 ) -> CertifiedWeights | None:
-    """Replay `count` decisions; return the weights of the `wanted` round, None if it certified none.
+    """Decide every certified round again, and return the weights of one of them.
 
-    Without a round, they are the last ones. `read` returns the updates' shards.
+    Args:
+        found: the certified rounds, oldest first, each with the inputs of its decision.
+        count: how many they are, for `progress`.
+        genesis: the weights before the first round.
+        read: returns a shard of an update by its hash.
+        wanted: the round whose weights are returned; None for the last certified one.
+        progress: is told after each round how many are replayed, and of how many.
+
+    Returns:
+        The weights; None if the `wanted` round is not certified.
+
     Raises:
-        VerificationError: a decision differs; the first one is reported.
+        VerificationError: a round's outcome differs from the certified one; the first is reported.
     """
-    last, kept = genesis, genesis if wanted == 0 else None
+    newest = genesis
+    wanted_weights = genesis if wanted == 0 else None
     for done, decision in enumerate(found, 1):
-        _, trace, documents = decision.certificate
-        shards = decision.replay(partial(_shard, last, read))
-        by_hash = dict(zip(documents.model.shards, shards, strict=True))
-        last = CertifiedWeights(trace.number, last.basis, documents.model, by_hash)
-        kept = last if wanted == trace.number else kept
+        _, trace, documents = decision.certificate  # its events on the chain, and what it certified
+        # `replay` raises unless it arrives at the certified model, so these shards have that model's hashes.
+        new_shards = decision.replay(partial(_read_shard, newest, read))
+        by_hash = dict(zip(documents.model.shards, new_shards, strict=True))
+        newest = CertifiedWeights(trace.number, newest.basis, documents.model, by_hash)
+        if trace.number == wanted:
+            wanted_weights = newest
         if progress is not None:
             progress(done, count)
-    return last if wanted is None else kept
+    return newest if wanted is None else wanted_weights
 
 
-def _shard(base: CertifiedWeights, read: ReadShard, digest: bytes) -> bytes:
-    return base.shards[digest] if digest in base.shards else read(digest)
+def _read_shard(base: CertifiedWeights, read_from_bundle: ReadShard, digest: bytes) -> bytes:
+    """Return a shard of the model that the round starts from, or else one of an update."""
+    if digest in base.shards:
+        return base.shards[digest]
+    return read_from_bundle(digest)
