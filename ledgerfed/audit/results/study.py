@@ -11,9 +11,9 @@ Rules:
 - all of it is exact, and for members. What is meant for others passes `study_release`;
 - names stay as users gave them. Whoever prints them makes them safe (`display.text`).
 
-A plan keeps the version of the rules that it was made under. One from before rules 8 is a *plan with flags*:
-noisy flags tested its cells before they were opened, and small cells were merged. Its results have rows and
-notes, but no further tables.
+A plan keeps the version of the protocol that it was made under; its `rule_set` says how that version behaves.
+One from before version 8 is a *plan with flags*: noisy flags tested its cells before they were opened, and
+small cells were merged. Its results have rows and notes, but no further tables.
 
 Internal: it may change in any release.
 """
@@ -93,8 +93,8 @@ class AnalysisResult:
         stratified_logrank: the log-rank test that is stratified by member, if there is one.
         parts: further tables, such as the flow of patients or the median survival.
         all_bins: the rows of every time bin, if curves have only those of the asked times as `rows`.
-        sites: how many sites the study has; None before rules 9.
-        references: a regression's reference level of each categorical column; empty before rules 9.
+        sites: how many sites the study has; None before protocol version 9.
+        references: a regression's reference level of each categorical column; empty before version 9.
         consenting: by registry index, the names of the members that may be named beside their own estimates.
         inputs: if a certified model is validated, the number of rows by kind of risk, and by how well their
             predictors were read. A release has None for each number.
@@ -162,19 +162,20 @@ def build_results(
         InvalidValueError: the configuration has no analysis plan, or the model no totals.
     """
     plan = read_plan(config.basis)
-    progress = progress_of(model)
+    progress = progress_of(model)  # the certified tables so far, and each member's number of rows
     tables = progress.tables or [{"status": RUNNING}] * len(plan.analyses)
     results = [
         build_result(analysis, add_summaries(table), plan, names)
         for analysis, table in zip(plan.analyses, tables, strict=True)
     ]
-    if not plan.rule_set.rounds_releases:
+    if not plan.rule_set.rounds_releases:  # a plan with flags, which has none of what follows
         return tuple(results)
 
     if plan.rule_set.counts_sites:
         sites = sum(1 for size in progress.sizes if size)
         results = [_add_site_count(result, sites) for result in results]
 
+    # The roster, the list of members, says who consents to be named beside its own estimates.
     consent = Consent.of(config.roster, progress.sizes)
     consenting = {index: names.get(index, f"member {index}") for index in consent.named}
     results = [replace(result, consenting=consenting) for result in results]
@@ -327,7 +328,7 @@ def _fill_from_plan_with_flags(
     plan: AnalysisPlan,
     names: Mapping[int, str],
 ) -> AnalysisResult:
-    """Return a result from before rules 8. Only there is each member's bound on its pull certified."""
+    """Return the result of a plan with flags. Only there is each member's bound on its pull certified."""
     table = empty.table
     if isinstance(analysis, Describe):
         return replace(

@@ -3,13 +3,14 @@
 A numeric column has a row for each group, with mean, SD and quartiles. A categorical column has one for each
 level and group, with count and percentage. A table with groups ends each of these with the group of all rows.
 
-The certified table has an entry in `columns` for each column:
+The certified table (the analysis's exact result, as JSON) has an entry in `columns` for each column:
 - `cell_of` maps each level, or each bin of a histogram, to the *cell* in which it was counted. Only a plan
-  with flags (one from before rules 8) merges several into one cell, to reach `min_cell` rows, the smallest
-  count that may be shown. If that fails, the column is `withheld`;
+  with flags (one from before version 8 of the protocol) merges several into one cell, to reach `min_cell`
+  rows, the smallest count that may be shown. If that fails, the column is `withheld`;
 - `counts` (by cell), `missing`, `mean`, `variance` and `quartiles` have an entry for each group, and then
   one for all rows;
-- `is_exact` says that the quartiles were found by further sums. Otherwise they are estimated here.
+- `is_exact` says that the quartiles were found by further secure sums over the members. Otherwise they are
+  estimated here.
 
 Internal: it may change in any release.
 """
@@ -107,7 +108,7 @@ def make_notes(analysis: Describe, table: Table, plan: AnalysisPlan) -> Iterator
             cells_by_histogram[variable.name] = len(set(column["cell_of"]))
 
     if cells_by_histogram:
-        # Without grids the quartiles of all columns are estimates, so none needs naming.
+        # In an older plan the quartiles of all columns are estimates, so none needs naming.
         of_columns = f" of {', '.join(cells_by_histogram)}" if plan.rule_set.counts_grids else ""
         note = f"means and SDs are exact; quartiles and medians{of_columns} are estimated from histograms"
         coarse = [f"{name} has {cells}" for name, cells in cells_by_histogram.items() if cells < _FEW_CELLS]

@@ -1,13 +1,15 @@
-"""The terms of a regression that have no estimate, and why; from rules 9 on, the rest of the model stands.
+"""The terms of a regression that have no estimate, and why; the rest of the model stands.
 
-The certified table lists them under `not_estimable`, each with its position and a reason:
+From version 9 of the protocol on, the certified table (the analysis's exact result, as JSON) lists them under
+`not_estimable`, each with its position and a reason:
 - no complete row has its level;
 - it is *aliased*: constant, or collinear with the terms before it;
 - it *separates* the outcome, so that its coefficient would grow without end;
 - its level has become the *reference*, because the first level has no row.
 
 The table's `cells` has the number of rows in each *guard*, a set of rows that the plan names. Each level of a
-category has one.
+categorical column has one. A `Category` has that column's `levels`, the positions of their `guards`, and for
+each level but the first the positions of its `terms`.
 
 Internal: it may change in any release.
 """

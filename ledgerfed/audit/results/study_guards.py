@@ -1,29 +1,31 @@
 """Decides which terms of a regression a release redacts, and whether it withholds the whole model.
 
-Coefficients can give counts back: a logistic model of one binary term is its two-by-two table. So a fit also
-counts rows, and a count below the plan's `min_cell` is a *small cell*. The certified table has:
+A *release* is the result for readers outside the study. Coefficients can give counts back: a logistic model
+of one binary term is its two-by-two table. So a fit also counts rows, and a count below the plan's `min_cell`
+is a *small cell*. The certified table (the analysis's exact result, as JSON) has:
 - `cells`: the rows of each *guard*, a set of rows that the plan names, such as those of one level. The cells
   of the plan's `cross_table` follow;
-- `cross`, from rules 9 on: the `rows`, and the `events`, in each pair of the binary `terms`, whose positions
-  count among the slopes. Each is the upper triangle of a matrix whose first column stands for all rows;
+- `cross`, from version 9 of the protocol on: the `rows`, and the `events`, in each pair of the binary
+  `terms`, whose positions count among the slopes. Each is the upper triangle of a matrix whose first column
+  stands for all rows;
 - `of_one_patient`: the terms that rest on a patient with a leverage near 1.
 
-A model, like its propensity model, needs `min_cell` rows:
+A model, like any propensity model that weights its rows, needs `min_cell` rows:
 1. in each guard and each cell of the cross table that its plan names;
 2. in whatever its binary terms single out together (`small_cells`), and at both values of a binary outcome;
 3. if all terms are binary, among the events of each such cell, and for a binary outcome among the others too;
-4. in each guard that fixes the *shape* of a spline, a polynomial or a level's slope. Rules 9 have no such
-   guards, and so release no spline.
+4. in each guard that fixes the *shape* of a spline, a polynomial or a level's slope. Version 9 has no such
+   guards, and so releases no spline.
 
 Besides:
 5. terms that rest on one patient are redacted;
 6. a *rough* fit, which has not fully converged, is withheld: an empty cell of a numeric term can end so;
-7. a plan of rules 8 has no cross counts. Its model is withheld where it is known to need them.
+7. a plan of version 8 has no cross counts. Its model is withheld where it is known to need them.
 
-From rules 9 on, a small cell redacts the terms that single it out, and a model is withheld only if no slope
-is left, or if its outcome or treatment has a small cell. Under rules 8, any small cell withholds it. A plan
-with flags, from before rules 8, tested its guards before the fit. The reasons that are returned here can
-name a rare level, so they are for members only.
+From version 9 on, a small cell redacts the terms that single it out, and a model is withheld only if no slope
+is left, or if its outcome or treatment has a small cell. In version 8, any small cell withholds it. A still
+older plan tested its guards before the fit. The reasons that are returned here can name a rare level, so they
+are for members only.
 
 Internal: it may change in any release.
 """
@@ -45,6 +47,7 @@ from ledgerfed.protocol.fit_methods import NONROBUST, RANDOM, Shape
 from ledgerfed.protocol.payload import row_start
 
 UNGUARDED_SPLINE: Final = "rules 9 did not count the rows between a spline's knots; run it as a new study"
+"""Messages call the protocol's version 9 "rules 9"."""
 _ALL_ROWS: Final = -1
 """Stands for the first column of the cross counts, which is no term."""
 
@@ -77,7 +80,7 @@ def why_withheld(fit: Regression, table: Table, plan: AnalysisPlan) -> str | Non
 def _find_withholding_cell(fit: Regression, table: Table, plan: AnalysisPlan) -> str | None:
     """Return the name of the first small cell that withholds a whole model; None if there is none."""
     cells = list(zip((*fit.guards, *fit.cross_table), table["cells"], strict=True))
-    if plan.rule_set.counts_cross_cells:  # the other cells only redact terms
+    if plan.rule_set.counts_cross_cells:  # only the first guards, of the outcome; the others redact terms
         cells = cells[: fit.outcome_guards]
     for name, rows in cells:
         if rows < plan.min_cell:
@@ -97,7 +100,7 @@ def redacted_terms(fit: Regression, table: Table, plan: AnalysisPlan) -> set[int
 
     In a plan that redacts terms, the intercept is blank as soon as any term is.
     """
-    blank = set(reasons(table))
+    blank = set(reasons(table))  # the terms without an estimate
     if not plan.rule_set.counts_cross_cells or plan.min_cell <= 1:
         return blank
 
@@ -149,7 +152,7 @@ def why_curve_is_redacted(fit: Regression, table: Table, plan: AnalysisPlan) -> 
 
 
 def lacks_spline_guards(fit: Regression, plan: AnalysisPlan) -> bool:
-    """Return whether a fit has a spline whose rows its rules did not count."""
+    """Return whether a fit has a spline whose rows its version of the protocol did not count."""
     return bool(fit.splines) and plan.min_cell > 1 and not plan.rule_set.guards_shapes
 
 

@@ -1,6 +1,7 @@
 """The further tables and notes of a regression: what its methods add to the coefficients.
 
-Each follows from a key of the certified table, which is there if the fit has that method:
+Each follows from a key of the certified table (the analysis's exact result, as JSON), which is there if the
+fit has that method:
 - `variances`: the variance components of a model with a random intercept for each member;
 - `within`: how each coefficient would shift if every site had its own intercept;
 - `heterogeneity`: how a term's estimate differs between the sites, by Cochran's Q, I² and tau²;
@@ -9,7 +10,7 @@ Each follows from a key of the certified table, which is there if the fit has th
 - `dispersion`: Pearson's chi-square over its degrees of freedom, by which a Poisson model is checked.
 
 Where a function takes `show_count`, that gives a number of rows as the reader may see it: `exactly` for
-members, and redacted or rounded for a release.
+members, and redacted or rounded for a *release*, the result for readers outside the study.
 
 Internal: it may change in any release.
 """
@@ -78,7 +79,7 @@ def parts(fit: Regression, table: Table) -> Iterator[Part]:
 def notes(fit: Regression, table: Table, plan: AnalysisPlan, show_count: Counter = exactly) -> Iterator[str]:
     """Yield what the methods did to the rows, and what speaks against the estimates or their errors."""
     methods, members = fit.methods, table["members"]
-    if table["idle"]:
+    if table["idle"]:  # rows that their site's own intercept or baseline explains in full
         rows = rows_in_words(show_count, table["idle"])
         same = "the same outcome" if fit.family == BINOMIAL else "no event"
         yield f"{rows} inform no coefficient: at their sites, all have {same}"
@@ -217,7 +218,7 @@ def _note_heterogeneity(fit: Regression, table: Table, plan: AnalysisPlan) -> It
 
 
 def _make_ph_test_rows(fit: Regression, table: Table) -> Iterator[Row]:
-    """Yield the test of each term and of all; where the rules have it, a spline has one for its pieces."""
+    """Yield the test of each term and of all; in later plans, a spline has one for all its terms."""
     *term_tests, global_test = table["ph_test"]
     rows = {
         position: (fit.terms[position].name, *_read_test(test)) for position, test in enumerate(term_tests)

@@ -16,7 +16,8 @@ The rules are those of output checking in trusted research environments:
 6. a validation has rounded cumulative counts, and redacts whole groups (`validation.release`);
 7. a site that consents to be named has no estimate that rests on a small cell (`study_sites`).
 
-A *plan with flags* is one from before rules 8. It has no `round_to`, and is rounded to the default.
+A *plan with flags* is one from before version 8 of the protocol. It has no `round_to`, and is rounded to the
+default.
 
 Internal: it may change in any release.
 """

@@ -1,4 +1,4 @@
-"""Releases survival curves and cumulative incidence, for `study_release`.
+"""Makes the *release* of survival curves and cumulative incidence: their result for readers outside a study.
 
 Rounding the counts of a life table is not enough, since the exact estimate gives them back: it falls by
 events / at risk. So a released curve is estimated anew, from rounded counts.

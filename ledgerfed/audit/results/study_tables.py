@@ -1,7 +1,8 @@
 """Turns the result of an analysis, exact or released, into the `Table` that is rendered, with its figures.
 
-This is the last step before the command line, REST, the dashboard and the report. It computes no statistic,
-and reads only the result that it is given, so the figures of a release show nothing that its rows do not.
+An exact result is for the study's members; a *released* one is redacted and rounded for other readers. This
+is the last step before the command line, REST, the dashboard and the report. It computes no statistic, and
+reads only the result that it is given, so the figures of a release show nothing that its rows do not.
 
 - Survival curves get a line chart, and the numbers at risk as the table's summary.
 - A regression gets a forest plot, and a line chart for each spline.
@@ -124,7 +125,7 @@ def _make_figures(result: AnalysisResult) -> Iterator[Figure]:
 
 def _make_survival_chart(result: AnalysisResult, analysis: Curves) -> LineChart:
     """Return each group's curve in its pointwise interval."""
-    has_steps = result.sites is not None  # from rules 9 on, which count the sites
+    has_steps = result.sites is not None  # from protocol version 9 on, which counts the sites
     curves = []
     for group, rows in by_group(result).items():
         label = group if analysis.by is None else compose("{} = {}", column_name(analysis.by), group)

@@ -3,7 +3,8 @@
 The rows of an `AnalysisResult` have one number a cell, with all digits, for JSON and CSV. This file makes the
 `Grid` of texts that people read: `grid_of` for Table 1, a life table, coefficients or a validation's
 measures, and `grid_of_part` for a further table. `basis_of` and `marking_of` give the sentences below a
-table. All of it is made from the result's own figures, so a released result stays as it was redacted.
+table. All of it is made from the result's own figures, so a *released* result, which is for readers outside
+the study, stays as it was redacted.
 
 Internal: it may change in any release.
 """
@@ -189,7 +190,7 @@ def _format_curve_estimate(result: AnalysisResult, name: str, row: Record) -> st
 
 
 def label_of(result: AnalysisResult, column: str) -> str:
-    """Return what a table or a figure calls a column: from rules 9 on, its label with its unit."""
+    """Return what a table or a figure calls a column: from protocol version 9 on, its label with its unit."""
     plan = result.plan
     return column_label(plan.variable(column)) if plan is not None and plan.rule_set.shows_labels else column
 
@@ -242,7 +243,8 @@ def numbers_at_risk(result: AnalysisResult) -> Grid:
         later_times = dict.fromkeys(row["time"] for row in after_start)
         return Grid(("at risk at", "0", *map(readable, later_times)), tuple(lines), "Numbers at risk")
 
-    # A plan from before rules 8 has no such table. Take evenly spread starts of the bins that groups share.
+    # A plan from before protocol version 8 has no such table, and each of its groups has its own bins. Take
+    # evenly spread starts of the bins that they have in `common`.
     *starts, end = map(float, result.table["common"])
     times = sorted({_find_nearest(starts, end * part / _TIMES) for part in range(_TIMES + 1)})
     for place, group in enumerate(by_group(result)):
@@ -340,7 +342,7 @@ def _format_life_table(result: AnalysisResult, curves: Curves) -> Grid:
 def _format_coefficients(result: AnalysisResult, fit: Regression) -> Grid:
     """Return each term's effect and test; where the effect is a ratio, its coefficient follows."""
     ratio, why_not_estimable, spline_terms = ratio_name(fit), reasons(result.table), fit.spline_terms
-    # Members see the terms as the formula has them. A release has their labels, from rules 9 on.
+    # Members see the terms as the formula has them. A release has labels, from protocol version 9 on.
     labels = labels_of(result) if result.is_released and result.sites is not None else {}
     effect_columns = ("ratio", "ratio_lower", "ratio_upper") if ratio else ("coef", "lower", "upper")
     header = ["term", f"{ratio or 'coefficient'} (95 % CI)", "p"]
