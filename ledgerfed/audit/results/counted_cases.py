@@ -1,5 +1,10 @@
 """How many of each member's cases count in a risk model, and why the others do not.
 
+A *case* is a patient or a machine at the time of a prediction. An update with the weight 0.5 makes its 200
+cases count as 100. `published_cases` reads these numbers from a round's *manifest*, the outcome that its
+committee signs, with a *verdict* on each member's update. A simulation has all rows, and adds what only they
+show.
+
 Internal: it may change in any release.
 """
 
@@ -14,19 +19,34 @@ from ledgerfed.protocol.descent import Descent
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
 from ledgerfed.protocol.score import ONE
 
+# The reasons that a manifest gives, as results show them.
 SIZE_CAP: Final = "size cap"
+"""The member has far more cases than the usual one, and not all count."""
 UNLIKE: Final = "unlike the others"
+"""The validators' scores have lowered its update's weight."""
 LARGE_OR_UNLIKE: Final = "large or unlike the others"
+"""Likewise for a large member, whose score also says how many of its further cases count."""
 REPUTATION: Final = "reputation"
+"""Its record in earlier rounds has lowered the weight."""
 SENT_NOTHING: Final = "sent nothing"
-TOO_FEW_EVENTS: Final = "too few events"
-RARE_VALUES: Final = "rare values"
-FOR_UNITS: Final = "shared units"
-UNSENT: Final = "in no batch"
-FIRST_BATCH: Final = "first batch at half weight"
-BOUNDS: Final = "bounds of a sum"
 REJECTED: Final = "failed the test"
+"""In a fit by gradient descent, its first gradient pointed against the others'."""
 NOT_IN_FIT: Final = "not in the fit"
+"""It is missing from such a fit for any other reason."""
+
+# The reasons that only a simulation knows.
+TOO_FEW_EVENTS: Final = "too few events"
+"""It has too few events or non-events to send an update."""
+RARE_VALUES: Final = "rare values"
+"""It has left out cases with a value that few of its cases have."""
+FOR_UNITS: Final = "shared units"
+"""Under secure aggregation in one pass, a batch of its cases only gave the columns' centres and scales."""
+UNSENT: Final = "in no batch"
+"""In such a pass, some of its cases were in no sum."""
+FIRST_BATCH: Final = "first batch at half weight"
+"""In such a pass, the second sum has halved the weight of the first."""
+BOUNDS: Final = "bounds of a sum"
+"""In such a pass, a batch was scaled down to the bounds that a hidden update must keep."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,11 +71,14 @@ class MemberCases:
 
 
 def published_cases(config: FederationConfig, manifest: Manifest) -> tuple[MemberCases, ...]:
-    """Return what a round says of each member's cases; of secure sums, only a descent says any."""
-    if manifest.sums is not None and (descent := manifest.sums.descent) is not None:
+    """Return what a round says of each member's cases, by registry index."""
+    if manifest.sums is not None:  # secure aggregation, under which only a fit by descent publishes any
+        descent = manifest.sums.descent
+        if descent is None:
+            return tuple(MemberCases(verdict.index) for verdict in manifest.verdicts)
         return tuple(_count_in_descent(descent, verdict.index) for verdict in manifest.verdicts)
-    if manifest.sums is not None:
-        return tuple(MemberCases(verdict.index) for verdict in manifest.verdicts)
+    # A verdict's measure "samples" is the number of cases that the update claims. `sample_cap` is a
+    # fixed-point factor, in which ONE stands for 1, as it does in scores and weights.
     sizes = [dict(verdict.measures).get("samples", 0) for verdict in manifest.verdicts if verdict.admitted]
     size_cap = config.gates.sample_cap * median_low(sizes or [0]) / ONE
     return tuple(_count_by_verdict(verdict, size_cap) for verdict in manifest.verdicts)
@@ -67,23 +90,33 @@ def _count_in_descent(descent: Descent, node: int) -> MemberCases:
         reason = REJECTED if node in descent.rejected else NOT_IN_FIT
         return MemberCases(node, sent=0, counted=0.0, reasons=(reason,))
     cases = descent.cases_of(node)
-    counted = descent.counts_as(cases)
+    counted = descent.counts_as(cases)  # all of them, up to the usual size
     reasons = (SIZE_CAP,) if counted < cases else ()
     return MemberCases(node, cases, sent=cases, counted=float(counted), reasons=reasons)
 
 
 def _count_by_verdict(verdict: Verdict, size_cap: float) -> MemberCases:
-    """Return a member's cases; with more than `size_cap`, it is large."""
+    """Return the cases of a member with an open update; with more than `size_cap`, it is large."""
     if verdict.reason is Reason.ABSENT:
         return MemberCases(verdict.index, sent=0, counted=0.0, reasons=(SENT_NOTHING,))
     measures = dict(verdict.measures)
     sent = measures.get("samples")
-    score = ONE if verdict.score is None else verdict.score  # scores and weights are fixed-point; ONE is 1
-    reasons = [] if verdict.admitted else [verdict.reason.words]
-    is_large = (sent or 0) > size_cap
-    if verdict.admitted and verdict.weight < score:
-        reasons.append(SIZE_CAP if is_large else REPUTATION)
-    if verdict.admitted and score < ONE:
-        reasons.append(LARGE_OR_UNLIKE if is_large else UNLIKE)
-    counted = (sent or 0) * verdict.weight / ONE
-    return MemberCases(verdict.index, sent, measures.get("events"), sent, counted, tuple(reasons))
+    reasons = []
+    if verdict.admitted:
+        # The weight is the score, times what size and reputation allow.
+        score = ONE if verdict.score is None else verdict.score
+        is_large = (sent or 0) > size_cap
+        if verdict.weight < score:
+            reasons.append(SIZE_CAP if is_large else REPUTATION)
+        if score < ONE:
+            reasons.append(LARGE_OR_UNLIKE if is_large else UNLIKE)
+    else:
+        reasons.append(verdict.reason.words)
+    return MemberCases(
+        node=verdict.index,
+        cases=sent,
+        events=measures.get("events"),
+        sent=sent,
+        counted=(sent or 0) * verdict.weight / ONE,
+        reasons=tuple(reasons),
+    )

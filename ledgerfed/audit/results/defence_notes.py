@@ -1,4 +1,21 @@
-"""Says what the defences did to a risk model: a line for each that acted, however many the members are.
+"""Says in words what the defences did to a risk model: one note for each that acted.
+
+A risk model is a federated logistic regression. Its *defences* protect privacy or limit bad updates, and
+change the estimates on the way. A `Defences` value has the facts; these of its parts are read here:
+- `basis`: the agreed columns and settings. A member needs `min_events` events to send an update, masks a
+  value that fewer of its cases have, and cuts values at `limit` standard deviations from the mean;
+- `fit` and `manifest`: the state of the fit, and the signed outcome of its last round, with a *verdict* on
+  each member's update;
+- `members`: each member's cases, how many of them it `sent`, and as how many these `counted` with its weight;
+- `columns`: masked and cut values, and the outcomes on both sides of each column;
+- `findings`: the columns that get no odds ratio, as one mask over the p columns for each reason.
+
+A model is fitted in one of three ways: from open updates; from sums under secure aggregation (`is_hidden`) in
+one pass over batches of patients; or from such sums by gradient descent (`has_descent`).
+
+A note is a `str` with a weight: `decisive` if it could change the reader's decision, `routine` if it only
+explains the method, and otherwise ordinary. A `Wording` is a text with a second form for readers without a
+terminal. `compose` and `join` keep both forms, which an f-string would not.
 
 Internal: it may change in any release.
 """
@@ -12,7 +29,7 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.audit.conduct import is_refusal
-from ledgerfed.audit.results import counted_cases as why
+from ledgerfed.audit.results import counted_cases
 from ledgerfed.audit.results.counted_cases import MemberCases
 from ledgerfed.audit.results.defences import Defences
 from ledgerfed.audit.results.estimable import (
@@ -38,22 +55,25 @@ from ledgerfed.protocol.score import ONE
 Name = Callable[[int], str]
 """Returns what a sentence calls the member with a registry index."""
 NAMED: Final = 5
+"""A note lists so many members or columns, and counts the rest, so that it stays one line."""
 MOSTLY: Final = 0.75
-"""It is grave if less than this share of the cases counts."""
+"""A loss of weight is decisive if less than this share of the cases counts."""
 SLIGHT: Final = 0.005
 """A loss of weight, or a share of the ridge, that rounds to 0 % is not worth a line."""
 _FEW_EXPECTED: Final = 3
 """By the rule of three, chance gives no event in one of twenty groups in which so many are expected."""
 _RIDGE: Final = Wording("`ridge`", "ridge penalty")
 _MIN_EVENTS: Final = setting_key("min_events")
+"""Reads " (min_events)" in a terminal, and is left out elsewhere."""
+
+# The kinds of notes, by which code can find a note without reading its words.
 REJECTED: Final = "rejected updates"
 _SEPARATED: Final = "separation"
 _LIGHTER: Final = "lighter updates"
-"""Kinds of notes."""
 
 
 def is_grave(note: str) -> bool:
-    """Return whether a caller should also get a note as a warning."""
+    """Return whether a note is at least decisive, so that a caller should also get it as a warning."""
     return weight_of(note) >= Weight.DECISIVE
 
 
@@ -62,171 +82,187 @@ def by_index(node: int) -> str:
     return f"member {node}"
 
 
-def notes_on(found: Defences, name: Name = by_index) -> list[str]:
-    """Return a line for each thing that has changed the result; the grave ones come first."""
-    of_sums = _in_descent if found.config.has_descent else _in_sums
-    of_weights = of_sums if found.is_hidden else _weights
-    lines = (
-        *map(decisive, _unfinished(found)),
-        *_left_out(found, name),
-        *of_weights(found, name),
-        *_own_intercepts(found, name),
-        *_apart(found),
-        *_masked(found),
-        *_separation(found),
-        *map(routine if found.basis.is_penalised else decisive, _collinear(found)),
-        *_cut(found),
-        *map(routine, (*_regime(found), *_interactions(found), *_ridge(found), *_unknown(found))),
-    )
-    return sorted(lines, key=lambda line: not is_grave(line))
+def notes_on(defences: Defences, name: Name = by_index) -> list[str]:
+    """Return a note for each thing that has changed the result; the grave ones come first."""
+    notes: list[str] = []
+    notes += map(decisive, _note_unfinished_fit(defences))
+
+    # The members, and how much of their cases counts.
+    notes += _note_silent_members(defences, name)
+    notes += _note_left_out_updates(defences, name)
+    notes += _note_left_out_cases(defences)
+    if not defences.is_hidden:
+        notes += _note_open_weights(defences, name)
+    elif defences.config.has_descent:
+        notes += _note_descent(defences, name)
+    else:
+        notes += _note_one_pass_weights(defences, name)
+    notes += _note_site_intercepts(defences, name)
+
+    # The columns, and why some have no odds ratio.
+    notes += _note_disjoint_modalities(defences)
+    notes += _note_masking(defences)
+    notes += _note_separation(defences)
+    notes += map(routine if defences.basis.is_penalised else decisive, _note_collinearity(defences))
+    notes += _note_cut_values(defences)
+
+    # The method.
+    notes += map(routine, _note_regime(defences))
+    notes += map(routine, _note_interactions(defences))
+    notes += map(routine, _note_shrinkage(defences))
+    notes += map(routine, _note_unknowns(defences))
+    return sorted(notes, key=lambda note: not is_grave(note))
 
 
-def own_notes(found: Defences, node: int | None, cases: int, hidden: Counts, cut: Counts) -> Iterator[str]:
-    """Yield what only a member knows: of its own `cases`, the values [p] that are `hidden` or `cut`."""
-    own = found.members[node] if node is not None and node < len(found.members) else None
-    if own is not None and own.sent and min(own.counted or 0, own.sent) < (1 - SLIGHT) * max(cases, own.sent):
-        yield (
-            f"this member has {cases:,} cases; its update in round {found.manifest.round} is made of "
-            f"{own.sent:,}, which count for {own.counted:,.0f}"
-        )
-    extreme = f"as they lie beyond {found.basis.limit} standard deviations"
-    for counts, done, cause in ((hidden, "masks", "as they are too rare"), (cut, "cuts", extreme)):
-        if (counts := counts * found.findings.used).any():
-            values = _count(counts.sum(), "value")
-            yield compose("this member {} {} of {}, {}", done, values, _most(found, counts), cause)
+def own_notes(defences: Defences, node: int | None, cases: int, hidden: Counts, cut: Counts) -> Iterator[str]:
+    """Yield the notes that only a member itself can make.
+
+    Args:
+        defences: the public facts.
+        node: the member's registry index, if it has one.
+        cases: how many cases it has.
+        hidden: how many of its values [p] it masks in each column.
+        cut: how many [p] it cuts at the limit.
+    """
+    member = defences.members[node] if node is not None and node < len(defences.members) else None
+    if member is not None and member.sent:
+        counted = min(member.counted or 0, member.sent)
+        if counted < (1 - SLIGHT) * max(cases, member.sent):
+            yield (
+                f"this member has {cases:,} cases; its update in round {defences.manifest.round} is made of "
+                f"{member.sent:,}, which count for {member.counted:,.0f}"
+            )
+    too_rare = "as they are too rare"
+    too_extreme = f"as they lie beyond {defences.basis.limit} standard deviations"
+    for all_counts, verb, cause in ((hidden, "masks", too_rare), (cut, "cuts", too_extreme)):
+        counts = _in_used_columns(defences, all_counts)
+        if counts.any():
+            values, columns = _pluralize(counts.sum(), "value"), _list_columns_by_count(defences, counts)
+            yield compose("this member {} {} of {}, {}", verb, values, columns, cause)
 
 
-def member_rows(found: Defences) -> list[dict[str, Any]]:
+def member_rows(defences: Defences) -> list[dict[str, Any]]:
     """Return each member's cases as a JSON object."""
-    return [asdict(member) | {"reasons": [*member.reasons]} for member in found.members]
+    return [asdict(member) | {"reasons": [*member.reasons]} for member in defences.members]
 
 
-def _unfinished(found: Defences) -> Iterator[str]:
-    if not found.fit.converged and found.config.has_descent:
+def _note_unfinished_fit(defences: Defences) -> Iterator[str]:
+    if defences.fit.converged:
+        return
+    last_round = defences.manifest.round
+    if defences.config.has_descent:
         yield compose(
             "the fit has not converged by round {}, so another fit may rank and predict better; choose a "
             "larger {} or fewer variables, or open updates",
-            found.manifest.round,
+            last_round,
             _RIDGE,
         )
-    elif not found.fit.converged:
-        state = "not all planned sums are in" if found.is_hidden else "the fit has not converged"
-        remedy = "" if found.is_hidden else compose("; if it never does, choose a larger {}", _RIDGE)
-        not_final = "{} by round {}, so risks and odds ratios are not final{}"
-        yield compose(not_final, state, found.manifest.round, remedy)
-
-
-def _own_intercepts(found: Defences, name: Name) -> Iterator[str]:
-    if found.fit.offset is None:
         return
-    if found.is_hidden:
-        yield (
-            f"the members' event rates differ, so the global model's log odds are moved by "
-            f"{found.fit.offset / ONE:+.2f} to fit all of them. The sum does not show whose rate is unusual, "
-            "or whether it is true; a member's personal model has its own"
+    if defences.is_hidden:  # a fit in one pass has converged once every batch is in
+        state, remedy = "not all planned sums are in", ""
+    else:
+        state, remedy = "the fit has not converged", compose("; if it never does, choose a larger {}", _RIDGE)
+    yield compose("{} by round {}, so risks and odds ratios are not final{}", state, last_round, remedy)
+
+
+def _note_silent_members(defences: Defences, name: Name) -> Iterator[str]:
+    """Yield who sent no update. Only a simulation knows their cases, and whether they had too few events."""
+    min_events, members = defences.basis.min_events, defences.members
+    if too_small := _members_with(members, counted_cases.TOO_FEW_EVENTS):
+        others = [member for member in members if counted_cases.TOO_FEW_EVENTS not in member.reasons]
+        sizes = [
+            f"{name(member.node)} has {_pluralize(member.events or 0, 'event')} in {member.cases}"
+            for member in too_small
+        ]
+        before_key = (
+            f"{len(too_small)} of {len(members)} members sent nothing, as an update needs {min_events} "
+            "events and as many non-events"
         )
-        return
-    own = (v.index for v in found.manifest.verdicts if v.weight and OWN_INTERCEPT in dict(v.measures))
-    each = (f"{name(node)} ({_rate([found.members[node]])} events)" for node in own)
-    yield (
-        f"a site intercept, and not the common one, was fitted for {_few(each)}. The global model's log odds "
-        f"are moved by {found.fit.offset / ONE:+.2f}, so that its mean risk fits all members' event rate; "
-        "check that these rates are plausible"
-    )
-
-
-def _apart(found: Defences) -> Iterator[str]:
-    if found.fit.apart:
-        pairs = (" with ".join(repr(found.basis.modalities[m]) for m in pair) for pair in found.fit.apart)
-        yield (
-            f"no member has {_few(pairs, ' or ')}: their odds ratios are not adjusted for each other, and "
-            "the risk of a case with both comes with a doubt"
+        after_key = (
+            f" from {defences.basis.min_units} patients or machines: {_list_some(sizes, most=3)}. This "
+            f"selects on the outcome: {_format_event_rate(too_small)} of their {_total_cases(too_small):,} "
+            f"cases have the event, and {_format_event_rate(others)} of the others; secure aggregation "
+            "takes all"
         )
-
-
-def _unknown(found: Defences) -> Iterator[str]:
-    if found.unread:
-        yield "the round's updates are not here, so masked, cut and separating columns cannot be named"
-    if found.is_hidden and not found.columns.is_exact:
-        cut = "cut values, " if found.basis.limit else ""
-        own = "clipping" if found.config.has_descent else "weight"
-        yield f"updates are hidden, so each member's {own}, {cut}separation and collinearity are not known"
-    if found.config.has_descent:
-        yield NO_INTERVALS if found.own is None else OWN_INTERVALS
-
-
-def _left_out(found: Defences, name: Name) -> Iterator[str]:
-    least, members = found.basis.min_events, found.members
-    if short := [m for m in members if why.TOO_FEW_EVENTS in m.reasons]:
-        others = [m for m in members if why.TOO_FEW_EVENTS not in m.reasons]
-        each = [f"{name(m.node)} has {_count(m.events or 0, 'event')} in {m.cases}" for m in short]
-        before = (
-            f"{len(short)} of {len(members)} members sent nothing, as an update needs {least} events and as "
-            "many non-events"
-        )
-        after = (
-            f" from {found.basis.min_units} patients or machines: {_few(each, most=3)}. This selects on the "
-            f"outcome: {_rate(short)} of their {_cases(short):,} cases have the event, and {_rate(others)} "
-            "of the others; secure aggregation takes all"
-        )
-        yield decisive(join("", [before, _MIN_EVENTS, after]))
-    if silent := [m for m in members if why.SENT_NOTHING in m.reasons]:
-        line = f"{len(silent)} of {len(members)} members sent nothing: {_members(silent, name)}"
-        if all(m.cases is not None for m in silent):
-            yield decisive(f"{line}; their {_cases(silent):,} cases are left out")
+        yield decisive(join("", [before_key, _MIN_EVENTS, after_key]))
+    if silent := _members_with(members, counted_cases.SENT_NOTHING):
+        line = f"{len(silent)} of {len(members)} members sent nothing: {_list_members(silent, name)}"
+        if all(member.cases is not None for member in silent):
+            yield decisive(f"{line}; their {_total_cases(silent):,} cases are left out")
         else:
             yield decisive(
                 compose(
                     "{}. A member with fewer than {} events or non-events{} must not, which selects on the "
                     "outcome; the ledger has neither their reason nor their number of cases",
                     line,
-                    least,
+                    min_events,
                     _MIN_EVENTS,
                 )
             )
-    told_elsewhere = Reason.ADMITTED, Reason.ABSENT, Reason.EXCLUDED
-    left_out = [v for v in found.manifest.verdicts if v.reason not in told_elsewhere]
-    if said := _few([name(verdict.index) for verdict in left_out if not is_refusal(verdict.reason)], ", "):
-        yield decisive(f"updates that did not arrive in time for round {found.manifest.round}: {said}")
-    refused = (verdict for verdict in left_out if is_refusal(verdict.reason))
-    if said := _few([f"{name(verdict.index)} {verdict.reason.words}" for verdict in refused], "; "):
-        yield decisive(f"rejected in round {found.manifest.round}, and without weight: {said}", REJECTED)
-    if rare := [m for m in members if why.RARE_VALUES in m.reasons]:
+
+
+def _note_left_out_updates(defences: Defences, name: Name) -> Iterator[str]:
+    """Yield whose updates came too late in the last round, and whose were rejected."""
+    late: list[str] = []
+    rejected: list[str] = []
+    for verdict in defences.manifest.verdicts:
+        # Other notes name the absent members, and those that the test of a descent has excluded.
+        if verdict.reason in (Reason.ADMITTED, Reason.ABSENT, Reason.EXCLUDED):
+            continue
+        if is_refusal(verdict.reason):
+            rejected.append(f"{name(verdict.index)} {verdict.reason.words}")
+        else:
+            late.append(name(verdict.index))
+    last_round = defences.manifest.round
+    if members := _list_some(late):
+        yield decisive(f"updates that did not arrive in time for round {last_round}: {members}")
+    if members := _list_some(rejected, "; "):
+        yield decisive(f"rejected in round {last_round}, and without weight: {members}", REJECTED)
+
+
+def _note_left_out_cases(defences: Defences) -> Iterator[str]:
+    if members := _members_with(defences.members, counted_cases.RARE_VALUES):
+        left_out = sum((member.cases or 0) - (member.sent or 0) for member in members)
         yield decisive(
-            f"{sum((m.cases or 0) - (m.sent or 0) for m in rare):,} cases of "
-            f"{_count(len(rare), 'member')} are left out, as they have a value that fewer than {least} "
-            "of their member's cases have"
+            f"{left_out:,} cases of {_pluralize(len(members), 'member')} are left out, as they have a value "
+            f"that fewer than {defences.basis.min_events} of their member's cases have"
         )
 
 
-def _weights(found: Defences, name: Name) -> Iterator[str]:
-    admitted = [m for m in found.members if found.manifest.verdicts[m.node].admitted]
-    if lighter := [m for m in admitted if (m.counted or 0) < (1 - SLIGHT) * (m.sent or 0)]:
-        sent, counted = sum(m.sent or 0 for m in admitted), found.counted or 0
+def _note_open_weights(defences: Defences, name: Name) -> Iterator[str]:
+    """Yield which open updates were admitted with less than their full weight."""
+    admitted = [member for member in defences.members if defences.manifest.verdicts[member.node].admitted]
+    lighter = [member for member in admitted if (member.counted or 0) < (1 - SLIGHT) * (member.sent or 0)]
+    if lighter:
+        sent, counted = sum(member.sent or 0 for member in admitted), defences.counted or 0
+        losses = _list_largest_losses(lighter, name, lambda member: member.sent)
         line = (
             f"{len(lighter)} of {len(admitted)} updates have less than full weight, so their {sent:,} cases "
-            f"count for {counted:,.0f} ({counted / sent:.0%}): {_lightest(lighter, name, lambda m: m.sent)}"
+            f"count for {counted:,.0f} ({counted / sent:.0%}): {losses}"
         )
-        yield _on_weight(line, counted, sent)
+        yield _weigh_loss(line, counted, sent)
 
 
-def _in_descent(found: Defences, name: Name) -> Iterator[str]:
-    if (progress := found.progress) is None:
+def _note_descent(defences: Defences, name: Name) -> Iterator[str]:
+    """Yield whom a fit by descent has left out or capped, and how its method changes the estimates."""
+    progress, members = defences.progress, defences.members
+    if progress is None:
         return
-    yield from map(decisive, progress.findings(name))
-    if absent := [m for m in found.members if why.NOT_IN_FIT in m.reasons]:
+    yield from map(decisive, progress.findings(name))  # who has failed the test for a reversed gradient
+    if absent := _members_with(members, counted_cases.NOT_IN_FIT):
         yield decisive(
-            f"fit {progress.fit} ended without {len(absent)} of {len(found.members)} members, which had "
+            f"fit {progress.fit} ended without {len(absent)} of {len(members)} members, which had "
             "too few patients or machines, came late or missed a sum: "
-            f"{_members(absent, name)}. Their cases count at most through the steps before they left"
+            f"{_list_members(absent, name)}. Their cases count at most through the steps before they left"
         )
-    if larger := [m for m in found.members if why.SIZE_CAP in m.reasons]:
-        sent, counted = sum(m.sent or 0 for m in found.members), found.counted or 0
+    if capped := _members_with(members, counted_cases.SIZE_CAP):
+        sent, counted = sum(member.sent or 0 for member in members), defences.counted or 0
+        losses = _list_largest_losses(capped, name, lambda member: member.sent)
         line = (
             f"a member above the usual size counts for less, so the {sent:,} cases in the hidden sums count "
-            f"for {counted:,.0f} ({counted / sent:.0%}): {_lightest(larger, name, lambda m: m.sent)}"
+            f"for {counted:,.0f} ({counted / sent:.0%}): {losses}"
         )
-        yield _on_weight(line, counted, sent)
+        yield _weigh_loss(line, counted, sent)
     if progress.is_whitened:
         yield (
             "the columns are strongly correlated or lie far apart between members, so the fit has opened a "
@@ -235,12 +271,17 @@ def _in_descent(found: Defences, name: Name) -> Iterator[str]:
         )
     yield (
         "each member's gradient is clipped and has noise, so odds ratios are approximate. Clipping has left "
-        f"about {found.unclipped:.0%} of the cases' weight"
+        f"about {defences.unclipped:.0%} of the cases' weight"
     )
 
 
-def _in_sums(found: Defences, name: Name) -> Iterator[str]:
-    privacy, sums, counted = found.config.privacy, found.manifest.sums, found.counted
+def _note_one_pass_weights(defences: Defences, name: Name) -> Iterator[str]:
+    """Yield for how many the cases count in a fit in one pass, which opens one sum for each batch.
+
+    If it has `totals`, a further sum came first, which only gave the centre and scale of each column (the
+    *shared units*). The first total is the number of members in that sum.
+    """
+    privacy, sums, counted = defences.config.privacy, defences.manifest.sums, defences.counted
     if privacy is None or sums is None:
         return
     if counted is None:
@@ -249,246 +290,347 @@ def _in_sums(found: Defences, name: Name) -> Iterator[str]:
             "has noise: odds ratios are shrunk, intervals are rough, and the cases that count are not known"
         )
         return
-    known = [m for m in found.members if m.cases and m.counted]
-    given, of = (_cases(known), "cases") if known else (found.fit.cases, "cases that members declare")
-    line = f"in the hidden sums, the {given:,} {of} count for {counted:,.0f} ({counted / max(1, given):.0%})"
-    if lighter := [m for m in known if m.reasons]:
-        line += f", and odds ratios are approximate: {_lightest(lighter, name, lambda m: m.cases)}"
-        yield _on_weight(line, counted, given)
-    elif counted < (1 - SLIGHT) * given:
+    known_members = [member for member in defences.members if member.cases and member.counted]
+    if known_members:  # only in a simulation
+        cases, which_cases = _total_cases(known_members), "cases"
+    else:
+        cases, which_cases = defences.fit.cases, "cases that members declare"
+    share = counted / max(1, cases)
+    line = f"in the hidden sums, the {cases:,} {which_cases} count for {counted:,.0f} ({share:.0%})"
+    if lighter := [member for member in known_members if member.reasons]:
+        losses = _list_largest_losses(lighter, name, lambda member: member.cases)
+        yield _weigh_loss(f"{line}, and odds ratios are approximate: {losses}", counted, cases)
+    elif counted < (1 - SLIGHT) * cases:
         batches = sums.opened - 1 if sums.totals else sums.opened
         half = "the first batch has half its weight, and " if batches > 1 else ""
         yield f"{line}: {half}a large or unusual batch is scaled to the bounds; odds ratios are approximate"
-    if sums.totals and not known:
+    if sums.totals and not known_members:
         yield (
             f"{sums.totals[0] * privacy.min_cases:,} further patients or machines have given the shared "
             "units, and are not in the model"
         )
 
 
-def _on_weight(line: str, counted: float, cases: int) -> Note:
-    """Return the note that so many `cases` count for fewer, with the weight of that loss."""
+def _weigh_loss(line: str, counted: float, cases: int) -> Note:
+    """Return a `line` on `cases` that count for fewer as a note, the weightier the more is lost."""
     if counted < MOSTLY * cases:
         return decisive(line, _LIGHTER)
-    return routine(line, _LIGHTER) if counted > (1 - SHARE_THAT_MATTERS) * cases else Note(line, _LIGHTER)
+    if counted > (1 - SHARE_THAT_MATTERS) * cases:
+        return routine(line, _LIGHTER)
+    return Note(line, _LIGHTER)
 
 
-def _lightest(members: Sequence[MemberCases], name: Name, of: Callable[[MemberCases], int | None]) -> str:
-    """Return the members that lose most cases, each with its reasons."""
-    ranked = sorted(members, key=lambda m: (m.counted or 0) - (of(m) or 0))
-    said = [
-        f"{name(m.node)} counts for {m.counted:,.0f} of {of(m):,} ({', '.join(m.reasons)})" for m in ranked
+def _note_site_intercepts(defences: Defences, name: Name) -> Iterator[str]:
+    """Yield by how much the global intercept was moved, so that it fits members with unlike event rates."""
+    if defences.fit.offset is None:
+        return
+    offset = defences.fit.offset / ONE  # from a fixed-point integer
+    if defences.is_hidden:
+        yield (
+            f"the members' event rates differ, so the global model's log odds are moved by "
+            f"{offset:+.2f} to fit all of them. The sum does not show whose rate is unusual, "
+            "or whether it is true; a member's personal model has its own"
+        )
+        return
+    sites = [
+        f"{name(verdict.index)} ({_format_event_rate([defences.members[verdict.index]])} events)"
+        for verdict in defences.manifest.verdicts
+        if verdict.weight and OWN_INTERCEPT in dict(verdict.measures)
     ]
-    return _few(said, "; ", 3)
-
-
-def _masked(found: Defences) -> Iterator[str]:
-    facts, result, least = found.columns, found.findings, found.basis.min_events
-    rule: str = compose(
-        "a value that fewer than {} of a member's cases have{} is masked for privacy", least, _MIN_EVENTS
+    yield (
+        f"a site intercept, and not the common one, was fitted for {_list_some(sites)}. The global model's "
+        f"log odds are moved by {offset:+.2f}, so that its mean risk fits all members' event rate; "
+        "check that these rates are plausible"
     )
-    if (lost := result.reasons[MASKED]).any():
-        hidden = facts.hidden * lost
-        said = [
-            compose(
-                "{} ({} cases, at {})",
-                _column(found, j),
-                f"{hidden[j]} of {hidden[j] + facts.shown[j]:.0f}"
-                if facts.is_exact
-                else f"up to {hidden[j]}",
-                _count(facts.masking[j], "member"),
-            )
-            for j in np.argsort(-hidden, kind="stable")[: lost.sum()]
-        ]
-        line = (
+
+
+def _note_disjoint_modalities(defences: Defences) -> Iterator[str]:
+    """Yield the pairs of modalities (kinds of data) of which some members have each, and none has both."""
+    if not defences.fit.apart:
+        return
+    modalities = defences.basis.modalities
+    pairs = [" with ".join(repr(modalities[position]) for position in pair) for pair in defences.fit.apart]
+    yield (
+        f"no member has {_list_some(pairs, ' or ')}: their odds ratios are not adjusted for each other, and "
+        "the risk of a case with both comes with a doubt"
+    )
+
+
+def _note_masking(defences: Defences) -> Iterator[str]:
+    """Yield the columns that masking has cost their odds ratio, and then those that keep it.
+
+    The numbers are upper bounds unless the facts are exact, as they are in a simulation.
+    """
+    facts, min_events = defences.columns, defences.basis.min_events
+    is_withheld = defences.findings.reasons[MASKED]
+    lead: str = compose(
+        "a value that fewer than {} of a member's cases have{} is masked for privacy", min_events, _MIN_EVENTS
+    )
+    if is_withheld.any():
+        hidden = np.where(is_withheld, facts.hidden, 0)
+        columns = []
+        for position in np.argsort(-hidden, kind="stable")[: is_withheld.sum()]:
+            if facts.is_exact:
+                cases = f"{hidden[position]} of {hidden[position] + facts.shown[position]:.0f}"
+            else:
+                cases = f"up to {hidden[position]}"
+            members = _pluralize(facts.masking[position], "member")
+            columns.append(compose("{} ({} cases, at {})", _name_column(defences, position), cases, members))
+        template = (
             "{}, so there is no odds ratio for {}. The model may misjudge the risk of such cases, and where "
             "they are recoded, related features take over part of the effect"
         )
-        yield decisive(compose(line, rule, _few(said)))
-        rule = "further rare values are masked"
-    if (slight := (facts.hidden > 0) & result.used & ~lost).any():
-        most = "" if facts.is_exact else "at most "
+        yield decisive(compose(template, lead, _list_some(columns)))
+        lead = "further rare values are masked"
+    is_slightly_masked = (facts.hidden > 0) & defences.findings.used & ~is_withheld
+    if is_slightly_masked.any():
         yield compose(
             "{}: {}{} of {}, no more than a tenth of each; these keep their odds ratios",
-            rule,
-            most,
-            _count(facts.hidden[slight].sum(), "value"),
-            _columns(found, slight),
+            lead,
+            "" if facts.is_exact else "at most ",
+            _pluralize(facts.hidden[is_slightly_masked].sum(), "value"),
+            _list_columns(defences, is_slightly_masked),
         )
 
 
-def _separation(found: Defences) -> Iterator[str]:
-    separates, sides = found.findings.reasons[SEPARATION], found.columns.sides
+def _note_separation(defences: Defences) -> Iterator[str]:
+    """Yield which columns tell the outcome of some cases for certain, so that no estimate is finite."""
+    separates = defences.findings.reasons[SEPARATION]
     if not separates.any():
         return
-    plain = np.isin(sides, (EVENTS, NON_EVENTS)).any(1) & separates
-    said = [*dict.fromkeys(_one_sided(found, j) for j in np.flatnonzero(plain).tolist())]
-    what = _few(said, "; ") or "some features, alone or together, tell the outcome of some cases for certain"
-    are_rare = all(_is_rare_level(found, j) for j in np.flatnonzero(separates).tolist())
-    if found.basis.is_penalised and are_rare:
-        by_chance = "separation: {}, as can happen among so few cases. So there is no odds ratio for {}"
-        yield Note(compose(by_chance, what, _columns(found, separates)), _SEPARATED)
+    has_one_outcome = np.isin(defences.columns.sides, (EVENTS, NON_EVENTS)).any(1)
+    positions = np.flatnonzero(has_one_outcome & separates).tolist()
+    # The levels of one category can give the same clause, on their reference level.
+    clauses = dict.fromkeys(_describe_separation(defences, position) for position in positions)
+    cause: str = _list_some(clauses, "; ")
+    if not cause:
+        cause = "some features, alone or together, tell the outcome of some cases for certain"
+    columns, has_ridge = _list_columns(defences, separates), defences.basis.is_penalised
+
+    are_rare = all(_is_rare_level(defences, position) for position in np.flatnonzero(separates).tolist())
+    if has_ridge and are_rare:
+        template = "separation: {}, as can happen among so few cases. So there is no odds ratio for {}"
+        yield Note(compose(template, cause, columns), _SEPARATED)
         return
-    held = "only the ridge keeps the estimate finite" if found.basis.is_penalised else "no estimate is finite"
-    yield decisive(
-        compose(
-            "separation: {}. So {}, and there is no odds ratio for {}; remove what gives the outcome away, "
-            "or merge rare levels",
-            what,
-            held,
-            _columns(found, separates),
-        ),
-        _SEPARATED,
+    template = (
+        "separation: {}. So {}, and there is no odds ratio for {}; remove what gives the outcome away, "
+        "or merge rare levels"
     )
+    effect = "only the ridge keeps the estimate finite" if has_ridge else "no estimate is finite"
+    yield decisive(compose(template, cause, effect, columns), _SEPARATED)
 
 
-def _is_rare_level(found: Defences, j: int) -> bool:
-    """Return whether the cases with a flag have no event, and are so few that chance explains that."""
-    upper, lower = found.columns.sides[j]
-    if not found.basis.columns[j].flag or upper != NON_EVENTS or lower == EVENTS:
+def _is_rare_level(defences: Defences, position: int) -> bool:
+    """Return whether the cases with a flag (a 0/1 column) have no event, and chance explains that."""
+    with_flag, without_flag = defences.columns.sides[position]
+    if not defences.basis.columns[position].flag or with_flag != NON_EVENTS or without_flag == EVENTS:
         return False
-    cases = found.columns.shown[j] + found.columns.hidden[j]
-    return bool(cases * found.fit.events < _FEW_EXPECTED * found.fit.cases)
+    cases = defences.columns.shown[position] + defences.columns.hidden[position]
+    # At the overall event rate, fewer than _FEW_EXPECTED events are expected among them.
+    return bool(cases * defences.fit.events < _FEW_EXPECTED * defences.fit.cases)
 
 
-def _one_sided(found: Defences, j: int) -> str:
-    column, (upper, lower) = found.basis.columns[j], found.columns.sides[j]
+def _describe_separation(defences: Defences, position: int) -> str:
+    """Return how one column separates, such as "no case with 'smoker' has the event"."""
+    column = defences.basis.columns[position]
+    upper, lower = defences.columns.sides[position]  # of a flag: the outcomes with it, and without it
     if not column.flag or {upper, lower} == {EVENTS, NON_EVENTS}:
-        return compose("{} divides the events from the non-events", _column(found, j))
-    outcome, cases = upper, compose("with {}", _flag(found, j))
-    if upper not in (EVENTS, NON_EVENTS):
-        outcome, cases = lower, compose("without {}", _flag(found, j))
-        if any(j in places and len(places) > 1 for places in levels_of(found.basis)):
-            variable = column.feature.partition("=")[0]
-            cases = compose("at the reference level of {}", _quote(column_name(variable)))
-    return compose("{} case {} has the event", "every" if outcome == EVENTS else "no", cases)
+        return compose("{} divides the events from the non-events", _name_column(defences, position))
+    has_sibling_levels = any(position in levels and len(levels) > 1 for levels in levels_of(defences.basis))
+    if upper in (EVENTS, NON_EVENTS):
+        outcome, which_cases = upper, compose("with {}", _name_flag(defences, position))
+    elif has_sibling_levels:
+        variable = column_name(column.feature.partition("=")[0])  # the feature is "variable=level"
+        outcome, which_cases = lower, compose("at the reference level of {}", _quote(variable))
+    else:
+        outcome, which_cases = lower, compose("without {}", _name_flag(defences, position))
+    return compose("{} case {} has the event", "every" if outcome == EVENTS else "no", which_cases)
 
 
-def _collinear(found: Defences) -> Iterator[str]:
-    if groups := found.findings.collinear:
-        said = _few([compose("({})", _few(_column(found, j) for j in group)) for group in groups], most=3)
+def _note_collinearity(defences: Defences) -> Iterator[str]:
+    """Yield the columns that follow from each other, and those that are constant."""
+    groups = [
+        compose("({})", _list_some(_name_column(defences, position) for position in positions))
+        for positions in defences.findings.collinear
+    ]
+    if groups:
         yield compose(
             "collinear or duplicated columns, which follow from each other: {}. They share one effect, and "
             "get no odds ratio; remove the redundant ones to get it. Risks are not affected",
-            said,
+            _list_some(groups, most=3),
         )
-    if (flat := found.findings.reasons[CONSTANT]).any():
-        yield compose(
-            "the cases that count do not vary in {}, so there is no odds ratio", _columns(found, flat)
-        )
+    is_constant = defences.findings.reasons[CONSTANT]
+    if is_constant.any():
+        columns = _list_columns(defences, is_constant)
+        yield compose("the cases that count do not vary in {}, so there is no odds ratio", columns)
 
 
-def _cut(found: Defences) -> Iterator[str]:
-    if found.fit.limit and (first := found.config.risk):
+def _note_cut_values(defences: Defences) -> Iterator[str]:
+    """Yield whether members have widened the limit on extreme values, and in which columns some were cut."""
+    widened_limit = defences.fit.limit
+    if widened_limit and (founding_basis := defences.config.risk):
         yield (
             f"some members' values lie far from the founder's, as at another operating point, so the model "
-            f"cuts at {found.fit.limit} standard deviations from the mean, and not at {first.limit}; check "
-            "that they have the same units"
+            f"cuts at {widened_limit} standard deviations from the mean, and not at {founding_basis.limit}; "
+            "check that they have the same units"
         )
-    cut, lost = found.columns.cut * found.findings.used, found.findings.reasons[CUT]
-    if cut.any():
-        values = _count(cut.sum(), "value") if found.columns.is_exact else "values"
-        limit = f"{found.basis.limit} standard deviations from the mean"
-        line = compose("the fit has cut {} at {}, in {}", values, limit, _most(found, cut))
-        if lost.any():
-            mostly = "{}; there is no odds ratio for {}, as most unusual values were cut"
-            line = compose(mostly, line, _columns(found, lost))
-        yield line
+    cut = _in_used_columns(defences, defences.columns.cut)
+    if not cut.any():
+        return
+    # Unless the facts are exact, they count the members that have cut values, and not the values.
+    values = _pluralize(cut.sum(), "value") if defences.columns.is_exact else "values"
+    limit = f"{defences.basis.limit} standard deviations from the mean"
+    line = compose("the fit has cut {} at {}, in {}", values, limit, _list_columns_by_count(defences, cut))
+    is_withheld = defences.findings.reasons[CUT]
+    if is_withheld.any():
+        template = "{}; there is no odds ratio for {}, as most unusual values were cut"
+        line = compose(template, line, _list_columns(defences, is_withheld))
+    yield line
 
 
-def _interactions(found: Defences) -> Iterator[str]:
-    if found.basis.rules:
+def _note_regime(defences: Defences) -> Iterator[str]:
+    """Yield whether features have a slope at each *operating point*, a value of the variable called *regime*.
+
+    These slopes are the coefficients of products, which the members' vote on the ridge can switch off.
+    """
+    if not defences.basis.points:
+        return
+    products = f"the products with the regime {regime_in_words(defences.basis.points)}"
+    if not defences.findings.reasons[REGIME].any():
+        yield f"{products} are switched off, as the members' cases do not support them"
+        return
+    is_tested = defences.basis.ridge == AUTO and not defences.is_hidden
+    state = "are admitted" if is_tested else "are in the model, without a test on held-out members"
+    yield f"{products} {state}: a feature has an odds ratio at each operating point, and no common one"
+
+
+def _note_interactions(defences: Defences) -> Iterator[str]:
+    """Yield the limits of a model with *rules*, which are 0/1 columns made of conditions on features."""
+    if defences.basis.rules:
         yield (
             "a feature that a rule reads has no odds ratio of its own. The rules were chosen on the same "
             "cases, so their confidence intervals are too narrow"
         )
 
 
-def _regime(found: Defences) -> Iterator[str]:
-    if not found.basis.points:
-        return
-    products = f"the products with the regime {regime_in_words(found.basis.points)}"
-    if not found.findings.reasons[REGIME].any():
-        yield f"{products} are switched off, as the members' cases do not support them"
-        return
-    is_tested = found.basis.ridge == AUTO and not found.is_hidden
-    how = "are admitted" if is_tested else "are in the model, without a test on held-out members"
-    yield f"{products} {how}: a feature has an odds ratio at each operating point, and no common one"
-
-
-def _ridge(found: Defences) -> Iterator[str]:
-    known = (t for t in found.terms() if not np.isnan(t.shrinkage))
-    shares = {t.feature: t.shrinkage for t in known if t.modality and not t.withheld}
-    if found.config.has_descent and found.own is None and found.basis.is_penalised:
+def _note_shrinkage(defences: Defences) -> Iterator[str]:
+    """Yield by how much the ridge penalty shrinks the odds ratios that are shown."""
+    shrinkages = {}
+    for term in defences.terms():
+        is_intercept = not term.modality
+        if not is_intercept and not term.withheld and not np.isnan(term.shrinkage):
+            shrinkages[term.feature] = term.shrinkage
+    # A fit by descent publishes no precision. Only a member's `own` estimate of it gives the shrinkage.
+    if defences.config.has_descent and defences.own is None and defences.basis.is_penalised:
         yield "the ridge shrinks the odds ratios towards 1; by how much is not known here"
-    if found.is_noisy or max(shares.values(), default=0) < SLIGHT:
+    if defences.is_noisy or max(shrinkages.values(), default=0) < SLIGHT:
         return
-    low, high = f"{min(shares.values()):.0%}", f"{max(shares.values()):.0%}"
-    span = high if low == high else f"{low} to {high}"
-    off = int((~found.findings.used).sum())
-    label = max(shares, key=shares.__getitem__)
-    most = next(column for column in found.basis.columns if column.label == label)
+    low, high = f"{min(shrinkages.values()):.0%}", f"{max(shrinkages.values()):.0%}"
+    switched_off = int((~defences.findings.used).sum())
+    label = max(shrinkages, key=shrinkages.__getitem__)
+    most_shrunk = next(column for column in defences.basis.columns if column.label == label)
     yield compose(
         "the ridge shrinks the odds ratios towards 1, by about {} on the log scale{}, most for {}{}; for "
         "inference, fit with {}{}",
-        span,
+        high if low == high else f"{low} to {high}",
         setting_key("`shrinkage`"),
-        _quote(column_words(found.basis, most)),
-        f", and it switches {_count(off, 'column')} off" if off else "",
+        _quote(column_words(defences.basis, most_shrunk)),
+        f", and it switches {_pluralize(switched_off, 'column')} off" if switched_off else "",
         Wording("ridge = 0", "no ridge penalty"),
-        " and open updates" if found.is_hidden else "",
+        " and open updates" if defences.is_hidden else "",
     )
 
 
-def _column(found: Defences, j: int) -> str:
-    """Return a column's name, with its modality if another one has the same."""
-    column = found.basis.columns[j]
-    is_ambiguous = sum(other.label == column.label for other in found.basis.columns) > 1
-    words = column_words(found.basis, column)
+def _note_unknowns(defences: Defences) -> Iterator[str]:
+    """Yield what cannot be said, so that nobody takes a missing note for good news."""
+    if defences.unread:
+        yield "the round's updates are not here, so masked, cut and separating columns cannot be named"
+    if defences.is_hidden and not defences.columns.is_exact:
+        cut = "cut values, " if defences.basis.limit else ""
+        damping = "clipping" if defences.config.has_descent else "weight"
+        yield (
+            f"updates are hidden, so each member's {damping}, {cut}separation and collinearity are not known"
+        )
+    if defences.config.has_descent:
+        yield NO_INTERVALS if defences.own is None else OWN_INTERVALS
+
+
+def _in_used_columns(defences: Defences, counts: Counts) -> Counts:
+    """Return the counts [p] with a 0 for each column that the ridge has switched off."""
+    return np.where(defences.findings.used, counts, 0)
+
+
+def _name_column(defences: Defences, position: int) -> str:
+    """Return a column's quoted name, with its modality if another column has the same name."""
+    column = defences.basis.columns[position]
+    is_ambiguous = sum(other.label == column.label for other in defences.basis.columns) > 1
+    words = column_words(defences.basis, column)
     return _quote(compose("{}: {}", column.modality, words) if is_ambiguous else words)
 
 
-def _flag(found: Defences, j: int) -> str:
-    """Return a flag's name, whose plain form has no reference level."""
-    column = found.basis.columns[j]
-    if column.shape is not Shape.LINEAR:
-        return _column(found, j)
-    return Wording(
-        _column(found, j), _quote(flag_words(found.basis, column.modality, column.feature, is_set=True))
-    )
+def _name_flag(defences: Defences, position: int) -> str:
+    """Return a flag's quoted name; its form for readers without a terminal omits the reference level."""
+    column = defences.basis.columns[position]
+    if column.shape is not Shape.LINEAR:  # derived from features, as a rule is
+        return _name_column(defences, position)
+    plain_words = flag_words(defences.basis, column.modality, column.feature, is_set=True)
+    return Wording(_name_column(defences, position), _quote(plain_words))
 
 
 def _quote(name: str) -> str:
+    """Return a name in Python's quotes for a terminal, and in typographic ones for other readers."""
     return Wording(repr(name), "“", name, "”")
 
 
-def _columns(found: Defences, chosen: Flags) -> str:
-    return _few(_column(found, j) for j in np.flatnonzero(chosen).tolist())
+def _list_columns(defences: Defences, chosen: Flags) -> str:
+    return _list_some(_name_column(defences, position) for position in np.flatnonzero(chosen).tolist())
 
 
-def _most(found: Defences, counts: Counts) -> str:
-    """Return the columns that have a count, the largest first."""
-    return _few(_column(found, j) for j in np.argsort(-counts, kind="stable")[: np.count_nonzero(counts)])
+def _list_columns_by_count(defences: Defences, counts: Counts) -> str:
+    """Return the columns whose count is not 0, the largest first."""
+    positions = np.argsort(-counts, kind="stable")[: np.count_nonzero(counts)]
+    return _list_some(_name_column(defences, position) for position in positions)
 
 
-def _members(members: Iterable[MemberCases], name: Name) -> str:
-    return _few(name(member.node) for member in members)
+def _list_members(members: Iterable[MemberCases], name: Name) -> str:
+    return _list_some(name(member.node) for member in members)
 
 
-def _few(items: Iterable[str], between: str = ", ", most: int = NAMED) -> str:
-    said = [*items]
-    more = [f"and {len(said) - most} more"] if len(said) > most else []
-    return join(between, [*said[:most], *more])
+def _list_largest_losses(
+    members: Sequence[MemberCases], name: Name, cases_of: Callable[[MemberCases], int | None]
+) -> str:
+    """Return the three members whose counted cases fall furthest short of `cases_of` them, with reasons."""
+    losses = []
+    for member in sorted(members, key=lambda member: (member.counted or 0) - (cases_of(member) or 0)):
+        reasons = ", ".join(member.reasons)
+        losses.append(
+            f"{name(member.node)} counts for {member.counted:,.0f} of {cases_of(member):,} ({reasons})"
+        )
+    return _list_some(losses, "; ", most=3)
 
 
-def _count(number: int, noun: str) -> str:
+def _list_some(items: Iterable[str], separator: str = ", ", most: int = NAMED) -> str:
+    """Return the first items and the number of the others, such as "a, b, and 3 more"; empty for none."""
+    texts = [*items]
+    if len(texts) > most:
+        texts = [*texts[:most], f"and {len(texts) - most} more"]
+    return join(separator, texts)
+
+
+def _members_with(members: Iterable[MemberCases], reason: str) -> list[MemberCases]:
+    """Return the members of whose cases fewer count for this reason."""
+    return [member for member in members if reason in member.reasons]
+
+
+def _pluralize(number: int, noun: str) -> str:
     ending = "" if number == 1 else "s"
     return f"{number:,} {noun}{ending}"
 
 
-def _cases(members: Iterable[MemberCases]) -> int:
+def _total_cases(members: Iterable[MemberCases]) -> int:
     return sum(member.cases or 0 for member in members)
 
 
-def _rate(members: Sequence[MemberCases]) -> str:
-    return f"{sum(member.events or 0 for member in members) / max(1, _cases(members)):.1%}"
+def _format_event_rate(members: Sequence[MemberCases]) -> str:
+    events = sum(member.events or 0 for member in members)
+    return f"{events / max(1, _total_cases(members)):.1%}"

@@ -1,15 +1,23 @@
-"""Where a fit by descent stands after a round, and what its test has found, from the round's manifest.
+"""Says where a risk model's fit by descent stands after a round, and what its test has found.
 
-Rules:
-- a failed test is a statistical finding. No sentence calls it cheating, and each says what to check;
-- a member's agreement is the level that it has proved, so the true one may be higher.
+A *fit by descent* is gradient descent under secure aggregation: each round opens one *sum* of the members'
+hidden vectors. The round's *manifest*, the outcome that its committee signs, has the state of the fit. The
+kinds of sums are, in their order:
+1. directions: each member's gradient before any feature has a coefficient;
+2. sketch: only if the columns are strongly correlated or lie far apart between members, random draws from
+   which the fit whitens them. The directions are then summed again;
+3. test: each member proves how far its hidden direction agrees with the sum of the others'. This sum is also
+   the first step, unless members are left out and the others begin again;
+4. step: the gradients of one step, until the planned number is done.
+
+A failed test is a statistical finding. So no sentence calls it cheating, and each says what to check.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Final, Literal
 
@@ -18,7 +26,6 @@ from ledgerfed.protocol.descent import AGREEMENT, LEVELS_A_UNIT, Stage
 from ledgerfed.protocol.manifest import Manifest, Verdict
 
 SumKind = Literal["directions", "sketch", "test", "step"]
-_DIRECTIONS: Final = "sum of the members' directions"
 TO_CHECK: Final = (
     "That is a statistical finding, and proves no intent: check first whether the outcome is coded the other "
     "way round there, then the columns and their units"
@@ -27,10 +34,16 @@ TO_CHECK: Final = (
 
 @dataclass(frozen=True, slots=True)
 class FitProgress:
-    """A `sum` of the `fit` with this number, after which so many `steps` of the `planned` ones are done.
+    """The state of a fit by descent after one sum. A member is given by its index in the registry.
 
-    The test has `rejected` some members in this fit so far. The `opposed` ones failed it too, and stay
-    because a sum could not do without them. A fit that `is_whitened` opens a sketch of its columns.
+    Attributes:
+        fit: the fit's number, from 1; a federation may fit its model more than once.
+        sum: the kind of the sum that the round has opened.
+        steps: how many steps are done.
+        planned: how many steps the fit takes in all.
+        rejected: the members that have failed the test so far, and are left out of this fit.
+        opposed: those that failed it too, and stay because a sum would have too few members without them.
+        is_whitened: whether the fit opens a sketch of its columns.
     """
 
     fit: int
@@ -47,11 +60,20 @@ class FitProgress:
         descent = manifest.sums.descent if manifest.sums else None
         if descent is None or config.privacy is None or config.privacy.steps is None:
             return None
-        is_test = descent.steps == 1 or any(agreement_of(one) is not None for one in manifest.verdicts)
-        kind: SumKind = "test" if is_test else "step" if descent.steps else "sketch"
+        # The manifest's `stage` names the next sum, so the kind of this round's sum has to be inferred.
+        has_agreements = any(agreement_of(verdict) is not None for verdict in manifest.verdicts)
+        kind: SumKind
+        if descent.stage in (Stage.SKETCH, Stage.TEST):
+            kind = "directions"
+        elif descent.steps == 1 or has_agreements:
+            kind = "test"
+        elif descent.steps:
+            kind = "step"
+        else:
+            kind = "sketch"
         return cls(
             fit=descent.number,
-            sum="directions" if descent.stage in (Stage.SKETCH, Stage.TEST) else kind,
+            sum=kind,
             steps=descent.steps,
             planned=config.privacy.steps,
             rejected=descent.rejected,
@@ -68,31 +90,38 @@ class FitProgress:
     def words(self) -> str:
         """The fit and its stage, such as "fit 1: step 3 of 16"."""
         step = f"step {self.steps} of {self.planned}"
-        test = "test of the directions" + (
-            f", and {step}" if self.steps else "; those who remain begin again"
-        )
-        stages = {"test": test, "step": step, "sketch": "sketch of the correlated columns"}
-        return f"fit {self.fit}: {stages.get(self.sum, _DIRECTIONS)}"
+        if self.sum == "step":
+            stage = step
+        elif self.sum == "test" and self.steps:
+            stage = f"test of the directions, and {step}"
+        elif self.sum == "test":
+            stage = "test of the directions; those who remain begin again"
+        elif self.sum == "sketch":
+            stage = "sketch of the correlated columns"
+        else:
+            stage = "sum of the members' directions"
+        return f"fit {self.fit}: {stage}"
 
     def findings(self, name: Callable[[int], str]) -> Iterator[str]:
-        """Yield who has failed the test, what follows from that, and what to check."""
+        """Yield who has failed the test, what follows, and what to check; `name` names a member by index."""
         if self.rejected:
+            members = ", ".join(map(name, self.rejected))
             yield (
-                f"the test left {_listed(self.rejected, name)} out of fit {self.fit}, for a direction that "
+                f"the test left {members} out of fit {self.fit}, for a direction that "
                 f"points against the others'. {TO_CHECK}"
             )
         if self.opposed:
+            members = ", ".join(map(name, self.opposed))
             yield (
-                f"{_listed(self.opposed, name)} failed the test of fit {self.fit}, but could not be left "
+                f"{members} failed the test of fit {self.fit}, but could not be left "
                 f"out: a sum would have too few members. So the model may be much worse. {TO_CHECK}"
             )
 
 
 def agreement_of(verdict: Verdict) -> float | None:
-    """Return a member's proved agreement with the others, in about standard errors; None outside a test."""
+    """Return a member's agreement with the others, in about standard errors; None outside a test.
+
+    The round's verdict on the member has the level that it has proved, so the true agreement may be higher.
+    """
     level = dict(verdict.measures).get(AGREEMENT)
     return None if level is None else level / LEVELS_A_UNIT
-
-
-def _listed(nodes: Iterable[int], name: Callable[[int], str]) -> str:
-    return ", ".join(map(name, nodes))

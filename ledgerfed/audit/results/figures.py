@@ -3,6 +3,10 @@
 A risk federation trains a logistic model in rounds. Each round's *manifest*, the outcome that its committee
 signs, has the state of the fit. An open update also carries a *summary*: what its member reports on how well
 the round's base model predicts its own cases. Under secure aggregation, updates are hidden and have none.
+
+`risk_round` reads one round. `RiskFigures` joins such rounds with the odds ratios of the model that the last
+one left, and its `document` is the JSON of all of it. A `decisive` note is a text that is marked as able to
+change the reader's decision.
 """
 
 from __future__ import annotations
@@ -53,8 +57,8 @@ class RiskRound:
 
     Attributes:
         number: the round's number.
-        fit: the state of the fit after it.
-        summaries: those of its admitted updates, by registry index; none if the updates are hidden.
+        fit: the state of the fit after it: its cases and events, its last move, whether it has converged.
+        summaries: the summaries of its admitted updates, by registry index; none if the updates are hidden.
         refused: the members that were neither admitted nor absent.
         hidden: whether its updates were added by secure aggregation.
     """
@@ -67,13 +71,16 @@ class RiskRound:
 
     @property
     def is_by_descent(self) -> bool:
-        """Whether the round ended a fit by descent, which measures no `step` and publishes no precision."""
+        """Whether the round ended a fit by gradient descent, which has no `step` and no precision.
+
+        Only such a fit states its `information`, one number that stands in for the precision.
+        """
         return self.fit.information is not None
 
     @property
     def step(self) -> float:
         """The root mean square of the coefficients' moves, in standard errors."""
-        return sqrt(self.fit.step / ONE)
+        return sqrt(self.fit.step / ONE)  # the fit has the mean square, as a fixed-point integer
 
     @property
     def validation(self) -> PooledValidation | None:
@@ -81,7 +88,7 @@ class RiskRound:
         return pooled_validation(self.summaries, self.fit.design_effect)
 
     def document(self) -> dict[str, Any]:
-        """Return the round's line of the convergence in JSON; log losses are None without reports."""
+        """Return the round's entry in the JSON list "convergence"; log losses are None without reports."""
         validation, fit = self.validation, self.fit
         return {
             "round": self.number,
@@ -125,7 +132,8 @@ class RiskFigures:
         terms: its odds ratios, with 95 % intervals.
         rounds: the rounds that led to it, oldest first.
         is_noisy: whether it was fitted under differential privacy.
-        defences: what weights, masks, limits and the ridge did to it, if that is known.
+        defences: how lower weights, masked rare values, cut extreme values and the ridge penalty have changed
+            it; None if that is not known.
     """
 
     basis: RiskBasis
@@ -137,14 +145,21 @@ class RiskFigures:
     @classmethod
     def after(cls, defences: Defences, rounds: Sequence[RiskRound]) -> RiskFigures:
         """Return the figures of the model that the last of the rounds left, with what was done to it."""
-        return cls(defences.basis, tuple(defences.terms(LEVEL)), tuple(rounds), defences.is_noisy, defences)
+        return cls(
+            basis=defences.basis,
+            terms=tuple(defences.terms(LEVEL)),
+            rounds=tuple(rounds),
+            is_noisy=defences.is_noisy,
+            defences=defences,
+        )
 
     @classmethod
     def of(
         cls, basis: RiskBasis, model: GlobalModel, rounds: Sequence[RiskRound], *, is_noisy: bool = False
     ) -> RiskFigures:
         """Return the figures of the `model` that the last of the rounds left, without `defences`."""
-        return cls(basis, tuple(odds_ratios(basis, model, rounds[-1].fit, LEVEL)), tuple(rounds), is_noisy)
+        terms = odds_ratios(basis, model, rounds[-1].fit, LEVEL)
+        return cls(basis=basis, terms=tuple(terms), rounds=tuple(rounds), is_noisy=is_noisy)
 
     def document(self) -> dict[str, Any]:
         """Return all figures as one JSON object."""
@@ -168,31 +183,44 @@ class RiskFigures:
 
 
 def risk_round(manifest: Manifest, evidence: RoundEvidence, payload: Callable[[bytes], bytes]) -> RiskRound:
-    """Return a round's figures; `payload` returns the bytes of an update by its hash.
+    """Return a round's figures.
+
+    Args:
+        manifest: the round's outcome, with a verdict on each member's update.
+        evidence: its signed messages. Among them are the *openings*, by which members reveal their updates.
+        payload: returns the bytes of an update by its hash.
 
     Raises:
         InvalidValueError: the round is of another task.
     """
     if manifest.fit is None:
         raise InvalidValueError(f"round {manifest.round} has no fit, so it is no round of a risk federation")
-    admitted = {verdict.index for verdict in manifest.verdicts if verdict.admitted}
-    summaries = {
-        opening.index: read_summary(payload(opening.update_hash))[0]
-        for opening in evidence.openings
-        if opening.index in admitted and manifest.sums is None
-    }
-    refused = (v.index for v in manifest.verdicts if v.reason not in (Reason.ADMITTED, Reason.ABSENT))
-    return RiskRound(manifest.round, manifest.fit, summaries, tuple(refused), manifest.sums is not None)
+    is_hidden = manifest.sums is not None
+    summaries = {}
+    if not is_hidden:
+        admitted = {verdict.index for verdict in manifest.verdicts if verdict.admitted}
+        for opening in evidence.openings:
+            if opening.index in admitted:
+                summary, _ = read_summary(payload(opening.update_hash))
+                summaries[opening.index] = summary
+    refused = tuple(
+        verdict.index
+        for verdict in manifest.verdicts
+        if verdict.reason not in (Reason.ADMITTED, Reason.ABSENT)
+    )
+    return RiskRound(
+        number=manifest.round, fit=manifest.fit, summaries=summaries, refused=refused, hidden=is_hidden
+    )
 
 
 def modality_use(basis: RiskBasis, summaries: Mapping[int, Summary]) -> list[ModalityUse]:
-    """Return the modalities in the order of the basis."""
+    """Return who has each modality, in the order of the basis; a summary lists the positions it lacks."""
     return [
         ModalityUse(
-            encoding,
-            sum(column.modality == encoding.name for column in basis.columns),
-            tuple(node for node, summary in summaries.items() if place not in summary.absent),
-            tuple(node for node, summary in summaries.items() if place in summary.absent),
+            encoding=encoding,
+            columns=sum(column.modality == encoding.name for column in basis.columns),
+            having=tuple(node for node, summary in summaries.items() if position not in summary.absent),
+            lacking=tuple(node for node, summary in summaries.items() if position in summary.absent),
         )
-        for place, encoding in enumerate(basis.encodings)
+        for position, encoding in enumerate(basis.encodings)
     ]

@@ -1,6 +1,19 @@
-"""Says which admitted updates of a network earned no reputation, and whose claims counted for less.
+"""Says which admitted updates of a neural network earned no reputation, and whose claims counted for less.
 
-It reads the verdicts' measures; those of a federation without `step_memory` give no sentence.
+A member claims a number of training examples with each update, which nobody can check. So the members may
+agree on a *size* for it, which bounds the claim. Its *reputation* also weights its updates.
+
+The input is the *manifests* of certified rounds, oldest first: their signed outcomes, with a *verdict* on
+each update. `name` returns what a sentence calls a member, by its index in the registry. A verdict's
+`measures` are named integers, of which these are read here:
+- "samples", "counted", "size": the examples that were claimed, that counted, and that are agreed;
+- "new": 0 if the update may be noise or a mixture of the model's last steps, as no other one confirms it;
+- SET_ASIDE: present if the update points against the others, and was admitted without weight;
+- "credible": 0 if the claim is far beyond the agreed size, or without one far beyond the usual claim;
+- "unlike": 1 if the update was admitted although its direction (gate V7) or its score (gate V8) fails;
+- "progress", "lead": how far the signs of its values agree with the model's move since the first round, and
+  with that move and the other updates together.
+A federation without the setting `step_memory`, by which the model keeps its last steps, lacks most of them.
 
 Internal: it may change in any release.
 """
@@ -22,6 +35,7 @@ from ledgerfed.protocol.manifest import Manifest, Verdict
 from ledgerfed.protocol.quorum import PAIR
 from ledgerfed.protocol.score import lower_median
 
+# Why an admitted update earned nothing; each follows "its update had".
 NOTHING_NEW: Final = "nothing new that other updates confirm"
 DOUBTED: Final = "a direction against the other updates"
 INCREDIBLE: Final = "a claim of examples that is not credible"
@@ -30,12 +44,14 @@ LOST: Final = {
     DOUBTED: "no weight and no reputation",
     INCREDIBLE: "no reputation",
 }
+"""What an update earned, for each of those reasons."""
 CHECK_LABELS: Final = "Check its labels, and that it prepares its data as the others do"
 REMEDIES: Final = {
     NOTHING_NEW: "Check that its `fit` trains on its data; much noise for privacy has the same effect",
     DOUBTED: CHECK_LABELS,
     INCREDIBLE: "Check the number of examples that its `fit` returns",
 }
+"""What its author should check. `fit` is the method by which a member's client trains."""
 BLIND_FROM: Final = 5
 """So many rounds must have measured directions before the note BLIND is given."""
 BLIND: Final = (
@@ -43,6 +59,7 @@ BLIND: Final = (
     "wrong labels or a reversed update may have gone unnoticed; test the model on data that you trust"
 )
 AS_UNLIKE: Final = f"although its update disagreed with the others. Its data may just differ. {CHECK_LABELS}"
+"""Follows "was admitted", for an update that `was_excused`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,11 +78,11 @@ class Claim:
 
     @classmethod
     def of(cls, verdict: Verdict) -> Claim | None:
-        """Return the claim in a verdict; None unless it was admitted under rules that say what counted."""
+        """Return the claim in a verdict; None unless the update was admitted, and it says what counted."""
         measures = dict(verdict.measures)
         if not verdict.admitted or not {"counted", "size"} <= measures.keys():
             return None
-        return cls(measures["samples"], measures["counted"], measures["size"])
+        return cls(claimed=measures["samples"], counted=measures["counted"], size=measures["size"])
 
     @property
     def is_short(self) -> bool:
@@ -95,23 +112,27 @@ def earned_nothing(verdict: Verdict) -> bool:
 
 
 def why_unearned(verdict: Verdict) -> str | None:
-    """Return what an admitted update had that earned no reputation, a key of LOST; else None."""
-    measures = dict(verdict.measures) if verdict.admitted else {}
+    """Return why an admitted update earned no reputation, as a key of LOST; None for any other update."""
+    if not verdict.admitted:
+        return None
+    measures = dict(verdict.measures)
     if measures.get("new") == 0:
         return NOTHING_NEW
     if SET_ASIDE in measures:
         return DOUBTED
-    return INCREDIBLE if measures.get("credible") == 0 else None
+    if measures.get("credible") == 0:
+        return INCREDIBLE
+    return None
 
 
 def was_excused(verdict: Verdict) -> bool:
-    """Return whether an update was admitted although V7 or V8 would reject it (`consensus.vector.apart`)."""
+    """Return whether an update was admitted although its direction or its score would get it rejected."""
     return verdict.admitted and dict(verdict.measures).get("unlike") == 1
 
 
 def credit_of(verdict: Verdict) -> dict[str, int]:
     """Return whether an update has `earned` reputation, and its examples as `claimed` and `counted`."""
-    claim = Claim.of(verdict) or Claim(0, 0, 0)
+    claim = Claim.of(verdict) or Claim(claimed=0, counted=0, size=0)
     earned = verdict.admitted and not earned_nothing(verdict)
     return {"earned": earned, "claimed": claim.claimed, "counted": claim.counted}
 
@@ -127,41 +148,57 @@ def last_claims(manifests: Sequence[Manifest]) -> dict[int, Claim]:
 
 
 def credit_notes(manifests: Sequence[Manifest], name: Callable[[int], str], remedy: str) -> Iterator[str]:
-    """Yield who earned nothing or was excused, whose claims were short, and the giants.
+    """Yield who earned nothing, who was excused and whose claims were short, and then the `cautions`.
 
     `remedy` says how members agree to a size.
     """
     verdicts = [verdict for manifest in manifests for verdict in manifest.verdicts]
-    for why, lost in LOST.items():
-        unearned = Counter(v.index for v in verdicts if why_unearned(v) == why)
-        yield from _note_members(
-            unearned, name, f"earned {lost} in {{}}: its update had {why}. {REMEDIES[why]}"
-        )
-    excused = Counter(v.index for v in verdicts if was_excused(v))
-    yield from _note_members(excused, name, f"was admitted in {{}} {AS_UNLIKE}")
-    claims = ((v.index, Claim.of(v)) for v in verdicts if why_unearned(v) != NOTHING_NEW)
-    short = [(index, claim) for index, claim in claims if claim is not None and claim.is_short]
-    if newest := dict(short):
-        rounds = Counter(index for index, _ in short).most_common()
-        members = some_of(
-            [f"{name(i)} in {_pluralize_rounds(count)} (last {newest[i]})" for i, count in rounds]
-        )
-        note = f"not all claimed examples counted for {members}"
-        if any(claim.needs_agreement for claim in newest.values()):
-            note += f"; if a claim is true, {remedy}"
-        yield note
+    for reason, earnings in LOST.items():
+        unearned_rounds = Counter(verdict.index for verdict in verdicts if why_unearned(verdict) == reason)
+        template = f"earned {earnings} in {{}}: its update had {reason}. {REMEDIES[reason]}"
+        yield from _note_members(unearned_rounds, name, template)
+    excused_rounds = Counter(verdict.index for verdict in verdicts if was_excused(verdict))
+    yield from _note_members(excused_rounds, name, f"was admitted in {{}} {AS_UNLIKE}")
+    yield from _note_short_claims(verdicts, name, remedy)
     yield from cautions(manifests, name)
 
 
-def _note_members(rounds: Counter[int], name: Callable[[int], str], happened: str) -> Iterator[str]:
-    """Yield what has `happened` to the member with the most `rounds`, and name the others."""
-    if rounds:
-        (first, most), *others = rounds.most_common()
-        note = f"{name(first)} {happened.format(_pluralize_rounds(most))}"
-        if others:
-            also = some_of([f"{name(index)} ({_pluralize_rounds(count)})" for index, count in others])
-            note += f". Likewise {also}"
-        yield note
+def _note_members(rounds: Counter[int], name: Callable[[int], str], template: str) -> Iterator[str]:
+    """Yield one sentence on the member with the most `rounds`, and name the others after it.
+
+    The `template` follows that member's name, and its {} stands for the number of rounds.
+    """
+    if not rounds:
+        return
+    (first_index, most_rounds), *others = rounds.most_common()
+    note = f"{name(first_index)} {template.format(_pluralize_rounds(most_rounds))}"
+    if others:
+        members = some_of([f"{name(index)} ({_pluralize_rounds(count)})" for index, count in others])
+        note += f". Likewise {members}"
+    yield note
+
+
+def _note_short_claims(verdicts: Sequence[Verdict], name: Callable[[int], str], remedy: str) -> Iterator[str]:
+    """Yield whose claims counted for less than they say, in how many rounds, and by how much at last."""
+    short_rounds: Counter[int] = Counter()
+    newest_claims: dict[int, Claim] = {}
+    for verdict in verdicts:
+        if why_unearned(verdict) == NOTHING_NEW:  # it had no weight, whatever it claimed
+            continue
+        claim = Claim.of(verdict)
+        if claim is not None and claim.is_short:
+            short_rounds[verdict.index] += 1
+            newest_claims[verdict.index] = claim
+    if not short_rounds:
+        return
+    members = [
+        f"{name(index)} in {_pluralize_rounds(count)} (last {newest_claims[index]})"
+        for index, count in short_rounds.most_common()
+    ]
+    note = f"not all claimed examples counted for {some_of(members)}"
+    if any(claim.needs_agreement for claim in newest_claims.values()):
+        note += f"; if a claim is true, {remedy}"
+    yield note
 
 
 def _pluralize_rounds(count: int) -> str:
@@ -169,22 +206,38 @@ def _pluralize_rounds(count: int) -> str:
 
 
 def cautions(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:
-    """Yield what each giant can do, and whether gate V7 has been blind."""
-    by_claims = any(FIRST_CLAIM in dict(v.measures) for last in manifests[-1:] for v in last.verdicts)
-    claims = last_claims(manifests).items()
-    yield from giants_in_words([MemberSize(name(i), c.size, c.claimed, by_claims) for i, c in claims])
-    directions = [shares for shares in map(_read_directions, manifests) if len(shares) > PAIR]
-    if len(directions) >= BLIND_FROM and not any(map(_has_power, directions)):
-        yield decisive(BLIND.format(len(directions)))
+    """Yield what each *giant* can do, and whether the check of directions (gate V7) has been blind.
+
+    A giant is a member with more than twice the median size.
+    """
+    # Verdicts have FIRST_CLAIM under rules by which a member without an agreed size has that claim for one.
+    newest_verdicts = manifests[-1].verdicts if manifests else ()
+    claims_count = any(FIRST_CLAIM in dict(verdict.measures) for verdict in newest_verdicts)
+    sizes = [
+        MemberSize(name(index), agreed=claim.size, stated=claim.claimed, claims_count=claims_count)
+        for index, claim in last_claims(manifests).items()
+    ]
+    yield from giants_in_words(sizes)
+
+    # Only rounds with more than a pair of updates count: of two that disagree, neither is the usual one.
+    rounds = [agreements for agreements in map(_read_agreements, manifests) if len(agreements) > PAIR]
+    if len(rounds) >= BLIND_FROM and not any(map(_has_common_direction, rounds)):
+        yield decisive(BLIND.format(len(rounds)))
 
 
-def _read_directions(manifest: Manifest) -> list[tuple[int, int]]:
-    """Return each update's shares of agreement with the progress and the lead; none where members distil."""
-    measures = (dict(verdict.measures) for verdict in manifest.verdicts)
-    shares = [(measured["progress"], measured["lead"]) for measured in measures if "lead" in measured]
-    return shares if any(map(any, shares)) else []
+def _read_agreements(manifest: Manifest) -> list[tuple[int, int]]:
+    """Return "progress" and "lead" of each update; nothing if all are 0, as under federated distillation."""
+    agreements = []
+    for verdict in manifest.verdicts:
+        measures = dict(verdict.measures)
+        if "lead" in measures:
+            agreements.append((measures["progress"], measures["lead"]))
+    were_measured = any(progress or lead for progress, lead in agreements)
+    return agreements if were_measured else []
 
 
-def _has_power(directions: Sequence[tuple[int, int]]) -> bool:
-    progress, lead = (lower_median(shares) for shares in zip(*directions, strict=True))
-    return progress > PROGRESS_FLOOR or lead > LEAD_FLOOR
+def _has_common_direction(agreements: Sequence[tuple[int, int]]) -> bool:
+    """Return whether a round's median agreement is above a floor, below which V7 finds nothing reversed."""
+    usual_progress = lower_median([progress for progress, _ in agreements])
+    usual_lead = lower_median([lead for _, lead in agreements])
+    return usual_progress > PROGRESS_FLOOR or usual_lead > LEAD_FLOOR

@@ -1,12 +1,23 @@
-"""Warns of the members of a network whose updates keep raising the others' loss.
+"""Warns of the members whose updates of a neural network keep raising the other members' loss.
+
+The input is the *manifests* of certified rounds: their signed outcomes, with a *verdict* on each update. A
+verdict's `measures` are named integers that the checks compared; in a share, ONE stands for 1. Two checks are
+statistical: gate V7 rejects an update that points against the others, and gate V8 one with a bad score.
+
+Validators score by one of two losses. The *refitted* loss first fits an offset to each output, so that
+another event rate does no harm; verdicts then have HARM, a running mean of the harm that a member does. With
+the *plain* loss, they have LAST_SCORE, the member's newest score.
 
 An honest member is rejected now and then, so a warning needs a pattern. Rules:
-- a round counts against a member that was harmful or climbing (`consensus.vector.harm`), whether or not it
-  could be rejected. With a plain loss, it counts if V7 or V8 rejected the update, or excused it;
-- it does not count if the update stood apart, as a sole holder's does; `network_credit` notes that;
-- it also counts if the update was so long that clipping left next to nothing to score;
+- a round counts against a member if V7 or V8 rejected its update, or would have and excused it, or if its
+  running mean marks it as harmful;
+- that does not hold if the update was spared as that of a member which may alone hold some class;
+- a round also counts if the update was so long that clipping left next to nothing to score;
 - a member is warned of if at least FEWEST rounds count against it, and either half of its RECENT ones or a
   quarter of all. Once the model has converged without a member, one step of it shows little harm.
+
+`name` returns what a sentence calls a member, by its index in the registry. A `Wording` is a text with a
+second form for readers without a terminal, and `compose` formats both forms.
 
 Internal: it may change in any release.
 """
@@ -28,12 +39,16 @@ from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
 from ledgerfed.protocol.score import ONE, lower_median
 
 STATISTICAL: Final = (Reason.LOW_SCORE, Reason.REVERSED)
-"""The rejections that also meet an honest member now and then."""
+"""The rejections by V8 and V7, which also meet an honest member now and then."""
 RECENT: Final = 12
+"""So many of a member's newest updates are its recent ones."""
 FEWEST: Final = 3
+"""Fewer rounds against a member are no pattern."""
 NOTICEABLE: Final = LIMIT // 4
+"""A mean harm above this is worth a note. LIMIT is the one above which a member is harmful."""
 OVERLONG: Final = 8
 """An update is overlong if it is beyond its `norm_limit`, and clipping divides it by more than this."""
+
 REFITTING_CALL: Final = "`ledgerfed.scoring_metrics(outputs, targets)`"
 _REPORT_REFITTED: Final = Wording(
     f"let each client's `evaluate` return {REFITTING_CALL}",
@@ -44,17 +59,17 @@ PLAIN_LOSS: Final = compose(
     "better check, {} among its metrics",
     _REPORT_REFITTED,
 )
-_CHECK: Final = (
+_WHAT_TO_CHECK: Final = (
     "Check its labels or its target's unit, the scaling of its inputs and its learning rate; a client of its "
     "own must keep the order of classes, and train from the parameters that it gets"
 )
-_ELSEWHERE: Final = "A fault at a larger member can cause this too"
-_EXEMPTION: Final = Wording(
+_MAY_LIE_ELSEWHERE: Final = "A fault at a larger member can cause this too"
+_EXEMPT_IT: Final = Wording(
     "exempt it by name (`exempt=[NAME]`, or `ledgerfed config propose --exempt NAME`)",
     "have it exempted by the sites' IT",
 )
 _FOR_ANOTHER_RATE: Final = compose(
-    "If it just has another event rate, {}, or {}", _REPORT_REFITTED, _EXEMPTION
+    "If it just has another event rate, {}, or {}", _REPORT_REFITTED, _EXEMPT_IT
 )
 
 
@@ -64,8 +79,8 @@ class HarmWarning:
 
     Attributes:
         index: its registry index.
-        harm: the greatest harm in those rounds, as a share of the loss; 0 if there was none.
-        rounds: the rounds that count against it.
+        harm: its greatest harm in the `rounds`, as a share of the loss; 0 if there was none.
+        rounds: the numbers of the rounds that count against it.
         text: the warning, with the member's name and what to check.
     """
 
@@ -76,73 +91,55 @@ class HarmWarning:
 
 
 def harm_warnings(manifests: Sequence[Manifest], name: Callable[[int], str]) -> tuple[HarmWarning, ...]:
-    """Return the warnings after these certified rounds, the greatest harm first; none for other tasks."""
-    judged: dict[int, list[tuple[int, Verdict]]] = {}
+    """Return the warnings after these rounds, the greatest harm first; none unless they train a network."""
+    histories: dict[int, list[tuple[int, Verdict]]] = {}
     for manifest in manifests:
         for verdict in manifest.verdicts:
-            if CLIMBED in dict(verdict.measures):
-                judged.setdefault(verdict.index, []).append((manifest.round, verdict))
+            if _was_measured(verdict):
+                histories.setdefault(verdict.index, []).append((manifest.round, verdict))
+
     warnings = []
-    for index, history in judged.items():
-        against = {
+    for index, history in histories.items():
+        bad_rounds = {
             number: verdict for number, verdict in history if _is_harmful(verdict) or _is_overlong(verdict)
         }
-        recently = sum(number in against for number, _ in history[-RECENT:])
-        if len(against) >= FEWEST and (2 * recently >= RECENT or 4 * len(against) >= len(history)):
-            verdicts = list(against.values())
-            harm = max(0, *map(_harm, verdicts)) / ONE
-            rounds = f"in {len(against)} of its last {len(history)} rounds (up to round {max(against)})"
-            fate = _fate([verdict for _, verdict in history])
-            text = _in_words(name(index), harm, verdicts, rounds, fate)
-            warnings.append(HarmWarning(index, harm, tuple(against), text))
+        recent_bad_rounds = sum(number in bad_rounds for number, _ in history[-RECENT:])
+        is_frequent = 2 * recent_bad_rounds >= RECENT or 4 * len(bad_rounds) >= len(history)
+        if len(bad_rounds) < FEWEST or not is_frequent:
+            continue
+        bad_verdicts = list(bad_rounds.values())
+        harm = max(0, *map(_read_harm, bad_verdicts)) / ONE
+        when = f"in {len(bad_rounds)} of its last {len(history)} rounds (up to round {max(bad_rounds)})"
+        fate = _describe_fate([verdict for _, verdict in history])
+        text = _write_warning(name(index), harm, bad_verdicts, when, fate)
+        warnings.append(HarmWarning(index, harm, tuple(bad_rounds), text))
     return tuple(sorted(warnings, key=lambda warning: -warning.harm))
 
 
 def doubt_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:
     """Yield the signs of harm that are too little for a warning, or point to no single member."""
-    for manifest in manifests[-1:]:
-        harms = {verdict.index: dict(verdict.measures).get(HARM, 0) for verdict in manifest.verdicts}
-        harming = [name(index) for index, harm in harms.items() if harm > NOTICEABLE]
-        if len(harming) > 1:
-            yield compose(
-                "several members raise the others' loss ({}). The model may overfit: {}, or lower the "
-                "learning rate. Otherwise check all members' labels and units",
-                some_of(harming),
-                Wording("set `patience`", "stop early"),
-            )
-    yield from _large_site_notes(manifests, name)
-
-
-def _large_site_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:
-    """Yield what to check if the largest member does harm below the limit, or any by a plain loss."""
-    for verdict in _largest(manifests[-1:]):
-        measures = dict(verdict.measures)
-        if measures.get(HARM, 0) > NOTICEABLE and not measures[HARMFUL]:
-            yield (
-                f"{name(verdict.index)} is the largest member, and raises the others' loss: its harm is "
-                f"{measures[HARM] / ONE:.1%}, too little for a rejection. Its data may just "
-                "differ, but wrong labels can look the same; a cross-site evaluation tests for reversed ones"
-            )
-    disagreed: dict[int, list[Verdict]] = {}
-    for verdict in _largest(manifests):
-        measures = dict(verdict.measures)
-        is_left_out = verdict.reason in STATISTICAL or SET_ASIDE in measures
-        if HARM not in measures and (is_left_out or measures.get(LAST_SCORE, 0) < HARMLESS):
-            disagreed.setdefault(verdict.index, []).append(verdict)
-    for index, verdicts in disagreed.items():
-        weighted = sum(verdict.weight > 0 for verdict in verdicts)
+    if not manifests:
+        return
+    harming = [
+        name(verdict.index)
+        for verdict in manifests[-1].verdicts
+        if dict(verdict.measures).get(HARM, 0) > NOTICEABLE
+    ]
+    if len(harming) > 1:
         yield compose(
-            "{} is the largest member, and disagreed with the others in {} of its updates, of which {} "
-            "entered the model. Check its labels. {}",
-            name(index),
-            len(verdicts),
-            weighted,
-            _FOR_ANOTHER_RATE,
+            "several members raise the others' loss ({}). The model may overfit: {}, or lower the "
+            "learning rate. Otherwise check all members' labels and units",
+            some_of(harming),
+            Wording("set `patience`", "stop early"),
         )
+    yield from _note_largest_member(manifests, name)
 
 
 def simulation_notes(manifests: Sequence[Manifest], names: Sequence[str]) -> tuple[list[str], list[str]]:
-    """Return the texts of the warnings, and the `doubt_notes`."""
+    """Return a simulation's warnings and its `doubt_notes`, as notes with a kind and a weight.
+
+    A warning is an alarm: the result may be void. A doubt is decisive: it could change the reader's decision.
+    """
 
     def name(index: int) -> str:
         return repr(names[index])
@@ -151,64 +148,116 @@ def simulation_notes(manifests: Sequence[Manifest], names: Sequence[str]) -> tup
     return warnings, [decisive(doubt, "doubtful updates") for doubt in doubt_notes(manifests, name)]
 
 
-def _largest(manifests: Sequence[Manifest]) -> Iterator[Verdict]:
-    """Yield each round's verdict on its largest member, unless most are as large."""
+def _note_largest_member(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:
+    """Yield what to check if the largest member shows signs of harm, even without a pattern."""
+    # By the refitted loss: in the newest round, its mean harm is noticeable and it is not marked as harmful.
+    if (verdict := _find_largest_member(manifests[-1])) is not None:
+        measures = dict(verdict.measures)
+        if measures.get(HARM, 0) > NOTICEABLE and not measures[HARMFUL]:
+            yield (
+                f"{name(verdict.index)} is the largest member, and raises the others' loss: its harm is "
+                f"{measures[HARM] / ONE:.1%}, too little for a rejection. Its data may just "
+                "differ, but wrong labels can look the same; a cross-site evaluation tests for reversed ones"
+            )
+
+    # By the plain loss: in any round, its update was rejected, was set aside (admitted without weight), or
+    # had a score below the lowest harmless one.
+    disagreements: dict[int, list[Verdict]] = {}
     for manifest in manifests:
-        judged = [verdict for verdict in manifest.verdicts if CLIMBED in dict(verdict.measures)]
-        sizes = [dict(verdict.measures).get("size", 0) for verdict in judged]
-        if sizes and max(sizes) > lower_median(sizes):
-            yield judged[sizes.index(max(sizes))]
+        if (verdict := _find_largest_member(manifest)) is None:
+            continue
+        measures = dict(verdict.measures)
+        is_left_out = verdict.reason in STATISTICAL or SET_ASIDE in measures
+        if HARM not in measures and (is_left_out or measures.get(LAST_SCORE, 0) < HARMLESS):
+            disagreements.setdefault(verdict.index, []).append(verdict)
+    for index, verdicts in disagreements.items():
+        yield compose(
+            "{} is the largest member, and disagreed with the others in {} of its updates, of which {} "
+            "entered the model. Check its labels. {}",
+            name(index),
+            len(verdicts),
+            sum(verdict.weight > 0 for verdict in verdicts),
+            _FOR_ANOTHER_RATE,
+        )
+
+
+def _find_largest_member(manifest: Manifest) -> Verdict | None:
+    """Return the verdict on the member with the most examples agreed for it; None if most are as large."""
+    verdicts = [verdict for verdict in manifest.verdicts if _was_measured(verdict)]
+    sizes = [dict(verdict.measures).get("size", 0) for verdict in verdicts]
+    if sizes and max(sizes) > lower_median(sizes):
+        return verdicts[sizes.index(max(sizes))]
+    return None
+
+
+def _was_measured(verdict: Verdict) -> bool:
+    """Return whether a verdict is on a network's update that came as far as V7 and V8.
+
+    Only these have CLIMBED (from version 8 of the protocol's rules): the number of rounds in a row in which
+    the member's updates went up the loss instead of down.
+    """
+    return CLIMBED in dict(verdict.measures)
 
 
 def _is_overlong(verdict: Verdict) -> bool:
-    measures = dict(verdict.measures)
+    measures = dict(verdict.measures)  # "clipping" is the factor by which the update was multiplied
     return measures["norm"] > measures["norm_limit"] and OVERLONG * measures["clipping"] < ONE
 
 
 def _is_harmful(verdict: Verdict) -> bool:
     measures = dict(verdict.measures)
-    if measures.get("spared"):
+    if measures.get("spared"):  # it may be the sole holder of a class
         return False
-    is_rejected = verdict.reason in STATISTICAL
-    return is_rejected or bool(measures.get(HARMFUL) or measures.get("unlike"))
+    was_excused = measures.get("unlike")  # admitted, although V7 or V8 would reject it
+    return verdict.reason in STATISTICAL or bool(measures.get(HARMFUL) or was_excused)
 
 
-def _harm(verdict: Verdict) -> int:
-    """Return the Q16 running mean, or else the rise of the plain loss that the last score stands for."""
+def _read_harm(verdict: Verdict) -> int:
+    """Return the running mean, or else the rise of the plain loss that the last score stands for."""
     measures = dict(verdict.measures)
     if HARM in measures:
         return measures[HARM]
+    # A negative score s stands for a loss that is 1 / (1 - |s|) times that with an ordinary update.
     score = measures.get(LAST_SCORE, 0)
     return -score * ONE // max(1, ONE - abs(score))
 
 
-def _fate(verdicts: Sequence[Verdict]) -> str:
+def _describe_fate(verdicts: Sequence[Verdict]) -> str:
+    """Return how many of a member's updates were rejected, and how many had weight."""
     rejected = sum(not verdict.admitted for verdict in verdicts)
     weighted = sum(verdict.weight > 0 for verdict in verdicts)
     newest = ", among them its newest" if verdicts[-1].weight else ""
     return f"{rejected} of its updates were rejected, and {weighted} entered the model{newest}"
 
 
-def _in_words(name: str, harm: float, against: Sequence[Verdict], rounds: str, fate: str) -> str:
-    if 2 * sum(map(_is_harmful, against)) < len(against):
-        clipping = lower_median([dict(verdict.measures)["clipping"] for verdict in against])
+def _write_warning(member: str, harm: float, bad_verdicts: Sequence[Verdict], when: str, fate: str) -> str:
+    """Return a warning's text: the member's most common fault, and what to do about it."""
+    is_mostly_overlong = 2 * sum(map(_is_harmful, bad_verdicts)) < len(bad_verdicts)
+    if is_mostly_overlong:
+        clipping = lower_median([dict(verdict.measures)["clipping"] for verdict in bad_verdicts])
         return (
-            f"{name} sent updates about {ONE // max(1, clipping):,} times too long {rounds}, so they were "
+            f"{member} sent updates about {ONE // max(1, clipping):,} times too long {when}, so they were "
             "clipped. Check its learning rate and the scaling of its inputs"
         )
-    if 2 * sum(verdict.reason is Reason.REVERSED for verdict in against) > len(against) or not harm:
-        finding = f"{name} sent updates that point against the others' {rounds}, with a harm of {harm:.1%}"
-        return f"{finding}; {fate}. {_CHECK}. {_ELSEWHERE}"
-    if HARM in dict(against[-1].measures):
+
+    reversed_updates = sum(verdict.reason is Reason.REVERSED for verdict in bad_verdicts)
+    if 2 * reversed_updates > len(bad_verdicts) or not harm:
+        finding = f"{member} sent updates that point against the others' {when}, with a harm of {harm:.1%}"
+        return f"{finding}; {fate}. {_WHAT_TO_CHECK}. {_MAY_LIE_ELSEWHERE}"
+
+    has_refitted_loss = HARM in dict(bad_verdicts[-1].measures)
+    if has_refitted_loss:
         finding = (
-            f"{name} raised the other members' loss {rounds}, with a mean harm of up to {harm:.1%} "
+            f"{member} raised the other members' loss {when}, with a mean harm of up to {harm:.1%} "
             f"(the limit is {LIMIT / ONE:.0%}, and a round counts for at most {MOST / ONE:.0%})"
         )
     else:
-        finding = f"{name} left the other members' loss up to {harm:.0%} above an ordinary update's {rounds}"
-    text = f"{finding}; {fate}. {_CHECK}"
-    if all(verdict.admitted for verdict in against):
+        finding = f"{member} left the other members' loss up to {harm:.0%} above an ordinary update's {when}"
+    text = f"{finding}; {fate}. {_WHAT_TO_CHECK}"
+    if all(verdict.admitted for verdict in bad_verdicts):
         return f"{text}. It may also hold data that no other member has"
-    if HARM in dict(against[-1].measures):
-        return compose("{}. {}. If its data just differ, the members can {}", text, _ELSEWHERE, _EXEMPTION)
+    if has_refitted_loss:
+        return compose(
+            "{}. {}. If its data just differ, the members can {}", text, _MAY_LIE_ELSEWHERE, _EXEMPT_IT
+        )
     return compose("{}. {}", text, _FOR_ANOTHER_RATE)

@@ -1,4 +1,11 @@
-"""Members' Newton steps in floats.
+"""Turns the updates of a risk federation into Newton steps in floats, for scores and results.
+
+A risk model is a logistic regression. In each round, a member approximates the log likelihood of its rows by
+a quadratic function around the global model, and sends that as its update. Such functions add up, and the
+maximum of their sum is one Newton step on all members' rows.
+
+The d coefficients are those of the model's columns, and then its intercepts. There are several intercepts if
+the model is a hazard over several intervals of time; the last is the common one.
 
 Internal: it may change in any release.
 """
@@ -21,36 +28,59 @@ JITTER: Final = 1e-3
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Step:
-    """A quadratic approximation of a log likelihood: moment'theta - theta' information theta / 2."""
+    """A quadratic approximation of a log likelihood: moment'theta - theta' information theta / 2.
+
+    Attributes:
+        information: the Fisher information [d, d], the negative Hessian.
+        moment: the linear term [d]. The gradient at theta is `moment - information @ theta`.
+    """
 
     information: Floats
     moment: Floats
 
     @classmethod
     def of(cls, update: Update, weight: float = 1.0) -> Step:
-        """Return what an update says, times a weight."""
-        exponents, R = -np.array(update.exponents), np.zeros((update.width, update.width))
-        R[np.triu_indices(update.width)] = update.upper
-        R, z = np.ldexp(R, exponents[:, None]), np.ldexp(np.array(update.z, np.float64), exponents)
+        """Return the step that an update encodes, times a weight.
+
+        An update holds square roots: an upper triangular R and a vector z, with the information R'R and the
+        moment R'z. Both travel as integers, of which each row is divided by 2 to the power of its exponent.
+        """
+        exponents = -np.array(update.exponents)
+        mantissas = np.zeros((update.width, update.width))
+        mantissas[np.triu_indices(update.width)] = update.upper
+        R = np.ldexp(mantissas, exponents[:, None])
+        z = np.ldexp(np.array(update.z, np.float64), exponents)
         return cls(weight * R.T @ R, weight * z @ R)
 
     def loss(self, theta: Floats) -> float:
-        """Return the negative log likelihood of coefficients, up to a constant."""
+        """Return the negative log likelihood of the coefficients `theta` [d], up to a constant."""
         return float(theta @ self.information @ theta / 2 - self.moment @ theta)
 
 
 def along(step: Step, theta: Floats, intervals: int) -> tuple[float, float]:
-    """Return the calibration slope of a model on a step's rows, with free intercepts, and its precision."""
+    """Return the calibration slope of the model `theta` [d] on a step's rows, and the slope's precision.
+
+    The slope is the factor on the columns' coefficients that fits those rows best, while the intercepts (the
+    last `intervals` coefficients) are fitted freely. It is 1 for a calibrated model, and negative for one
+    that ranks the rows the wrong way round. If the rows tell nothing of it, it is 1 with a precision of 0.
+    """
+    # The step is restricted to one direction for the slope, and one for each intercept.
     directions = np.zeros((len(theta), 1 + intervals))
-    directions[:-intervals, 0], directions[-intervals:, 1:] = theta[:-intervals], np.eye(intervals)
+    directions[:-intervals, 0] = theta[:-intervals]
+    directions[-intervals:, 1:] = np.eye(intervals)
     covariance = np.linalg.pinv(directions.T @ step.information @ directions, hermitian=True)
-    if covariance[0, 0] <= 0:
+    slope_variance = covariance[0, 0]
+    if slope_variance <= 0:
         return 1.0, 0.0
-    return float(covariance[0] @ (step.moment @ directions)), float(1 / covariance[0, 0])
+    return float(covariance[0] @ (step.moment @ directions)), float(1 / slope_variance)
 
 
 def penalty_matrix(basis: RiskBasis, ridge: Floats) -> Floats:
-    """Return the diagonal matrix [d, d] with each group's penalty [groups] at its columns."""
-    return np.diag(
-        [*(ridge[column.group] for column in basis.columns), *[0] * basis.intervals]
-    ) + JITTER * np.eye(basis.width)
+    """Return the ridge penalty as a diagonal matrix [d, d], with JITTER added.
+
+    The `basis` lists the model's columns, each in a group. `ridge` has a penalty for each group, and the
+    intercepts get none.
+    """
+    of_columns = [ridge[column.group] for column in basis.columns]
+    of_intercepts = [0] * basis.intervals
+    return np.diag([*of_columns, *of_intercepts]) + JITTER * np.eye(basis.width)

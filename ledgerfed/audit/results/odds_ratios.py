@@ -1,7 +1,18 @@
 """Odds ratios of a certified risk model, with Wald confidence intervals from its precision.
 
-A model that was fitted by descent has no precision. Its intervals need one member's rows
-(`risk.model.own_information`), and are NaN without them.
+A risk model is a logistic regression with a ridge penalty, which may be 0. Three values describe it:
+- the `RiskBasis` lists its columns, each a feature standardised by a `centre` and a `scale` that all members
+  share, and then its intercepts. The last of the d coefficients is the common intercept;
+- the `GlobalModel` has the coefficients `theta` and their precision, as integers over 2 to the power `scale`;
+- the `Fit` has the ridge of each group of columns, the *design effect* (the factor by which several cases of
+  one patient inflate a variance) and any `offset` to the common intercept, as integers in which ONE is 1.
+
+A column's `shape` is LINEAR for the feature itself, and DEVIATION for its distance from the centre. A model
+may also have slopes at each *operating point*, a value of a variable that is called the *regime*. A POINT
+column is then the point's intercept, and a PRODUCT column is a feature at that point.
+
+A model that was fitted by gradient descent under secure aggregation has no precision. Its intervals need one
+member's rows (`OwnCovariance`), and are NaN without them.
 """
 
 from __future__ import annotations
@@ -19,11 +30,11 @@ from ledgerfed.display.wording import Wording, compose
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
-from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+from ledgerfed.protocol.risk_basis import Column, Point, RiskBasis, Shape
 from ledgerfed.protocol.score import ONE
 
 SWITCHED_OFF: Final = 1e7
-"""The penalty of a group of columns that held-out members do not support."""
+"""A ridge this large switches a group of columns off; held-out members did not support it."""
 MEAN_DEVIATION: Final = 0.8
 """What is subtracted from the size of a deviation, so that a missing value, 0, stands for a usual one."""
 NO_INTERVALS: Final = compose(
@@ -55,7 +66,7 @@ class OddsRatio:
         feature: its label.
         coefficient: the log odds for one unit of the feature as members record it, or of its logarithm.
         std_error: its standard error; NaN if the term is withheld, or the precision is unknown.
-        per: for a change by so many units the odds ratio holds: the shared scale, or 1 for a flag.
+        per: the change that the odds ratio is for, in those units: the scale, or 1 for a 0/1 column.
         odds_ratio: the factor of the odds; NaN if the term is withheld.
         lower: the lower end of its interval, which is widened by the fit's design effect; NaN where
             `std_error` is.
@@ -78,7 +89,11 @@ class OddsRatio:
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object, with None for NaN."""
-        return {k: None if isinstance(v, float) and isnan(v) else v for k, v in asdict(self).items()}
+        fields = asdict(self)
+        for name, value in fields.items():
+            if isinstance(value, float) and isnan(value):
+                fields[name] = None
+        return fields
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -95,7 +110,11 @@ class OwnCovariance:
 
 
 def normal_quantile(level: float) -> float:
-    """Return the half width of a two-sided interval in standard errors; InvalidValueError: no percentage."""
+    """Return the half width of a two-sided interval in standard errors, such as 1.96 for the `level` 95.
+
+    Raises:
+        InvalidValueError: the level is no number from 1 to below 100.
+    """
     if isinstance(level, bool) or not isinstance(level, int | float) or not 1 <= level < 100:
         raise InvalidValueError(f"a level is a percentage such as 95, got {level!r}")
     return NormalDist().inv_cdf(0.5 + level / 200)
@@ -112,9 +131,15 @@ def odds_ratios(
     """Return the model's terms in the order of its columns, without those that are switched off.
 
     The last is the intercept: the log odds where every feature, or its logarithm, is zero. Under a ridge,
-    estimates are shrunk, and an interval is that of the Gaussian posterior. `withheld` has the reason for
-    each term that gets no odds ratio, by its position (`audit.results.estimable`). `own` stands in for the
-    precision of a model that has none.
+    estimates are shrunk, and an interval is that of the Gaussian posterior.
+
+    Args:
+        basis: the model's columns.
+        model: its coefficients and their precision.
+        fit: its ridge, design effect and offset.
+        level: the confidence level of the intervals, in per cent.
+        withheld: why a term gets no odds ratio, by its position (`estimable` finds these).
+        own: stands in for the precision of a model that has none.
     """
     errors_per_half_width = normal_quantile(level) * sqrt(fit.design_effect / ONE)
     covariance, is_known = _find_covariance(model, fit, own)
@@ -123,7 +148,8 @@ def odds_ratios(
     to_natural = _to_natural_units(basis)
     coefficients = to_natural @ np.ldexp(model.theta.values, -model.theta.scale)
     coefficients[-1] += (fit.offset or 0) / ONE
-    errors = np.sqrt(abs(np.einsum("ij,ij->i", to_natural @ covariance, to_natural)))
+    variances = np.einsum("ij,ij->i", to_natural @ covariance, to_natural)  # the diagonal of T C T'
+    errors = np.sqrt(abs(variances))
     errors[~is_known] = nan
 
     columns = [
@@ -140,17 +166,28 @@ def odds_ratios(
         if not why_withheld:
             error = float(errors[position])
             ratio, lower, upper = _exponentiate(per * coefficient, per * errors_per_half_width * error)
-        shrinkage = (
-            min(1.0, ridge * abs(float(covariance[position, position]))) if is_known[position] else nan
-        )
+        shrinkage = nan
+        if is_known[position]:
+            shrinkage = min(1.0, ridge * abs(float(covariance[position, position])))
         terms.append(
-            OddsRatio(modality, label, coefficient, error, per, ratio, lower, upper, shrinkage, why_withheld)
+            OddsRatio(
+                modality=modality,
+                feature=label,
+                coefficient=coefficient,
+                std_error=error,
+                per=per,
+                odds_ratio=ratio,
+                lower=lower,
+                upper=upper,
+                shrinkage=shrinkage,
+                withheld=why_withheld,
+            )
         )
     return terms
 
 
 def precision_of(model: GlobalModel) -> npt.NDArray[np.float64]:
-    """Return a model's precision [d, d]."""
+    """Return a model's precision [d, d] in floats; the model stores its upper triangle."""
     upper = np.zeros((model.width, model.width))
     upper[np.triu_indices(model.width)] = np.ldexp(model.precision.values, -model.precision.scale)
     return upper + np.triu(upper, 1).T
@@ -180,16 +217,26 @@ def _exponentiate(log_odds: float, half_width: float) -> tuple[float, float, flo
 
 
 def _to_natural_units(basis: RiskBasis) -> npt.NDArray[np.float64]:
-    """Return the matrix [d, d] that turns coefficients in shared units into those of recorded values."""
+    """Return the matrix T [d, d] that turns standardised coefficients into those of recorded values."""
+    linear_columns = {}
+    point_intercepts: dict[Point | None, int] = {}
+    for position, column in enumerate(basis.columns):
+        if column.shape is Shape.LINEAR:
+            linear_columns[column.modality, column.feature] = position
+        elif column.shape is Shape.POINT:
+            point_intercepts[column.point] = position
+
     matrix = np.eye(basis.width)
-    linear = {(c.modality, c.feature): j for j, c in enumerate(basis.columns) if c.shape is Shape.LINEAR}
-    intercepts = {c.point: j for j, c in enumerate(basis.columns) if c.shape is Shape.POINT}
-    for j, column in enumerate(basis.columns):
-        scale, shared = float(column.scale), linear.get((column.modality, column.feature))
-        matrix[j, j] = 1 / scale
-        if column.shape is not Shape.POINT:
-            at_zero = -MEAN_DEVIATION if column.shape is Shape.DEVIATION else -float(column.centre) / scale
-            matrix[intercepts.get(column.point, -1), j] = at_zero
-        if column.shape is Shape.PRODUCT and shared is not None:
-            matrix[j, shared] = 1 / float(basis.columns[shared].scale)
+    for position, column in enumerate(basis.columns):
+        scale = float(column.scale)
+        matrix[position, position] = 1 / scale
+        if column.shape is Shape.POINT:
+            continue
+        # What the column is where its recorded value is 0 goes into its point's intercept, or the common one.
+        at_zero = -MEAN_DEVIATION if column.shape is Shape.DEVIATION else -float(column.centre) / scale
+        matrix[point_intercepts.get(column.point, -1), position] = at_zero
+        # A product's term is the whole slope at its point, so the feature's own slope is added.
+        linear = linear_columns.get((column.modality, column.feature))
+        if column.shape is Shape.PRODUCT and linear is not None:
+            matrix[position, linear] = 1 / float(basis.columns[linear].scale)
     return matrix
