@@ -1,7 +1,9 @@
-"""Encodes and decodes Solidity's ABI with eth-abi, which is imported when first used.
+"""Encodes and decodes the ABI, the binary format of a smart contract's arguments, results and events.
 
-The values are those of `protocol.abi`, which the offline verifier uses without any Ethereum library: an
-address is 20 bytes, `bytes32` is exactly 32, an array or a struct is a tuple.
+The work is done by eth-abi, which is imported when first used. Types are named as in Solidity, such as
+`uint256` or `bytes32[]`. Values have the form that the rest of ledgerfed uses, and that the offline
+verifier's own codec (`protocol.abi`) gives too: an address is 20 bytes, `bytes32` is exactly 32, and an array
+or a struct is a tuple.
 """
 
 from __future__ import annotations
@@ -21,7 +23,7 @@ def encode(types: Sequence[str], values: Sequence[Any]) -> bytes:
     from eth_abi.exceptions import EncodingError
 
     try:
-        return _codec().encode(types, values)
+        return _build_codec().encode(types, values)
     except EncodingError as error:
         raise InvalidValueError(str(error)) from error
 
@@ -31,19 +33,22 @@ def decode(types: Sequence[str], data: bytes) -> tuple[Any, ...]:
     from eth_abi.exceptions import DecodingError
 
     try:
-        return _codec().decode(types, data, strict=False)
+        return _build_codec().decode(types, data, strict=False)
     except (DecodingError, OverflowError, UnicodeDecodeError) as error:
         raise InvalidValueError(f"{len(data)} bytes are no encoding of {', '.join(types)}") from error
 
 
 @cache
-def _codec() -> ABICodec:
+def _build_codec() -> ABICodec:
+    """Return eth-abi's codec, changed to decode addresses to bytes and to refuse short hashes."""
     from eth_abi.codec import ABICodec
     from eth_abi.decoding import AddressDecoder, BytesDecoder
     from eth_abi.encoding import AddressEncoder, BytesEncoder
     from eth_abi.registry import BaseEquals, registry
 
     class RawAddress(AddressDecoder):
+        """eth-abi would return a hexadecimal text."""
+
         decoder_fn: Any = staticmethod(bytes)
 
     class ExactBytes(BytesEncoder):
@@ -54,9 +59,9 @@ def _codec() -> ABICodec:
             if len(value) * 8 != self.value_bit_size:
                 self.invalidate_value(value, msg="it is too short")
 
-    own = registry.copy()
+    adapted_registry = registry.copy()  # the original is shared with every other user of eth-abi
     for label in ("address", "bytes<M>"):
-        own.unregister(label)
-    own.register(BaseEquals("address"), AddressEncoder, RawAddress)
-    own.register(BaseEquals("bytes", with_sub=True), ExactBytes, BytesDecoder)
-    return ABICodec(own)
+        adapted_registry.unregister(label)
+    adapted_registry.register(BaseEquals("address"), AddressEncoder, RawAddress)
+    adapted_registry.register(BaseEquals("bytes", with_sub=True), ExactBytes, BytesDecoder)
+    return ABICodec(adapted_registry)

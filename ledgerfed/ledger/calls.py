@@ -20,7 +20,14 @@ from ledgerfed.protocol.versions import CONTRACTS, NEWEST_CONTRACT, Contract
 
 
 class TransactionKind(StrEnum):
-    """What a transaction does; all values but the first two are names of the contract's functions."""
+    """What a transaction does; all values but the first two are names of the contract's functions.
+
+    DEPLOY creates a contract, and ANCHOR copies a round's certificate to a second chain. A round takes SEAL
+    (or SEAL_LEAVES), which fixes the members' commitments to their updates; SCORES, which fixes the
+    validators' commitments to their scores; and CERTIFY, with the outcome. FORCE adds a commitment that the
+    seal left out, and ABORT ends an overdue round. The CHALLENGE calls prove a member's fault. The rest
+    announce or open an epoch with other members or rules, or change the federation's owner.
+    """
 
     DEPLOY = "deploy"
     ANCHOR = "anchor"
@@ -71,7 +78,7 @@ class Function:
 
 @cache
 def functions(contract: Contract = NEWEST_CONTRACT) -> dict[str, Function]:
-    """Return the contract's functions by name."""
+    """Return the functions of a released version of the contract, by name."""
     entries = (entry for entry in round_ledger(contract).abi if entry["type"] == "function")
     return {entry["name"]: _read_function(entry) for entry in entries}
 

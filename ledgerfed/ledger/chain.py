@@ -1,4 +1,9 @@
-"""Reads an Ethereum node: chain id, blocks, and mining on a development chain."""
+"""Asks an Ethereum endpoint for the chain's id and its blocks, and mines blocks on a development chain.
+
+Nothing here knows the federation's contract. A block is named by its number, its hash, or a *tag* such as
+`latest`. Its *header* here is number, hash, parent's hash and time. JSON-RPC writes everything as hexadecimal
+text, which `quantity` reads as a number and `data` as bytes.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +23,7 @@ _MINING = Lock()
 
 
 def connected_chain_id(rpc: JsonRpc, expected: int | None) -> int:
-    """Return the chain id behind a connection.
+    """Return the chain id behind a connection, and keep the connection to the `expected` chain from now on.
 
     Raises:
         ChainUnreachableError: nobody answers, or it is not the expected chain.
@@ -80,7 +85,8 @@ def read_hashes(rpc: JsonRpc, numbers: Collection[int]) -> dict[int, bytes]:
         for number, block in zip(missing, blocks, strict=True):
             if block:
                 hashes[number] = data(block["hash"])
-        return True if all(blocks) else None  # None makes `patiently` ask again
+        # The endpoint may lag, so None makes `patiently` ask a few times more, and then raise NotFoundError.
+        return True if all(blocks) else None
 
     with suppress(NotFoundError):
         patiently(fetch_missing, "such blocks")
@@ -96,7 +102,7 @@ def tagged_block(rpc: JsonRpc, tag: str) -> int:
     try:
         answer = read_block(rpc, tag)
     except RpcError as error:
-        if error.limited or error.syncing:
+        if error.limited or error.syncing:  # a rate limit, or a node that catches up, says nothing of the tag
             raise
         answer, why = None, error.message
     else:
@@ -122,6 +128,7 @@ def mine_towards(rpc: JsonRpc, number: int) -> int:
 
 
 def _mine(rpc: JsonRpc, count: int) -> None:
+    """Mine so many blocks in one call, by anvil's method, if the chain has that."""
     try:
         rpc.call("anvil_mine", hex(count))
     except RpcError as error:

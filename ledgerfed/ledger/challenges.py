@@ -1,8 +1,25 @@
-"""Proofs that a node broke the protocol, which the contract checks (docs/protocol.md, "Challenges").
+"""Proofs that a member has broken the protocol, in the form in which the contract checks them.
 
-Each class encodes its call and finds the culprit from the signatures in it; a proof that can never hold is
-refused before a transaction is made. Only the contract can check who sealed and how the transcript came
-about.
+Sending one is a *challenge*. If it holds, the contract removes the culprit, and can void the round's outcome.
+Each class encodes its call, and all but the last find the culprit from the signatures. Where a proof can
+never hold, it is refused before a transaction is made. Only the contract can check who sealed, and the
+history.
+
+The proofs are about these steps of a round:
+1. Each member signs its *leaf*, the hash that commits it to its update. Its *index* is its place in the
+   contract's registry of members, and in each Merkle tree.
+2. The *relayer*, the validator whose turn it is, signs a *receipt* for each leaf: a promise to include it.
+   Then it *seals*: it writes the leaves' Merkle root to the chain. A member that was left out can *force* its
+   leaf, by a transaction of its own.
+3. Each validator signs a *commitment* to its scores of the updates, and then reveals them.
+4. A quorum of validators signs the *certificate* of the round's outcome.
+
+Each signature also covers the *transcript*, the contract's running hash over its state changes. The contract
+keeps no list of those changes. So a proof about the past brings an earlier transcript and the *tail*, the
+encoded changes since, and the contract checks that they lead to its present transcript.
+
+In each class, `kind` is the contract's function and `fault` the contract's number for what is proven.
+docs/protocol.md, "Challenges", has the bytes.
 """
 
 from __future__ import annotations
@@ -25,7 +42,7 @@ from ledgerfed.protocol.typed_data import (
 )
 
 Outcome: TypeAlias = tuple[bytes, bytes, bytes]
-"""Manifest, model and reputation root, 32 bytes each."""
+"""What a certificate fixes: the hashes of the round's manifest and model, and the root of the reputations."""
 _TWO_STATEMENTS = (Fault.TWO_LEAVES, Fault.TWO_RECEIPTS, Fault.TWO_COMMITMENTS)
 
 
@@ -44,10 +61,16 @@ class _Proof(ABC):
 
 @dataclass(frozen=True, slots=True)
 class TwoStatements(_Proof):
-    """Two signatures of one node over different subjects for the same round, index and transcript.
+    """Equivocation: one member has signed two different leaves, receipts or score commitments for one place.
 
-    `fault` is TWO_LEAVES, TWO_RECEIPTS or TWO_COMMITMENTS; `subjects` are the leaves or commitments;
-    `deadlines` belong to leaves only.
+    Attributes:
+        fault: TWO_LEAVES, TWO_RECEIPTS or TWO_COMMITMENTS.
+        round: the round of both statements.
+        index: the member that both are about; for receipts the leaves' author, and not the signer.
+        transcript: the one that both name.
+        subjects: the two leaves, or the two score commitments.
+        signatures: the culprit's, over each of them.
+        deadlines: for leaves only: the last block in which each may be sealed, which is signed with it.
     """
 
     kind: ClassVar = TransactionKind.CHALLENGE_STATEMENTS
@@ -68,24 +91,41 @@ class TwoStatements(_Proof):
     def culprit(self, federation: Federation) -> bytes:
         """Return the address that signed both; VerificationError, InvalidValueError: no one address did."""
         first, second = self.signatures
-        return _common_signer((self._digest(federation, 0), first), (self._digest(federation, 1), second))
+        return _recover_common_signer(
+            (self._digest(federation, 0), first), (self._digest(federation, 1), second)
+        )
 
     def _arguments(self) -> tuple[object, ...]:
-        place = (int(self.fault), self.round, self.index, self.transcript)
-        return (*place, self.subjects, self.deadlines, *self.signatures)
+        return (
+            int(self.fault),
+            self.round,
+            self.index,
+            self.transcript,
+            self.subjects,
+            self.deadlines,
+            *self.signatures,
+        )
 
-    def _digest(self, federation: Federation, k: int) -> bytes:
-        place, subject = (federation, self.round, self.index), self.subjects[k]
+    def _digest(self, federation: Federation, position: int) -> bytes:
+        """Return the hash that was signed (EIP-712) for the statement at `position` 0 or 1."""
+        statement = (federation, self.round, self.index, self.subjects[position], self.transcript)
         if self.fault == Fault.TWO_LEAVES:
-            return leaf_digest(*place, subject, self.transcript, self.deadlines[k])
+            return leaf_digest(*statement, self.deadlines[position])
         if self.fault == Fault.TWO_RECEIPTS:
-            return receipt_digest(*place, subject, self.transcript)
-        return score_commitment_digest(*place, subject, self.transcript)
+            return receipt_digest(*statement)
+        return score_commitment_digest(*statement)
 
 
 @dataclass(frozen=True, slots=True)
 class TwoCertificates(_Proof):
-    """Two signatures of one validator over different outcomes of one scored `transcript`."""
+    """Equivocation: one validator has signed two different outcomes of a round.
+
+    Attributes:
+        round: the round of both certificates.
+        transcript: the one that both extend, from after the scores.
+        outcomes: the two outcomes.
+        signatures: the culprit's, over each of them.
+    """
 
     kind: ClassVar = TransactionKind.CHALLENGE_CERTIFICATES
     round: int
@@ -100,11 +140,13 @@ class TwoCertificates(_Proof):
 
     def culprit(self, federation: Federation) -> bytes:
         """Return the address that signed both; VerificationError, InvalidValueError: no one address did."""
-        first, second = (
-            certificate_digest(federation, self.round, Certify(self.round, *outcome).after(self.transcript))
-            for outcome in self.outcomes
-        )
-        return _common_signer((first, self.signatures[0]), (second, self.signatures[1]))
+        digests = []
+        for outcome in self.outcomes:
+            # A validator signs the transcript that the contract would have after this outcome.
+            certified_transcript = Certify(self.round, *outcome).after(self.transcript)
+            digests.append(certificate_digest(federation, self.round, certified_transcript))
+        first, second = digests
+        return _recover_common_signer((first, self.signatures[0]), (second, self.signatures[1]))
 
     def _arguments(self) -> tuple[object, ...]:
         return (self.round, self.transcript, self.outcomes, *self.signatures)
@@ -112,10 +154,19 @@ class TwoCertificates(_Proof):
 
 @dataclass(frozen=True, slots=True)
 class BrokenReceipt(_Proof):
-    """A receipt signed by the member that sealed the round, which then sealed something else at that index.
+    """Censorship: the relayer has signed a receipt for a leaf, and then sealed the round without that leaf.
 
-    `opened_at` is the transcript before the seal, `sealed` the other leaf or EMPTY, `path` its siblings in
-    the Merkle tree, `tail` the encoded transitions since the seal.
+    Attributes:
+        round: the round of the receipt and the seal.
+        opened_at: the transcript before the seal.
+        root: the Merkle root that was sealed.
+        n: the number of leaves that the seal has stated.
+        index: the member that got the receipt.
+        receipted: the leaf that the receipt names.
+        signature: the relayer's, on the receipt.
+        sealed: what the tree has at `index` instead: another leaf, or zeros if it has none.
+        path: the Merkle proof of `sealed`: its siblings up to the root.
+        tail: the contract's state changes since the seal.
     """
 
     kind: ClassVar = TransactionKind.CHALLENGE_RECEIPT
@@ -137,16 +188,25 @@ class BrokenReceipt(_Proof):
         return recover_address(digest, self.signature)
 
     def _arguments(self) -> tuple[object, ...]:
-        sealed = (self.opened_at, self.root, self.n, self.index, self.receipted, self.signature, self.sealed)
-        return (*sealed, self.path, self.tail)
+        seal = (self.opened_at, self.root, self.n)
+        receipt = (self.index, self.receipted, self.signature)
+        return (*seal, *receipt, self.sealed, self.path, self.tail)
 
 
 @dataclass(frozen=True, slots=True)
 class DoubledIndex(_Proof):
-    """A leaf that node `index` signed, though it forced another one in the same round.
+    """Two updates in one round: a member has signed one leaf, and forced another.
 
-    `opened_at` is the transcript before the seal; the forced leaf is in `tail`, the encoded transitions since
-    the seal.
+    Attributes:
+        round: the round of both leaves.
+        opened_at: the transcript before the seal.
+        root: the Merkle root that was sealed.
+        n: the number of leaves that the seal has stated.
+        index: the member.
+        leaf: the leaf that it has signed.
+        deadline: the last block in which that leaf may be sealed, which is signed with it.
+        signature: the member's, on that leaf.
+        tail: the contract's state changes since the seal; the forced leaf is among them.
     """
 
     kind: ClassVar = TransactionKind.CHALLENGE_DOUBLED
@@ -163,20 +223,32 @@ class DoubledIndex(_Proof):
 
     def culprit(self, federation: Federation) -> bytes:
         """Return the address that signed the leaf; VerificationError: the signature is malformed."""
-        place = (self.round, self.index, self.leaf, self.opened_at, self.deadline)
-        return recover_address(leaf_digest(federation, *place), self.signature)
+        digest = leaf_digest(federation, self.round, self.index, self.leaf, self.opened_at, self.deadline)
+        return recover_address(digest, self.signature)
 
     def _arguments(self) -> tuple[object, ...]:
-        sealed = (self.opened_at, self.root, self.n, self.index, self.leaf, self.deadline, self.signature)
-        return (*sealed, self.tail)
+        seal = (self.opened_at, self.root, self.n)
+        signed_leaf = (self.index, self.leaf, self.deadline, self.signature)
+        return (*seal, *signed_leaf, self.tail)
 
 
 @dataclass(frozen=True, slots=True)
 class WrongMedian(_Proof):
-    """A certified score of node `index` that is not the lower median of the scores certified with it.
+    """A false outcome: an update's certified score is not the lower median of the scores certified with it.
 
-    `scored_at` is the transcript that the certificate extends, `reputation` the certified one, `path` the
-    siblings of its leaf, `tail` the encoded transitions since the certificate. It convicts all signers.
+    It convicts all who signed the certificate. The certified reputation tree has an entry for each member,
+    which binds its reputation, its update's score, and the validators' single scores.
+
+    Attributes:
+        round: the certified round.
+        scored_at: the transcript that the certificate extends.
+        outcome: what was certified.
+        index: the member whose update was scored.
+        reputation: that member's certified reputation.
+        score: the update's certified score.
+        heard: the validators' scores that counted, each repeated by its weight.
+        path: the Merkle proof of the member's entry: its siblings up to the root of the reputations.
+        tail: the contract's state changes since the certificate.
     """
 
     kind: ClassVar = TransactionKind.CHALLENGE_MEDIAN
@@ -192,14 +264,15 @@ class WrongMedian(_Proof):
     fault: Fault = Fault.WRONG_MEDIAN
 
     def _arguments(self) -> tuple[object, ...]:
-        result = (self.reputation.document(), self.score, heard_row(self.heard))
-        return (self.scored_at, self.outcome, self.index, *result, self.path, self.tail)
+        # The contract takes the reputation as five numbers, and the scores packed as 32-bit integers.
+        tree_entry = (self.reputation.document(), self.score, heard_row(self.heard))
+        return (self.scored_at, self.outcome, self.index, *tree_entry, self.path, self.tail)
 
 
 Challenge: TypeAlias = TwoStatements | TwoCertificates | BrokenReceipt | DoubledIndex | WrongMedian
 
 
-def _common_signer(first: tuple[bytes, bytes], second: tuple[bytes, bytes]) -> bytes:
+def _recover_common_signer(first: tuple[bytes, bytes], second: tuple[bytes, bytes]) -> bytes:
     """Return the address that signed both (digest, signature) pairs.
 
     Raises:

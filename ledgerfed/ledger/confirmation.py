@@ -1,7 +1,13 @@
-"""Finds events that an endpoint has left out, by comparing their replay with the contract's own state.
+"""Finds out whether an endpoint has left out events, by comparing their replay with the contract's own state.
 
-The calls of a batch are independent (JSON-RPC 2.0, section 6). A load balancer may give the one for logs to a
-node that lacks their blocks, and that node answers with too few logs and no error.
+A reader *replays* the contract's events to know a federation's state (`FederationState`). But a load balancer
+may give the request for events to an Ethereum node that lacks their blocks, and that node answers with too
+few and no error. Asking for the block in the same batch does not rule that out, since the calls of a batch
+are independent (JSON-RPC 2.0, section 6).
+
+So the replay is compared with the contract's *standing*, four values that it can be asked for: its
+*transcript*, a running hash over its state changes, and the three that this hash does not cover: the owner,
+the successor that may take over as owner, and the announced change of members or rules.
 
 Internal: it may change in any release.
 """
@@ -24,7 +30,8 @@ class MissingEventsError(VerificationError):
 
 def standing_of(state: FederationState) -> Standing:
     """Return what the contract must hold after the events that led to `state`."""
-    proposal = EMPTY if state.next_epoch is None else state.next_epoch.hash()
+    announced_change = state.next_epoch
+    proposal = EMPTY if announced_change is None else announced_change.hash()
     return Standing(state.transcript, state.owner, state.successor, proposal)
 
 
@@ -40,14 +47,17 @@ def require_standing(state: FederationState, held: Standing) -> None:
 
 
 def is_confirmed(ledger: LedgerReader, state: FederationState) -> bool:
-    """Return whether the contract confirms the state; False if the endpoint cannot say so now.
+    """Return whether the contract confirms a replayed state; False if the endpoint cannot say so now.
+
+    The contract is asked for its standing after `state.block`, the last block that was replayed.
 
     Raises:
-        MissingEventsError: the contract contradicts it.
+        MissingEventsError: the contract contradicts the state.
     """
     try:
         held = ledger.read_standing(state.block)
     except RpcError:  # it lags, or keeps the state of its newest block only
+        # The newest standing may confirm the state. A difference proves nothing: it may be of another block.
         return ledger.read_standing() == standing_of(state)
     require_standing(state, held)
     return True

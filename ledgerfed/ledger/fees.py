@@ -1,8 +1,11 @@
 """Chooses a transaction's fees, and the higher ones that replace it.
 
-A chain with a base fee takes EIP-1559 fees, any other a gas price (EIP-155 transactions); a chain whose gas
-is free takes zero. Nodes replace a waiting transaction when every fee of the new one is at least a tenth
-higher (the default of geth and Besu), so an eighth is enough.
+A transaction pays a price for each unit of *gas*, the measure of its work. Under EIP-1559 each block sets a
+*base fee*, and the sender adds a *tip*. A chain without a base fee takes one gas price (EIP-155
+transactions), and one whose gas is free takes zero.
+
+A transaction that waits too long is replaced by one that offers more. Ethereum nodes accept that when every
+fee is at least a tenth higher (the default of geth and Besu), so an eighth is enough.
 """
 
 from __future__ import annotations
@@ -48,7 +51,7 @@ def present_fees(rpc: JsonRpc, sender: bytes) -> Fees:
     if quantity(base_fee) == 0 and quantity(rpc.call("eth_getBalance", to_hex(sender), "latest")) == 0:
         return Fees(0, 0)
     tip = _ask_for_tip(rpc)
-    return Fees(2 * quantity(base_fee) + tip, tip)
+    return Fees(2 * quantity(base_fee) + tip, tip)  # room for the base fee to rise while it waits
 
 
 def raised(old: Fees, present: Fees) -> Fees:
@@ -63,6 +66,7 @@ def raised(old: Fees, present: Fees) -> Fees:
 
 
 def _ask_for_tip(rpc: JsonRpc) -> int:
+    """Return the tip that the endpoint suggests, or else its gas price up to DEFAULT_TIP."""
     try:
         return quantity(rpc.call("eth_maxPriorityFeePerGas"))
     except RpcError:

@@ -1,4 +1,8 @@
-"""Pays accounts on a development chain, from the account that such a chain has unlocked."""
+"""Gives members money for their transactions on a development chain, where money is worth nothing.
+
+Such a chain has *unlocked* accounts: it holds their keys, and signs for whoever asks. The first one pays.
+Amounts are in wei, of which 10^18 make one ether. On any other chain, members must be paid by hand.
+"""
 
 from __future__ import annotations
 
@@ -13,8 +17,9 @@ from ledgerfed.ledger.rpc import JsonRpc, RpcError, quantity
 from ledgerfed.protocol.hashing import to_hex
 
 GRANT: Final = 10**19
-"""Wei that each account gets, to pay its transactions."""
+"""What each account gets to pay its transactions: 10 ether."""
 FUNDING_SECONDS: Final = 60.0
+"""So long `fund` waits for the transfers to be mined."""
 
 
 def is_development(rpc: JsonRpc) -> bool:
@@ -23,30 +28,35 @@ def is_development(rpc: JsonRpc) -> bool:
 
 
 def grant(rpc: JsonRpc, addresses: Sequence[bytes]) -> None:
-    """Give each address GRANT wei from the development chain's first unlocked account, one after the other.
+    """Send each address GRANT wei from the first unlocked account, without waiting until that is mined.
 
     Raises:
         ConfigurationError: the chain has no unlocked account.
     """
-    accounts = _unlocked(rpc)
+    accounts = _list_unlocked_accounts(rpc)
     if not accounts:
         raise ConfigurationError(f"{rpc.shown} has no unlocked account to pay from; use a development chain")
+    payer = accounts[0]
     for address in addresses:
-        nonce = rpc.call("eth_getTransactionCount", accounts[0], "pending")
-        transfer = {"from": accounts[0], "to": to_hex(address), "value": hex(GRANT), "nonce": nonce}
+        nonce = rpc.call("eth_getTransactionCount", payer, "pending")
+        transfer = {"from": payer, "to": to_hex(address), "value": hex(GRANT), "nonce": nonce}
         rpc.call("eth_sendTransaction", transfer)
 
 
 def fund_unpaid(rpc: JsonRpc, addresses: Sequence[bytes]) -> None:
     """Fund the addresses that need money, if this is a development chain that offers an unlocked account.
 
-    Besu has none, also under a development chain's id. Raises as `fund`.
+    The client Besu offers none, even under a development chain's id. Raises as `fund`.
     """
-    if is_development(rpc) and (poor := unpaid(rpc, addresses)) and _unlocked(rpc):
-        fund(rpc, poor)
+    if not is_development(rpc):
+        return
+    unpaid_addresses = unpaid(rpc, addresses)
+    if unpaid_addresses and _list_unlocked_accounts(rpc):
+        fund(rpc, unpaid_addresses)
 
 
-def _unlocked(rpc: JsonRpc) -> list[str]:
+def _list_unlocked_accounts(rpc: JsonRpc) -> list[str]:
+    """Return the addresses for which the endpoint signs; none if it lacks the method."""
     try:
         return list(rpc.call("eth_accounts") or ())
     except RpcError as error:
@@ -64,8 +74,8 @@ def unpaid(rpc: JsonRpc, addresses: Sequence[bytes]) -> list[bytes]:
 
 def balances(rpc: JsonRpc, addresses: Sequence[bytes]) -> list[int]:
     """Return what each address owns, in wei."""
-    found = rpc.batch([("eth_getBalance", (to_hex(address), "latest")) for address in addresses])
-    return list(map(quantity, found))
+    answers = rpc.batch([("eth_getBalance", (to_hex(address), "latest")) for address in addresses])
+    return list(map(quantity, answers))
 
 
 def fund(rpc: JsonRpc, addresses: Sequence[bytes]) -> None:
@@ -75,10 +85,10 @@ def fund(rpc: JsonRpc, addresses: Sequence[bytes]) -> None:
         ConfigurationError: the chain is no development chain.
         WaitTimeoutError: no block comes.
     """
-    found = connected_chain_id(rpc, None)
-    if found not in DEMO_CHAIN_IDS:
+    chain_id = connected_chain_id(rpc, None)
+    if chain_id not in DEMO_CHAIN_IDS:
         raise ConfigurationError(
-            f"chain {found} is no development chain (chain ids {' and '.join(map(str, DEMO_CHAIN_IDS))}), "
+            f"chain {chain_id} is no development chain (chain ids {' and '.join(map(str, DEMO_CHAIN_IDS))}), "
             "where accounts can be filled for nothing; pay the members yourself"
         )
     grant(rpc, addresses)

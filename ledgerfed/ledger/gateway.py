@@ -48,7 +48,37 @@ from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 
 
 class LedgerGateway(LedgerReader):
-    """A connection to a deployed RoundLedger. It reads; with an outbox store it also sends."""
+    """A connection to a federation's deployed contract. It reads; with an outbox store it also sends.
+
+    The constructor does not ask the chain; `connect` checks chain and contract first. Each method that sends
+    waits until its transaction is mined, and a repeated call sends no second one.
+
+    Parameters
+    ----------
+    rpc : JsonRpc
+        The connection to the chain's endpoint.
+    federation : Federation
+        The chain's id and the contract's address.
+    store : OutboxStore, optional
+        Where transactions are kept until they are mined. Without one, the gateway only reads.
+    contract_version : Contract, default the newest
+        The release of the contract that stands at the address.
+    mine_on_demand : bool, default False
+        Whether `wait_for_block` mines the missing blocks itself, on a development chain.
+    receipt_timeout : float, default 60
+        The seconds that a call waits for its transaction to be mined.
+    poll_interval : float, default 0.05
+        The least seconds between two polls of the chain.
+    sleep : callable, default time.sleep
+        Waits for so many seconds.
+    clock : callable, default time.monotonic
+        Returns a monotonic time in seconds.
+
+    Raises
+    ------
+    ConfigurationError
+        Mining on demand on a chain that is no development chain.
+    """
 
     def __init__(
         self,
@@ -63,22 +93,6 @@ class LedgerGateway(LedgerReader):
         sleep: Callable[[float], None] = time.sleep,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        """Set up the gateway without asking the chain; `connect` checks chain and contract first.
-
-        Args:
-            rpc: the connection to the chain's endpoint.
-            federation: the chain's id and the contract's address.
-            store: where the outbox keeps transactions; without one, the gateway only reads.
-            contract_version: the release of RoundLedger that stands at the address.
-            mine_on_demand: `wait_for_block` mines the missing blocks itself, on a development chain.
-            receipt_timeout: the seconds that a call waits for its transaction to be mined.
-            poll_interval: the least seconds between two polls of the chain.
-            sleep: waits for so many seconds.
-            clock: returns a monotonic time in seconds.
-
-        Raises:
-            ConfigurationError: mining on demand on a chain that is no development chain.
-        """
         if mine_on_demand and federation.chain_id not in DEMO_CHAIN_IDS:
             raise ConfigurationError(
                 f"chain {federation.chain_id} mines by itself; leave mine_on_demand to the chain ids "
@@ -115,12 +129,32 @@ class LedgerGateway(LedgerReader):
         chain_id: int | None = None,
         **options: Any,
     ) -> LedgerGateway:
-        """Connect to the RoundLedger at `contract` (20 bytes) behind `url`; `options` as in the constructor.
+        """Connect to a deployed contract, and check that it is a released RoundLedger.
 
-        Raises:
-            ChainUnreachableError: nobody answers at the URL, the chain has another id than `chain_id`, or
-                nothing stands at the address.
-            ConfigurationError: another contract stands at the address.
+        Parameters
+        ----------
+        url : str or JsonRpc
+            The chain's endpoint, or a connection to it.
+        contract : bytes
+            The contract's address, of 20 bytes.
+        store : OutboxStore, optional
+            Where transactions are kept until they are mined. Without one, the gateway only reads.
+        chain_id : int, optional
+            The id that the chain must have.
+        **options : dict
+            The constructor's keywords, except `contract_version`.
+
+        Returns
+        -------
+        LedgerGateway
+            The gateway, for the version of the contract that stands there.
+
+        Raises
+        ------
+        ChainUnreachableError
+            Nobody answers at the URL, the chain has another id, or nothing stands at the address.
+        ConfigurationError
+            Another contract stands at the address.
         """
         rpc = JsonRpc(url) if isinstance(url, str) else url
         federation = Federation(connected_chain_id(rpc, chain_id), contract)
@@ -131,24 +165,90 @@ class LedgerGateway(LedgerReader):
     def seal(
         self, signer: Signer, round_number: int, transcript: bytes, root: bytes, n: int
     ) -> MinedTransaction:
-        """Write the Merkle root of the members' `n` signed leaves; `transcript` is the present one."""
+        """Fix the round's commitments to updates, the leaves, by writing their Merkle root.
+
+        Parameters
+        ----------
+        signer : Signer
+            The key of the validator whose turn it is; in the second half of the window, others may too.
+        round_number : int
+            The open round.
+        transcript : bytes
+            The contract's present running hash.
+        root : bytes
+            The Merkle root of the members' signed leaves.
+        n : int
+            The number of those leaves.
+
+        Returns
+        -------
+        MinedTransaction
+        """
         return self._send_with_history(signer, TransactionKind.SEAL, round_number, transcript, root, n)
 
     def seal_leaves(
         self, signer: Signer, round_number: int, transcript: bytes, leaves: Mapping[int, bytes]
     ) -> MinedTransaction:
-        """Seal with the `leaves` themselves, by member index, in a federation with `leaves_on_chain`."""
+        """Seal with the leaves themselves, in a federation with `leaves_on_chain`.
+
+        Parameters
+        ----------
+        signer : Signer
+            The key of a validator, as for `seal`.
+        round_number : int
+            The open round.
+        transcript : bytes
+            The contract's present running hash.
+        leaves : mapping of int to bytes
+            The members' commitments to their updates, by member index.
+
+        Returns
+        -------
+        MinedTransaction
+        """
         length = max(leaves, default=-1) + 1
         by_position = [leaves.get(index, EMPTY) for index in range(length)]
         kind = TransactionKind.SEAL_LEAVES
         return self._send_with_history(signer, kind, round_number, transcript, by_position)
 
     def force(self, signer: Signer, round_number: int, sealed_in: bytes, leaf: bytes) -> MinedTransaction:
-        """Add the signer's own leaf to a sealed round; `sealed_in` is the hash of the seal's block."""
+        """Add a member's own leaf to a round that was sealed without it.
+
+        Parameters
+        ----------
+        signer : Signer
+            The member's key.
+        round_number : int
+            The sealed round.
+        sealed_in : bytes
+            The hash of the seal's block.
+        leaf : bytes
+            The member's commitment to its update.
+
+        Returns
+        -------
+        MinedTransaction
+        """
         return self._send_with_history(signer, TransactionKind.FORCE, round_number, sealed_in, leaf)
 
     def scores(self, signer: Signer, round_number: int, transcript: bytes, root: bytes) -> MinedTransaction:
-        """Write the root of the score commitments to the chain; `transcript` is the present one."""
+        """Fix the validators' commitments to their scores, by writing their Merkle root.
+
+        Parameters
+        ----------
+        signer : Signer
+            The key of the validator whose turn it is; in the second half of the window, others may too.
+        round_number : int
+            The sealed round.
+        transcript : bytes
+            The contract's present running hash.
+        root : bytes
+            The Merkle root of the score commitments.
+
+        Returns
+        -------
+        MinedTransaction
+        """
         return self._send_with_history(signer, TransactionKind.SCORES, round_number, transcript, root)
 
     def certify(
@@ -162,11 +262,24 @@ class LedgerGateway(LedgerReader):
     ) -> MinedTransaction:
         """End the round with its outcome. After a challenge has overturned that, a new call is sent anew.
 
-        Args:
-            manifest: the hash of the document with the outcome.
-            model: the hash of the new global model.
-            reputations: the Merkle root of the new reputations.
-            signatures: a quorum's, of 65 bytes each, by ascending committee index.
+        Parameters
+        ----------
+        signer : Signer
+            The key that sends and pays.
+        round_number : int
+            The scored round.
+        manifest : bytes
+            The hash of the document with the outcome.
+        model : bytes
+            The hash of the new global model.
+        reputations : bytes
+            The Merkle root of the new reputations.
+        signatures : sequence of bytes
+            A quorum's, of 65 bytes each, by ascending committee index.
+
+        Returns
+        -------
+        MinedTransaction
         """
         arguments = (round_number, manifest, model, reputations, b"".join(signatures))
         return self._send(
@@ -178,19 +291,46 @@ class LedgerGateway(LedgerReader):
         )
 
     def abort(self, signer: Signer, round_number: int) -> MinedTransaction:
-        """End a round without an outcome after its deadline."""
+        """End a round without an outcome after its deadline; anybody may.
+
+        Parameters
+        ----------
+        signer : Signer
+            The key that sends and pays.
+        round_number : int
+            The overdue round.
+
+        Returns
+        -------
+        MinedTransaction
+        """
         return self._send(signer, TransactionKind.ABORT, round_number, round_number)
 
     def challenge(self, signer: Signer, challenge: Challenge) -> MinedTransaction:
         """Send the proof of a fault, once per fault and culprit; again if the culprit rejoins in a new epoch.
 
-        Raises:
-            InvalidValueError, VerificationError: the proof cannot hold.
-            NotFoundError: the culprit is not registered (any more).
+        Parameters
+        ----------
+        signer : Signer
+            The key that sends and pays.
+        challenge : Challenge
+            The proof, such as two conflicting statements that one member has signed.
+
+        Returns
+        -------
+        MinedTransaction
+
+        Raises
+        ------
+        InvalidValueError, VerificationError
+            The proof cannot hold.
+        NotFoundError
+            The culprit is not registered (any more).
         """
-        # The subject tells the outbox which challenges of one kind and round are the same.
+        # The subject tells the outbox which challenges of one kind and round are the same, and `stands`
+        # whether an earlier one still has its effect.
         stands: Callable[[], bool] | None = None
-        if isinstance(challenge, WrongMedian):
+        if isinstance(challenge, WrongMedian):  # it convicts all signers, so it is filed by the scored member
             subject = str(challenge.index)
         else:
             culprit = challenge.culprit(self.federation)
@@ -200,7 +340,7 @@ class LedgerGateway(LedgerReader):
                 return self.node(culprit).removed
 
             stands = is_still_removed
-        if isinstance(challenge, TwoStatements):
+        if isinstance(challenge, TwoStatements):  # one function of the contract takes three kinds of fault
             subject = f"{int(challenge.fault)}:{subject}"
         calldata = challenge.calldata()
         return self._require_outbox().send(
@@ -210,12 +350,28 @@ class LedgerGateway(LedgerReader):
     # ---- epochs and the owner ----
 
     def propose(self, signer: Signer, epoch: int, change: Change) -> MinedTransaction:
-        """Announce the changes of epoch `epoch`, replacing an earlier announcement; only the owner may.
+        """Announce the next epoch's members and rules, replacing an earlier announcement.
 
-        Raises:
-            ConflictError: another epoch is the next.
+        Parameters
+        ----------
+        signer : Signer
+            The owner's key.
+        epoch : int
+            The number of the next epoch.
+        change : Change
+            Its configuration's hash, its committee, and the members that join, leave or change their key.
+
+        Returns
+        -------
+        MinedTransaction
+
+        Raises
+        ------
+        ConflictError
+            Another epoch is the next.
         """
         self._require_next_epoch(epoch)
+        # A call is the function's 4-byte selector and its encoded arguments, which `to_bytes` gives here.
         calldata = functions()[TransactionKind.PROPOSE].selector + change.to_bytes()
         return self._require_outbox().send(
             signer,
@@ -226,23 +382,63 @@ class LedgerGateway(LedgerReader):
         )
 
     def change_digest(self, change: Change) -> bytes:
-        """Return what validators sign for `propose_by_quorum`, until the next such call or epoch."""
+        """Return what validators sign for `propose_by_quorum`.
+
+        Parameters
+        ----------
+        change : Change
+            The next epoch's members and rules.
+
+        Returns
+        -------
+        bytes
+            A hash of 32 bytes. It holds until the next such call, or the next epoch.
+        """
         epoch, nonce, _ = self._read_epoch_and_nonces()
         return change_digest(self.federation, epoch, nonce, change.hash())
 
     def owner_digest(self, successor: bytes) -> bytes:
-        """Return what validators sign for `replace_owner`, until the next such call or epoch."""
+        """Return what validators sign for `replace_owner`.
+
+        Parameters
+        ----------
+        successor : bytes
+            The new owner's address.
+
+        Returns
+        -------
+        bytes
+            A hash of 32 bytes. It holds until the next such call, or the next epoch.
+        """
         epoch, _, nonce = self._read_epoch_and_nonces()
         return owner_digest(self.federation, epoch, nonce, successor)
 
     def propose_by_quorum(
         self, signer: Signer, epoch: int, change: Change, signatures: Sequence[bytes]
     ) -> MinedTransaction:
-        """Announce the changes of epoch `epoch` with a quorum's signatures, by ascending seat; anybody may.
+        """Announce the next epoch's members and rules by the decision of a quorum; anybody may send it.
 
-        Raises:
-            ConflictError: another epoch is the next.
-            ConfigurationError: the contract is older than version 3.
+        Parameters
+        ----------
+        signer : Signer
+            The key that sends and pays.
+        epoch : int
+            The number of the next epoch.
+        change : Change
+            Its members and rules.
+        signatures : sequence of bytes
+            A quorum's over `change_digest`, by ascending seat on the committee.
+
+        Returns
+        -------
+        MinedTransaction
+
+        Raises
+        ------
+        ConflictError
+            Another epoch is the next.
+        ConfigurationError
+            The contract is older than version 3.
         """
         _, nonce, _ = self._read_epoch_and_nonces()
         self._require_next_epoch(epoch)
@@ -253,10 +449,25 @@ class LedgerGateway(LedgerReader):
     def replace_owner(
         self, signer: Signer, successor: bytes, signatures: Sequence[bytes]
     ) -> MinedTransaction:
-        """Make `successor` the owner with a quorum's signatures, by ascending seat; anybody may.
+        """Replace the federation's owner by the decision of a quorum; anybody may send it.
 
-        Raises:
-            ConfigurationError: the contract is older than version 3.
+        Parameters
+        ----------
+        signer : Signer
+            The key that sends and pays.
+        successor : bytes
+            The new owner's address.
+        signatures : sequence of bytes
+            A quorum's over `owner_digest`, by ascending seat on the committee.
+
+        Returns
+        -------
+        MinedTransaction
+
+        Raises
+        ------
+        ConfigurationError
+            The contract is older than version 3.
         """
         _, _, nonce = self._read_epoch_and_nonces()
         kind = TransactionKind.REPLACE_OWNER
@@ -264,31 +475,88 @@ class LedgerGateway(LedgerReader):
         return self._require_outbox().send(signer, kind, 0, calldata, about=str(nonce))
 
     def open_epoch(self, signer: Signer, epoch: int, change: Change) -> MinedTransaction:
-        """Begin the announced epoch; anybody may, once it is due and the round is open."""
+        """Begin the announced epoch; anybody may, once it is due and the round is open.
+
+        Parameters
+        ----------
+        signer : Signer
+            The key that sends and pays.
+        epoch : int
+            The number of the announced epoch.
+        change : Change
+            What was announced; the contract has kept only its hash.
+
+        Returns
+        -------
+        MinedTransaction
+        """
         calldata = functions()[TransactionKind.OPEN_EPOCH].selector + change.to_bytes()
         return self._require_outbox().send(signer, TransactionKind.OPEN_EPOCH, epoch, calldata)
 
     def propose_owner(self, signer: Signer, successor: bytes) -> MinedTransaction:
-        """Name the address that may take over as owner; the zero address withdraws the offer."""
+        """Name the address that may take over as owner.
+
+        Parameters
+        ----------
+        signer : Signer
+            The owner's key.
+        successor : bytes
+            That address; the zero address withdraws the offer.
+
+        Returns
+        -------
+        MinedTransaction
+        """
         kind = TransactionKind.PROPOSE_OWNER
         return self._send(signer, kind, 0, successor, stands=lambda: self.successor() == successor)
 
     def accept_ownership(self, signer: Signer) -> MinedTransaction:
-        """Take over as owner; only the named successor may."""
+        """Take over as owner.
+
+        Parameters
+        ----------
+        signer : Signer
+            The key of the successor that the owner has named.
+
+        Returns
+        -------
+        MinedTransaction
+        """
         kind = TransactionKind.ACCEPT_OWNERSHIP
         return self._send(signer, kind, 0, stands=lambda: self.owner() == signer.address)
 
     # ---- restarting and waiting ----
 
     def reconcile(self, sender: bytes) -> tuple[OutboxEntry, ...]:
-        """Settle the transactions that an earlier run left waiting, and return those that still wait.
+        """Settle the transactions that an earlier run left waiting; a node calls it as it starts.
 
-        A node calls it as it starts, with its address. Those that the chain has lost are sent again.
+        Those that the chain has lost are sent again.
+
+        Parameters
+        ----------
+        sender : bytes
+            The address that has signed them.
+
+        Returns
+        -------
+        tuple of OutboxEntry
+            The transactions that still wait, by nonce.
         """
         return self._require_outbox().reconcile(sender)
 
     def wait_for_block(self, number: int) -> int:
-        """Wait until the newest block is at least `number`, mining it if allowed; return its number."""
+        """Wait until the chain has reached a block; with `mine_on_demand`, mine up to it.
+
+        Parameters
+        ----------
+        number : int
+            The block's number.
+
+        Returns
+        -------
+        int
+            The number of the newest block, which is at least that.
+        """
         while True:
             head = mine_towards(self._rpc, number) if self._mine_on_demand else self.block_number()
             if head >= number:

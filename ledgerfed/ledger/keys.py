@@ -1,7 +1,12 @@
-"""Keys that sign for a node: raw, from an encrypted file, or derived for a demonstration.
+"""A member's signing key: held in memory, stored in an encrypted file, or derived for a demonstration.
 
-libsecp256k1 signs everything (RFC 6979 nonces, low s). The Web3 Secret Storage file (keystore v3, the format
-of geth) is written and read by eth-account, which is imported when first used.
+A member has one secp256k1 key, an Ethereum account, which signs both its transactions and its statements in a
+round. libsecp256k1 makes every signature (RFC 6979 nonces, low s). The key file has the format of geth (Web3
+Secret Storage, keystore version 3), and is written and read by eth-account, imported when first used.
+
+Rules:
+1. A key that everybody knows, such as a demonstration's, signs transactions only for a development chain.
+2. A key file is never overwritten, and is refused if other users of the machine may read it.
 """
 
 from __future__ import annotations
@@ -22,12 +27,14 @@ from ledgerfed.protocol.hashing import keccak, require_range, word
 from ledgerfed.protocol.signature import address_of, sign_digest
 
 DEMO_CHAIN_IDS = (31337, 1337)
+"""The ids that development chains use by convention; their money is worth nothing."""
 _GROUP_ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD0364141
+"""Of secp256k1; a private key is a number from 1 to one below it."""
 SCRYPT_WORK = 2
-"""Of scrypt: it slows down who guesses passwords, and nobody guesses 32 random bytes."""
+"""scrypt's cost for a password of 32 random bytes. It can be low, since nobody guesses such a password."""
 CHOSEN_PASSWORD_WORK = 1 << 18
-"""For a password that a person has chosen; geth's standard."""
-_ACCOUNTS = bytes.fromhex(
+"""scrypt's cost for a password that a person has chosen; geth's standard."""
+_PUBLISHED_BYTES = bytes.fromhex(
     """
     f39fd6e51aad88f6f4ce6ab8827279cfffb92266 70997970c51812dc3a010c7d01b50e0d17dc79c8
     3c44cdddb6a900fa2b585dd299e03d12fa4293bc 90f79bf6eb2c4f870365e785982e1f101e93b906
@@ -41,10 +48,12 @@ _ACCOUNTS = bytes.fromhex(
     dd2fd4581271e230360230f9337d5c0430bf44c0 8626f6940e2eb28930efb4cef49b2d1f2c9c1199
     """
 )
-_PUBLISHED = frozenset(_ACCOUNTS[at : at + 20] for at in range(0, len(_ACCOUNTS), 20))
-"""The accounts that anvil and hardhat unlock: their private keys are public."""
+_PUBLISHED_ADDRESSES = frozenset(
+    _PUBLISHED_BYTES[offset : offset + 20] for offset in range(0, len(_PUBLISHED_BYTES), 20)
+)
+"""The accounts that the development chains anvil and hardhat unlock: their private keys are public."""
 _USUAL_SEEDS, _USUAL_NODES = 10, 32
-"""The range of demo keys that `signer_of` recognises."""
+"""`signer_of` recognises the demo keys with a seed and an index below these."""
 
 
 class Signer(Protocol):
@@ -55,7 +64,7 @@ class Signer(Protocol):
         """The 20-byte address."""
 
     def sign_digest(self, digest: bytes) -> bytes:
-        """Return r ‖ s ‖ v (65 bytes, low s, v 27 or 28) over a 32-byte digest."""
+        """Return the ECDSA signature r ‖ s ‖ v (65 bytes, low s, v 27 or 28) over a 32-byte digest."""
 
     def sign_transaction(self, transaction: dict[str, Any]) -> bytes:
         """Return the raw signed bytes of a transaction with integer fields, `to` and `data` as bytes."""
@@ -65,8 +74,20 @@ class Signer(Protocol):
 class LocalSigner:
     """A private key in this process's memory; it never appears in repr or in an error.
 
-    Raises:
-        InvalidValueError: the key is not 32 bytes, or not a number from 1 to the group order.
+    Parameters
+    ----------
+    private_key : bytes
+        A secp256k1 private key of 32 bytes.
+
+    Attributes
+    ----------
+    address : bytes
+        The key's Ethereum address, of 20 bytes.
+
+    Raises
+    ------
+    InvalidValueError
+        The key is not 32 bytes, or not a positive number below the group order.
     """
 
     private_key: bytes = field(repr=False)
@@ -76,17 +97,40 @@ class LocalSigner:
         object.__setattr__(self, "address", address_of(self.private_key))
 
     def sign_digest(self, digest: bytes) -> bytes:
-        """Return r ‖ s ‖ v over a 32-byte digest."""
+        """Sign a hash.
+
+        Parameters
+        ----------
+        digest : bytes
+            The hash, of 32 bytes.
+
+        Returns
+        -------
+        bytes
+            The ECDSA signature r ‖ s ‖ v, of 65 bytes, with low s and v 27 or 28.
+        """
         return sign_digest(self.private_key, digest)
 
     def sign_transaction(self, transaction: dict[str, Any]) -> bytes:
-        """Return the raw signed bytes of a transaction."""
+        """Sign an Ethereum transaction.
+
+        Parameters
+        ----------
+        transaction : dict
+            Its fields by their names in eth-account, such as `chainId` and `nonce`: `to` and `data` as bytes,
+            and the others as integers.
+
+        Returns
+        -------
+        bytes
+            The signed transaction, ready to be sent.
+        """
         return write_signed(transaction, self.sign_digest)
 
 
 @dataclass(frozen=True, slots=True)
 class DemoSigner(LocalSigner):
-    """A publicly known private key; it signs transactions for development chains only."""
+    """A publicly known private key; it signs transactions for development chains only (rule 1)."""
 
     def sign_transaction(self, transaction: dict[str, Any]) -> bytes:
         """Return the raw signed bytes of a transaction; ConfigurationError: it is for another chain."""
@@ -98,17 +142,20 @@ def demo_key(seed: int, index: int) -> DemoSigner:
     """Return the key of node `index` in the demonstration with this seed; anybody can derive it."""
     require_range("the seed of demo keys", seed, 0, (1 << 64) - 1)
     require_range("the index of a demo key", index, 0, (1 << 32) - 1)
-    return DemoSigner(_derived(seed, index))
+    return DemoSigner(_derive_demo_key(seed, index))
 
 
-def _derived(seed: int, index: int) -> bytes:
+def _derive_demo_key(seed: int, index: int) -> bytes:
+    """Return a private key that is a hash of seed and index, reduced to the valid range."""
     digest = keccak(b"ledgerfed demo key" + word(seed) + word(index))
     return word(int.from_bytes(digest, "big") % (_GROUP_ORDER - 1) + 1)
 
 
 @cache
 def _usual_demo_keys() -> frozenset[bytes]:
-    return frozenset(_derived(seed, index) for seed in range(_USUAL_SEEDS) for index in range(_USUAL_NODES))
+    return frozenset(
+        _derive_demo_key(seed, index) for seed in range(_USUAL_SEEDS) for index in range(_USUAL_NODES)
+    )
 
 
 def signer_of(private_key: bytes) -> LocalSigner:
@@ -118,7 +165,7 @@ def signer_of(private_key: bytes) -> LocalSigner:
         InvalidValueError: the bytes are no private key.
     """
     signer = LocalSigner(private_key)
-    is_public = signer.address in _PUBLISHED or private_key in _usual_demo_keys()
+    is_public = signer.address in _PUBLISHED_ADDRESSES or private_key in _usual_demo_keys()
     return DemoSigner(private_key) if is_public else signer
 
 
@@ -153,18 +200,19 @@ def write_keystore(path: Path, private_key: bytes, password: str, work: int = SC
     except FileExistsError as error:
         raise ConfigurationError(f"{path} exists; a key file is never overwritten, choose another") from error
     except OSError as error:
-        raise _unwritten(path, error) from error
+        raise _explain_write_error(path, error) from error
     try:
         with os.fdopen(descriptor, "w", encoding="utf-8") as file:
             file.write(document)
             sync_file(file)
     except OSError as error:
         path.unlink()  # half a key file would stand in the way of the next try
-        raise _unwritten(path, error) from error
+        raise _explain_write_error(path, error) from error
     return address
 
 
-def _unwritten(path: Path, error: OSError) -> LedgerFedError:
+def _explain_write_error(path: Path, error: OSError) -> LedgerFedError:
+    """Return DiskFullError if there is no room, and else a ConfigurationError."""
     return disk_full(error, path) or ConfigurationError(f"cannot write the key file {path}: {error.strerror}")
 
 
@@ -176,16 +224,17 @@ def read_keystore(path: Path, password: str) -> LocalSigner:
         ConfigurationError: the file is no keystore, or other users may read it.
         VerificationError: the password is wrong.
     """
-    document = _keystore_document(path)
+    document = _load_keystore_json(path)
     try:
         return signer_of(private_key_of(document, password))
     except VerificationError as error:
         raise VerificationError(f"the password does not open the key file {path}") from error
-    except (AttributeError, KeyError, TypeError, ValueError) as error:
+    except (AttributeError, KeyError, TypeError, ValueError) as error:  # a field is missing or malformed
         raise ConfigurationError(f"{path} is no keystore of version 3: {error!r}") from error
 
 
-def _keystore_document(path: Path) -> dict[str, Any]:
+def _load_keystore_json(path: Path) -> dict[str, Any]:
+    """Return the JSON object of a key file, once its permissions and its version are checked."""
     try:
         mode = path.stat().st_mode & 0o777
         text = path.read_text("utf-8")
@@ -193,7 +242,8 @@ def _keystore_document(path: Path) -> dict[str, Any]:
         raise NotFoundError(f"there is no key file {path}") from error
     except (OSError, UnicodeDecodeError) as error:
         raise ConfigurationError(f"cannot read the key file {path}: {error}") from error
-    if os.name == "posix" and mode & 0o077:  # Windows gives every file the same mode
+    is_open_to_others = mode & 0o077 != 0  # the group, or everybody, has some right
+    if os.name == "posix" and is_open_to_others:  # Windows gives every file the same mode
         raise ConfigurationError(
             f"others may read the key file {path} (mode {mode:04o}); run chmod 600 on it"
         )

@@ -1,4 +1,8 @@
-"""Decrypts a key file of version 3 (Web3 Secret Storage, the format of geth) with eth-account."""
+"""Decrypts a member's key file with eth-account. Its format is geth's: Web3 Secret Storage, version 3.
+
+The file is a JSON object with the encrypted private key, the settings that derive its AES key from the
+password, and a checksum (MAC) that shows whether the password is right.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +20,9 @@ def private_key_of(document: Mapping[str, Any], password: str) -> bytes:
         VerificationError: the password is wrong.
         AttributeError, KeyError, TypeError, ValueError: `document` is no key file.
     """
-    cipher = (document["crypto"] if "crypto" in document else document["Crypto"])["cipher"]
-    if cipher != "aes-128-ctr":  # eth-account would decrypt it as such, to another key
+    encryption = document["crypto"] if "crypto" in document else document["Crypto"]  # both spellings occur
+    cipher = encryption["cipher"]
+    if cipher != "aes-128-ctr":  # eth-account would decrypt it with that cipher anyway, to a wrong key
         raise ValueError(f"the cipher {cipher!r} is unknown")
     try:
         return bytes(imported("eth_account").Account.decrypt(dict(document), password))

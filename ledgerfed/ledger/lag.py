@@ -1,7 +1,9 @@
 """Tells an endpoint that lags from a chain that has changed branch, and waits for the first.
 
-Behind one URL there may be several nodes, and each request reaches any of them. One that lacks the newest
-blocks tells an older head, null for a block, and no logs for it, all without an error.
+Behind one URL there may be several Ethereum nodes, and each request reaches any of them. One that lacks the
+newest blocks answers with an older *head* (newest block), null for a block, and no events for it, all without
+an error. A reorganisation, which replaces the newest blocks by another *branch*, looks the same at first. But
+a lag passes, so the question is asked again.
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ _T = TypeVar("_T")
 
 
 def patiently(ask: Callable[[], _T | None], wanted: str, pauses: tuple[float, ...] = BRIEFLY) -> _T:
-    """Return what `ask` returns; ask again after each pause while that is None, or a passing error.
+    """Return what `ask` returns; while that is None or a transient error, ask again after each pause.
 
     Raises:
         NotFoundError: the last answer was None; the message names what was `wanted`.
@@ -48,9 +50,8 @@ def all_of(
 
     def ask() -> list[Any] | None:
         unanswered = [position for position, result in enumerate(results) if result is None]
-        for position, result in zip(
-            unanswered, rpc.batch([calls[index] for index in unanswered]), strict=True
-        ):
+        answers = rpc.batch([calls[position] for position in unanswered])
+        for position, result in zip(unanswered, answers, strict=True):
             results[position] = result
         return None if None in results else results
 

@@ -1,4 +1,9 @@
-"""Imports web3 and eth-account when they are first needed, without their effect on the whole process."""
+"""Imports web3 and eth-account when they are first needed, without their effect on the whole process.
+
+They take about a second to import, which a command that needs no chain should not pay. They also import
+py_ecc, which raises Python's recursion limit to 100,000. Python 3.11 then crashes on deeply nested JSON,
+which any peer or endpoint can send, instead of raising RecursionError.
+"""
 
 from __future__ import annotations
 
@@ -7,19 +12,15 @@ from importlib import import_module
 from threading import Lock
 from types import ModuleType
 
-_importing = Lock()
+# Without it, a second thread could read the raised limit during an import, and "restore" that.
+_import_lock = Lock()
 
 
 def imported(name: str) -> ModuleType:
-    """Return the module of a library that imports py_ecc.
-
-    py_ecc raises the recursion limit to 100,000. Python 3.11 then crashes on deeply nested JSON, which any
-    peer or endpoint can send, instead of raising RecursionError. So the limit is put back, unless py-evm is
-    loaded, which needs a high one.
-    """
-    with _importing:
+    """Import and return the module `name`, and put the recursion limit back as it was."""
+    with _import_lock:
         limit = sys.getrecursionlimit()
         module = import_module(name)
-        if "eth" not in sys.modules:
+        if "eth" not in sys.modules:  # py-evm, which runs the built-in chain, needs the high limit
             sys.setrecursionlimit(limit)
         return module

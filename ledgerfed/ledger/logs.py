@@ -31,7 +31,11 @@ _log = logging.getLogger(__name__)
 
 
 class Logs:
-    """The logs of the contract at `address`, in ranges of `most` blocks or fewer."""
+    """The logs of the contract at `address`, in ranges of `most` blocks or fewer.
+
+    Blocks and logs are the endpoint's JSON objects. `patiently` repeats a request, with pauses, while its
+    answer is None, and then raises NotFoundError.
+    """
 
     def __init__(self, rpc: JsonRpc, address: bytes, most: int) -> None:
         self._rpc = rpc

@@ -20,7 +20,7 @@ Rules:
 7. Some calls name the *transcript*, the contract's running hash, for which they were decided, and the
    contract refuses them on any other. So a transaction that the chain has lost in a reorganisation is sent
    again only if the contract still accepts it. The same step for another transcript is a new attempt, while
-   the old one still waits (threat C1).
+   the old one still waits.
 8. A waiting transaction that the contract would now refuse is cancelled: replaced by a transfer of nothing to
    oneself.
 """
@@ -70,9 +70,9 @@ POLL_INTERVAL = 0.05
 """The least seconds between two requests for a receipt, by default."""
 BLOCK_WAIT = 1.0
 """The most seconds to wait for a connection to announce a block, before the chain is asked anyway."""
-_OF_EPOCHS = (TransactionKind.PROPOSE, TransactionKind.PROPOSE_BY_QUORUM, TransactionKind.OPEN_EPOCH)
+_EPOCH_CALLS = (TransactionKind.PROPOSE, TransactionKind.PROPOSE_BY_QUORUM, TransactionKind.OPEN_EPOCH)
 """The calls that are filed under the number of an epoch, and not of a round."""
-_OF_A_HISTORY = (
+_HISTORY_CALLS = (
     TransactionKind.SEAL,
     TransactionKind.SEAL_LEAVES,
     TransactionKind.FORCE,
@@ -90,7 +90,12 @@ _Value = TypeVar("_Value", int, bytes)
 
 
 class Outbox:
-    """Sends the transactions to one federation, and keeps them in a store until they are mined."""
+    """Sends the transactions to one federation's contract, and keeps them in a store until they are mined.
+
+    Of an entry's fields, `data` is the encoded call, `raw` the signed bytes of its newest version, `tx_hash`
+    that version's hash (or the mined one's), and `earlier` the hashes of the other versions.
+    `store.exclusive` is the lock of rule 4, and `store.in_flight` lists a sender's SIGNED and SENT entries.
+    """
 
     def __init__(
         self,
@@ -166,7 +171,9 @@ class Outbox:
         for entry in self._store.in_flight(self._federation.chain_id, sender):
             try:
                 settled = self._settle(entry)
-            except NotIndexedError:  # its nonce is used, so it holds up no other transaction
+            except (
+                NotIndexedError
+            ):  # no receipt can be had yet; but its nonce is used, so it holds up nothing
                 continue
             if settled.state in (OutboxState.SIGNED, OutboxState.SENT):
                 settled = self._send_again(settled)
@@ -177,6 +184,7 @@ class Outbox:
         """Record the receipt if one of the versions was mined, or that another transaction used the nonce."""
         # The nonce first: a receipt that appears between the two questions is then still found.
         is_nonce_used = next_nonce(self._rpc, entry.sender, "latest") > _require(entry.nonce)
+        # If a receipt is `expected`, it is asked for several times, since the endpoint may lag.
         if mined := mined_among(self._rpc, _list_versions(entry), expected=is_nonce_used):
             return self._record_receipt(entry, *mined)
         if is_nonce_used:
@@ -198,7 +206,7 @@ class Outbox:
         return self._transmit(entry)
 
     def _find_refusal(self, entry: OutboxEntry, block: str) -> str | None:
-        """Return the contract's reason for refusing the call now; None if it accepts it."""
+        """Return the contract's reason for refusing the call in the "latest" or "pending" block, or None."""
         try:
             estimate_gas(self._rpc, _describe(entry), entry.sender, entry.contract, entry.data, block)
         except TransactionRevertedError as error:
@@ -282,8 +290,8 @@ class Outbox:
         return entry
 
     def _recheck_mined(self, entry: OutboxEntry) -> OutboxEntry:
-        # By its block, since an endpoint may have dropped an old transaction from its index.
         """Return a mined entry as it is if its block is still on the chain, and else send it again."""
+        # By its block, since an endpoint may have dropped an old transaction from its index.
         block = self._rpc.call("eth_getBlockByNumber", hex(_require(entry.block_number)), False)
         if block is not None and block["hash"] == to_hex(_require(entry.block_hash)):
             return entry
@@ -415,7 +423,7 @@ def _list_versions(entry: OutboxEntry) -> tuple[bytes, ...]:
 def _read_history(entry: OutboxEntry) -> bytes | None:
     """Return the transcript (or block) for which a call was decided; None for a call that names none."""
     # The first argument: 32 bytes after the function's selector.
-    return entry.data[4:36] if entry.kind in _OF_A_HISTORY else None
+    return entry.data[4:36] if entry.kind in _HISTORY_CALLS else None
 
 
 def _is_cancelled(entry: OutboxEntry) -> bool:
@@ -439,5 +447,5 @@ def _require(value: _Value | None) -> _Value:
 
 def _describe(entry: OutboxEntry) -> str:
     """Return an entry's name for a message, such as "seal of round 3"."""
-    period = "epoch" if entry.kind in _OF_EPOCHS else "round"
+    period = "epoch" if entry.kind in _EPOCH_CALLS else "round"
     return f"{entry.kind} of {period} {entry.round_number}" if entry.round_number else entry.kind

@@ -1,7 +1,10 @@
-"""Encodes and decodes signed transactions with eth-account: EIP-1559, or EIP-155 where there is a gas price.
+"""Encodes a transaction as the signed bytes that are sent to the chain, and reads those bytes again.
 
-`Account.sign_transaction` needs the private key and signs in pure Python, not in constant time. So the
-functions below it are used, and the `Signer` signs the digest.
+There are two forms: EIP-1559, which begins with its type, and the older EIP-155 for a chain with a plain gas
+price. The outbox reads stored bytes again when it replaces a waiting transaction by one with higher fees.
+
+eth-account does the encoding. Its `Account.sign_transaction` needs the private key and signs in pure Python,
+not in constant time. So the functions below it are used, and the caller's function signs the digest.
 """
 
 from __future__ import annotations
@@ -14,12 +17,18 @@ from ledgerfed.errors import StoreError
 from ledgerfed.ledger.fees import DYNAMIC_FEE, Fees
 from ledgerfed.ledger.libraries import imported
 
-_TYPE = bytes([DYNAMIC_FEE])
+_EIP_1559_PREFIX = bytes([DYNAMIC_FEE])
 
 
 @dataclass(frozen=True, slots=True)
 class SignedCall:
-    """The fees, gas limit and calldata of a signed transaction."""
+    """What a replacement needs to know of a signed transaction.
+
+    Attributes:
+        fees: what it offers for each unit of gas.
+        gas: the most gas that it may use.
+        data: the encoded call of the contract; empty for a plain transfer.
+    """
 
     fees: Fees
     gas: int
@@ -27,7 +36,12 @@ class SignedCall:
 
 
 def write_signed(fields: Mapping[str, Any], sign: Callable[[bytes], bytes]) -> bytes:
-    """Return the raw bytes of a transaction (see `Signer`); `sign` returns r ‖ s ‖ v for a digest."""
+    """Return the signed bytes of a transaction.
+
+    Args:
+        fields: by their names in eth-account: `to` and `data` as bytes, and the others as integers.
+        sign: returns the 65 bytes r ‖ s ‖ v of an ECDSA signature over a digest.
+    """
     encoding = imported("eth_account._utils.legacy_transactions")
     unsigned = encoding.serializable_unsigned_transaction_from_dict(dict(fields))
     signature = sign(unsigned.hash())
@@ -49,7 +63,7 @@ def read_signed(raw: bytes) -> SignedCall:
 
     encoding = imported("eth_account._utils.legacy_transactions")
     try:
-        if raw[:1] == _TYPE:
+        if raw[:1] == _EIP_1559_PREFIX:
             fields = encoding.TypedTransaction.from_bytes(HexBytes(raw)).as_dict()
             fees = Fees(fields["maxFeePerGas"], fields["maxPriorityFeePerGas"])
         else:

@@ -80,7 +80,7 @@ class LedgerReader:
     def transcript_since(self, first: int, at: int) -> bytes:
         """Return the transcript after block `at`, even if the endpoint has dropped that block's state.
 
-        Then it is that of the last event from block `first` on that names one; EMPTY if none does.
+        Then it is that of the last event from block `first` on that names one; zeros if none does.
         """
         try:
             return self.transcript(at)
@@ -95,7 +95,7 @@ class LedgerReader:
         return bytes(self._view("relayer"))
 
     def members(self) -> tuple[bytes, ...]:
-        """Return the addresses of all nodes by registry index, NOBODY where a node has left."""
+        """Return the members' addresses by registry index; the zero address where one has left."""
         views = [("member", index) for index in range(self._view("member_count"))]
         return tuple(read_views(self._rpc, self.federation, *views))
 
@@ -164,11 +164,11 @@ class LedgerReader:
         return None if answer is None else self._note_bloom(answer)
 
     def tagged(self, tag: str) -> int:
-        """Return the number of the block with the chain's tag; ConfigurationError: the chain has none."""
+        """Return the number of the block with a tag, such as `finalized`; ConfigurationError: none has it."""
         return tagged_block(self._rpc, tag)
 
     def code(self) -> bytes:
-        """Return the contract's code on the chain, immutables included."""
+        """Return the contract's code on the chain, with the constants that its deployment has fixed."""
         return read_code(self._rpc, self.federation)
 
     def read_events(self, from_block: int, to_block: int) -> tuple[LedgerEvent, ...]:
@@ -220,7 +220,7 @@ class LedgerReader:
             block, logs = self._logs.of_block(block_hash)
             _, events = self._decode_with_headers(block, logs, BRIEFLY)
         except RpcError as error:
-            if error.limited or error.unavailable:
+            if error.limited or error.unavailable:  # a rate limit or a missing method is no missing block
                 raise
             raise NotFoundError(f"the chain has no block {to_hex(block_hash)}: {error.message}") from error
         return events
@@ -234,6 +234,7 @@ class LedgerReader:
         try:
             return observe_transaction(self._rpc, tx_hash)
         except NotFoundError:
+            # Endpoints drop old transactions from their index, but still have them in their blocks.
             block_hex = to_hex(block_hash)
             block, receipts = self._rpc.batch(
                 [("eth_getBlockByHash", (block_hex, True)), ("eth_getBlockReceipts", (block_hex,))]

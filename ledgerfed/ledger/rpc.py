@@ -1,6 +1,11 @@
-"""JSON-RPC calls to a chain, through web3.py (docs/adr/0070). Results are the server's JSON, unformatted.
+"""The connection to a chain: JSON-RPC calls to an *endpoint*, the URL of an Ethereum node.
 
-web3 takes a second to import, so the first call imports it.
+Results are the server's JSON, unformatted: numbers and bytes are hexadecimal text, which `quantity` and
+`data` read. Below `JsonRpc`, layers on web3.py repeat what has failed and choose among several endpoints
+(docs/adr/0070). web3 takes a second to import, so the first call imports it.
+
+A contract that refuses a call *reverts*. The endpoint reports that as an error, from which `reverted` takes
+the contract's reason.
 """
 
 from __future__ import annotations
@@ -37,6 +42,7 @@ SHORT_WAIT = 2.0
 """The longest pause in a thread that nothing can interrupt."""
 _ERROR_SELECTOR = bytes.fromhex("08c379a0")  # keccak-256 of Error(string)
 _pause: ContextVar[Callable[[float], None] | None] = ContextVar("pause", default=None)
+"""The function by which this thread waits between attempts, if `pausing_by` has set one."""
 
 
 class JsonRpc:
@@ -69,7 +75,7 @@ class JsonRpc:
 
     @property
     def shown(self) -> str:
-        """The endpoint in use, without secrets and pin."""
+        """The endpoint in use, for messages: without secrets, and without the pinned hash of its TLS key."""
         url = endpoints(self.url)[0] if self._connection is None else self._connection.failover.in_use.url
         return shown_url(PIN.sub("", url))
 
@@ -115,6 +121,7 @@ class JsonRpc:
         return False
 
     def _connected(self) -> Connection:
+        """Return the layers that carry a request; the first call builds them."""
         with self._connecting:
             if self._connection is None:
                 imported("web3")
@@ -144,6 +151,7 @@ def _try_to_wait(sleep: Callable[[float], None], seconds: float) -> bool:
 
     It does not if the pause is long and nothing could interrupt it: Ctrl-C reaches the main thread only.
     """
+    # A connection's own `sleep` comes before the thread's way to pause.
     pause = (_pause.get() or sleep) if sleep is time.sleep else sleep
     if pause is time.sleep and seconds > SHORT_WAIT and threading.current_thread() != threading.main_thread():
         return False
@@ -170,19 +178,21 @@ def revert_reason(data: object) -> str | None:
         return None
     try:
         raw = bytes.fromhex(data[data.index("0x") + 2 :])
-        (reason,) = decode(("bytes",), raw[4:]) if raw[:4] == _ERROR_SELECTOR else (None,)
+        if raw[:4] != _ERROR_SELECTOR:
+            return None
+        (reason,) = decode(("bytes",), raw[4:])  # as bytes, since the text may be no valid UTF-8
     except ValueError:
         return None
-    return None if reason is None else str(reason, "utf-8", "replace")
+    return str(reason, "utf-8", "replace")
 
 
 def quantity(value: str) -> int:
-    """Parse a JSON-RPC quantity."""
+    """Return the number in a JSON-RPC quantity, such as "0x1f"."""
     return int(value, 16)
 
 
 def data(value: str) -> bytes:
-    """Parse JSON-RPC data."""
+    """Return the bytes in JSON-RPC data, such as "0x00ff"."""
     return bytes.fromhex(value[2:])
 
 

@@ -1,14 +1,21 @@
-"""One connection to a chain for the many contracts of a node, which all ask for the same newest blocks.
+"""One connection to a chain for all of a node's studies, with a cache of the newest blocks.
+
+Each study reads a contract of its own, but all ask for the same blocks. The *head* is the chain's newest
+block. The *feed* (`BlockFeed`) follows the chain for all of them. From the *embedded* chain, the default one
+that a member's node runs, it gets a stream of blocks, and is *live* while that stream works. A streamed block
+is the usual JSON object, with its bytes under `raw`; if it has transactions, they are whole under `sent`, and
+their logs under `logs`.
 
 Rules:
-- the head is asked for at most once in FRESH_SECONDS, and again after a transaction's receipt has come;
-- while a `BlockFeed` is live, the head is the last block that it has brought, and costs no call. Nor do
-  the logs and transactions that it has brought;
-- an embedded chain is asked once for a contract's code;
-- the blocks between one that is asked for and the head come in one batch: one by one, a reader on a slow link
-  would never catch up. Those that memory has are left out, and the batch's own time does not age the head;
-- a block is told from memory only if a recent head descends from it, so a reorganisation shows soon;
-- a thread waits for another's call only briefly, since that may hang with the chain.
+1. The head is asked for at most once in FRESH_SECONDS, and again after a transaction's receipt has come.
+2. While the feed is live, the head is the last streamed block, and costs no call. Nor do the streamed logs
+   and transactions.
+3. An embedded chain is asked once for a contract's code.
+4. The blocks between one that is asked for and the head come in one batch: one by one, a reader on a slow
+   link would never catch up. Cached ones are left out, and the batch's own time does not age the head.
+5. A block's number is answered from the cache only if a recent head descends from that block, so a
+   reorganisation shows soon.
+6. A thread waits for another's call only briefly, since that may hang with the chain.
 
 To its readers it is an endpoint that lags a little.
 
@@ -28,23 +35,35 @@ from typing import Any, Final
 from ledgerfed.ledger.block_feed import BlockFeed, Polling
 from ledgerfed.ledger.rpc import JsonRpc, quantity
 
-FRESH_SECONDS, RECENT_SECONDS = 0.1, 2.0
-"""The age of a head that is told as the head, and of one whose ancestors are told."""
+FRESH_SECONDS: Final = 0.1
+"""So long a cached head is returned as the head (rule 1)."""
+RECENT_SECONDS: Final = 2.0
+"""So long a cached head vouches for its ancestors (rule 5)."""
 WAIT_SECONDS: Final = 2.0
+"""So long a thread waits for another's call, before it asks by itself (rule 6)."""
 KEPT_BLOCKS: Final = 64
+"""So far below the head, blocks come from the cache. It holds twice as many."""
 KEPT_OF_A_STREAM: Final = 256
-"""A waived window comes at once, and its blocks cost no call."""
-_BY_NUMBER, _RECEIPT = "eth_getBlockByNumber", "eth_getTransactionReceipt"
-_RAW, _CODE = "debug_getRawBlock", "eth_getCode"
-_OF_RANGE: Final = frozenset({"address", "fromBlock", "toBlock"})
+"""The same for an embedded chain. It makes many blocks at once when all members agree to end a wait early."""
+_GET_BLOCK = (
+    "eth_getBlockByNumber"  # its parameters: a number or "latest", and whether transactions are whole
+)
+_GET_RECEIPT = "eth_getTransactionReceipt"
+_GET_RAW_BLOCK = "debug_getRawBlock"
+_GET_CODE = "eth_getCode"
+_RANGE_FILTER_KEYS: Final = frozenset({"address", "fromBlock", "toBlock"})
 _Block = dict[str, Any]
 
 
 class SharedRpc(JsonRpc):
-    """A `JsonRpc` that remembers the newest blocks; for any number of threads.
+    """A JSON-RPC connection that answers from its cache where it can; for any number of threads.
 
-    A chain that `may_feed`, as an embedded one, pushes its blocks once somebody watches. With `polling`, any
-    other is polled for all who watch.
+    Args:
+        url: one or more endpoints of the chain, with commas.
+        clock: returns a monotonic time in seconds.
+        may_feed: the chain is an embedded one, which streams its blocks once somebody calls `watch`.
+        polling: how often the feed polls a chain without a stream. With neither this nor `may_feed` there is
+            no feed, and each reader polls by itself.
     """
 
     def __init__(
@@ -58,82 +77,120 @@ class SharedRpc(JsonRpc):
         super().__init__(url)
         self._feed: BlockFeed | None = None
         if may_feed or polling:
-            head, polling = partial(self._latest, FRESH_SECONDS), polling or Polling()
-            self._feed = BlockFeed(url, self._take, head, polling=polling, has_stream=may_feed, clock=clock)
-        self._room = KEPT_OF_A_STREAM if may_feed else KEPT_BLOCKS
-        self._fed: _Block | None = None
-        self._mined_in = 0
-        self._clock, self._asking, self._keeping = clock, threading.Lock(), threading.Lock()
-        self._head: tuple[float, _Block | None] = -inf, None
-        self._mined_at = self._filled_at = -inf
-        self._blocks: dict[str, _Block] = {}
-        self._code: dict[tuple[object, ...], str] = {}
+            self._feed = BlockFeed(
+                url,
+                take=self._take_streamed_block,
+                head=partial(self._get_head, FRESH_SECONDS),
+                polling=polling or Polling(),
+                has_stream=may_feed,
+                clock=clock,
+            )
+        self._is_embedded = may_feed
+        self._cache_depth = KEPT_OF_A_STREAM if may_feed else KEPT_BLOCKS
+        self._clock = clock
+        self._call_lock = threading.Lock()  # one thread fetches what several want
+        self._cache_lock = threading.Lock()
+        self._blocks: dict[str, _Block] = {}  # by hash, in the order of their arrival
+        self._code: dict[tuple[object, ...], str] = {}  # by the parameters of the call
+        self._streamed_head: _Block | None = None
+        self._polled_head: tuple[float, _Block | None] = -inf, None  # with the time when it was asked for
+        self._receipt_at = -inf  # when the last receipt came; a head from before is stale
+        self._receipt_block = 0  # the highest block that a receipt has named
+        self._filled_at = -inf  # when the last batch of blocks came (rule 4)
 
     @property
     def kept_blocks(self) -> int:  # type: ignore[override]  # nobody sets it
-        """So many blocks are cheaper one by one than by their logs: more, if a stream has brought them."""
-        return max(KEPT_BLOCKS, min(self._room, len(self._blocks)))
+        """So many of the newest blocks are cheaper to read one by one, from the cache, than as a range."""
+        return max(KEPT_BLOCKS, min(self._cache_depth, len(self._blocks)))
 
     def call(self, method: str, *params: object) -> Any:
-        if method == _BY_NUMBER and params == ("latest", False):
-            return self._latest(FRESH_SECONDS)
-        if method == _BY_NUMBER and params[1:] == (False,) and str(params[0]).startswith("0x"):
-            return self._ancestor(quantity(str(params[0]))) or super().call(method, *params)
-        if method == "eth_blockNumber" and (fed := self._fed_head()) is not None:
-            return fed["number"]
-        if (known := self._brought(method, params)) is not None:
-            return known
+        """Return the result of one call, from the cache if the rules allow it, and else from the chain."""
+        if method == _GET_BLOCK and params == ("latest", False):
+            return self._get_head(FRESH_SECONDS)
+        if method == _GET_BLOCK and params[1:] == (False,) and str(params[0]).startswith("0x"):
+            return self._get_ancestor(quantity(str(params[0]))) or super().call(method, *params)
+        if method == "eth_blockNumber" and (head := self._live_head()) is not None:
+            return head["number"]
+        if (cached := self._answer_from_cache(method, params)) is not None:
+            return cached
+
         result = super().call(method, *params)
-        if method == _CODE and self._room == KEPT_OF_A_STREAM and result not in (None, "0x"):
+        if method == _GET_CODE and self._is_embedded and result not in (None, "0x"):  # rule 3
             self._code[params] = result
-        if method == _RECEIPT and result is not None:
-            self._mined_at = self._clock()
+        if method == _GET_RECEIPT and result is not None:
+            # The sender must not get a head from before its own transaction (rule 1).
+            self._receipt_at = self._clock()
             if self._feed is not None:
-                self._mined_in = max(self._mined_in, quantity(result["blockNumber"]))
+                self._receipt_block = max(self._receipt_block, quantity(result["blockNumber"]))
         return result
 
     def batch(self, calls: Sequence[tuple[str, Sequence[object]]]) -> list[Any]:
-        """What the feed has brought costs no call."""
-        head = self._fed_head()
-        if head is not None and all(method == _RAW for method, _ in calls):
+        """Return the results of many calls: from the cache if it has them all, else from the chain."""
+        head = self._live_head()
+        if head is not None and all(method == _GET_RAW_BLOCK for method, _ in calls):
             numbers = [quantity(str(params[0])) for _, params in calls]
-            blocks = [self._down_to(number, head) for number in numbers]
-            if [_number(block) for block in blocks if "raw" in block] == numbers:
+            blocks = [self._walk_back(number, head) for number in numbers]
+            streamed_numbers = [_number_of(block) for block in blocks if "raw" in block]
+            if streamed_numbers == numbers:
                 return [block["raw"] for block in blocks]
-        told = [self._brought(method, params) for method, params in calls]
-        return told if calls and None not in told else super().batch(calls)
+        answers = [self._answer_from_cache(method, params) for method, params in calls]
+        if calls and None not in answers:
+            return answers
+        return super().batch(calls)
 
-    def _brought(self, method: str, params: Sequence[Any]) -> Any:
-        """Return the answer to a question on blocks of the stream, or on known code; None for any other."""
-        asked = params[0] if params else None
-        if method == _CODE:
+    def _answer_from_cache(self, method: str, params: Sequence[Any]) -> Any:
+        """Return a call's result from streamed blocks or cached code (rules 2, 3); None if they lack it."""
+        # The first parameter is a block's number or hash, or for logs a filter.
+        subject = params[0] if params else None
+        if method == _GET_CODE:
             return self._code.get((*params,))
-        if method == _BY_NUMBER and str(asked).startswith("0x") and not params[1]:
-            return next(iter(self._streamed(quantity(str(asked)), quantity(str(asked)))), None)
-        if method == "eth_getLogs" and isinstance(asked, dict) and asked.keys() == _OF_RANGE:
-            blocks = self._streamed(quantity(asked["fromBlock"]), quantity(asked["toBlock"]))
-            is_whole = blocks and all("logs" in one or not one["transactions"] for one in blocks)
-            return [log for one in blocks for log in _logs_of(asked["address"], one)] if is_whole else None
-        block = self._blocks.get(str(asked.get("blockHash") if isinstance(asked, dict) else asked), {})
+
+        # Questions by number are about the branch of the live head.
+        if method == _GET_BLOCK and str(subject).startswith("0x") and not params[1]:
+            number = quantity(str(subject))
+            blocks = self._list_streamed_blocks(number, number)
+            return blocks[0] if blocks else None
+        if method == "eth_getLogs" and isinstance(subject, dict) and subject.keys() == _RANGE_FILTER_KEYS:
+            blocks = self._list_streamed_blocks(quantity(subject["fromBlock"]), quantity(subject["toBlock"]))
+            lacks_logs = any("logs" not in block and block["transactions"] for block in blocks)
+            if not blocks or lacks_logs:
+                return None
+            return [log for block in blocks for log in _select_logs(subject["address"], block)]
+
+        # Questions by hash need a streamed block with transactions, of any branch.
+        block_hash = subject.get("blockHash") if isinstance(subject, dict) else subject
+        block = self._blocks.get(str(block_hash), {})
         if "logs" not in block:
             return None
-        if method == "eth_getLogs" and isinstance(asked, dict) and asked.keys() == {"blockHash", "address"}:
-            return _logs_of(asked["address"], block)
+        if (
+            method == "eth_getLogs"
+            and isinstance(subject, dict)
+            and subject.keys() == {"blockHash", "address"}
+        ):
+            return _select_logs(subject["address"], block)
         if method == "eth_getTransactionByBlockHashAndIndex":
-            return next((one for one in block["sent"] if one["transactionIndex"] == params[1]), None)
+            for transaction in block["sent"]:
+                if transaction["transactionIndex"] == params[1]:
+                    return transaction
         if method == "eth_getBlockByHash":
-            return block | {"transactions": block["sent"]} if params[1] else block
+            wants_whole_transactions = params[1]
+            return block | {"transactions": block["sent"]} if wants_whole_transactions else block
         return None
 
-    def _streamed(self, first: int, last: int) -> list[_Block]:
-        """Return these ancestors of a live feed's head, oldest first; none unless memory has them all."""
-        head = self._fed_head()
-        if head is None or not first <= last <= _number(head):
+    def _list_streamed_blocks(self, first: int, last: int) -> list[_Block]:
+        """Return the blocks `first` to `last` of the live head's branch; none unless all are cached."""
+        head = self._live_head()
+        if head is None or not first <= last <= _number_of(head):
             return []
-        blocks = [self._down_to(last, head)]
-        while _number(blocks[-1]) > first and (parent := self._blocks.get(str(blocks[-1]["parentHash"]))):
+        blocks = [self._walk_back(last, head)]  # the newest first, until they are reversed
+        while _number_of(blocks[-1]) > first:
+            parent = self._blocks.get(str(blocks[-1]["parentHash"]))
+            if not parent:
+                break
             blocks.append(parent)
-        return blocks[::-1] if (_number(blocks[-1]), _number(blocks[0])) == (first, last) else []
+        blocks.reverse()
+        is_complete = (_number_of(blocks[0]), _number_of(blocks[-1])) == (first, last)
+        return blocks if is_complete else []
 
     def close_feed(self) -> None:
         """Stop following the chain; calls still work."""
@@ -141,87 +198,102 @@ class SharedRpc(JsonRpc):
             self._feed.close()
 
     def watch(self, seen: int, due: int, wake: Callable[[], None], *, is_idle: bool = False) -> bool:
+        """Call `wake` once: at block `due`, or at an earlier one after block `seen` that has transactions.
+
+        For a caller that `is_idle`, the call may come up to a block late. Return False if there is no feed,
+        or it is closed, so that the caller must poll.
+        """
         return self._feed is not None and self._feed.watch(seen, due, wake, is_idle=is_idle)
 
-    def _take(self, block: _Block) -> None:
-        self._keep(block)
-        self._fed = block
+    def _take_streamed_block(self, block: _Block) -> None:
+        self._cache_block(block)
+        self._streamed_head = block
 
-    def _fed_head(self) -> _Block | None:
-        """Return the head if the feed knows it; a receipt may have overtaken the feed."""
-        head = self._fed if self._feed is not None and self._feed.is_live else None
-        return head if head is not None and _number(head) >= self._mined_in else None
+    def _live_head(self) -> _Block | None:
+        """Return the last streamed block; None if the feed is not live, or a receipt has overtaken it."""
+        head = self._streamed_head if self._feed is not None and self._feed.is_live else None
+        return head if head is not None and _number_of(head) >= self._receipt_block else None
 
-    def _latest(self, age: float) -> _Block | None:
-        """Return a head that was asked for less than `age` seconds ago, or that the feed knows."""
-        if (fed := self._fed_head()) is not None:
-            return fed
-        since = max(self._clock() - age, self._mined_at)
-        if self._head[0] <= since:
-            with self._one_at_a_time():
-                if self._head[0] <= since:
-                    asked, head = self._clock(), super().call(_BY_NUMBER, "latest", False)
-                    if not self._keep(head):
+    def _get_head(self, max_age: float) -> _Block | None:
+        """Return the live head, or one that was asked for in the last `max_age` seconds (rules 1 and 2)."""
+        if (live_head := self._live_head()) is not None:
+            return live_head
+        stale_until = max(self._clock() - max_age, self._receipt_at)
+        asked_at, _ = self._polled_head
+        if asked_at <= stale_until:
+            with self._wait_for_turn():
+                asked_at, _ = self._polled_head  # another thread may have asked meanwhile
+                if asked_at <= stale_until:
+                    asked_at = self._clock()
+                    new_head = super().call(_GET_BLOCK, "latest", False)
+                    if not self._cache_block(new_head):
                         return None
-                    self._head = asked, head
-        return self._head[1]
+                    self._polled_head = asked_at, new_head
+        _, head = self._polled_head
+        return head
 
-    def _ancestor(self, number: int) -> _Block | None:
-        """Return one of the head's kept ancestors; None for any other, or while branches change."""
+    def _get_ancestor(self, number: int) -> _Block | None:
+        """Return the block of this number below a recent head, and fetch those between (rules 4 and 5).
+
+        Return None if it is above the head or too far below, or while the chain changes branch.
+        """
         is_catching_up = self._clock() - self._filled_at < RECENT_SECONDS
-        head = self._latest(inf if is_catching_up else RECENT_SECONDS)
-        if head is None or not 0 <= _number(head) - number <= self._room:
+        head = self._get_head(inf if is_catching_up else RECENT_SECONDS)
+        if head is None or not 0 <= _number_of(head) - number <= self._cache_depth:
             return None
-        if _number(self._down_to(number, head)) != number:
-            with self._one_at_a_time():
-                with self._keeping:
-                    kept = {_number(block) for block in self._blocks.values()}
-                self._fill_gap(number, head, without=kept)
+        if _number_of(self._walk_back(number, head)) != number:
+            with self._wait_for_turn():
+                with self._cache_lock:
+                    cached_numbers = {_number_of(block) for block in self._blocks.values()}
+                self._fill_gap(number, head, without=cached_numbers)
                 self._fill_gap(number, head)  # a gap remains if kept blocks are of another branch
-        oldest = self._down_to(number, head)
-        return oldest if _number(oldest) == number else None
+        oldest = self._walk_back(number, head)
+        return oldest if _number_of(oldest) == number else None
 
     def _fill_gap(self, number: int, head: _Block, without: Container[int] = ()) -> None:
-        """Fetch the blocks from this number up to the oldest one that memory links to the head."""
-        gap = range(number, _number(self._down_to(number, head)))
-        if calls := [(_BY_NUMBER, (hex(height), False)) for height in gap if height not in without]:
+        """Fetch the blocks from `number` up to those that the cache links to the head, except `without`."""
+        gap = range(number, _number_of(self._walk_back(number, head)))
+        if calls := [(_GET_BLOCK, (hex(height), False)) for height in gap if height not in without]:
             for block in self.batch(calls):
-                self._keep(block)
+                self._cache_block(block)
             self._filled_at = self._clock()
 
-    def _down_to(self, number: int, block: _Block) -> _Block:
-        """Return the oldest ancestor of a block that memory has with all between, down to this number."""
-        for height in range(_number(block) - 1, number - 1, -1):
+    def _walk_back(self, number: int, block: _Block) -> _Block:
+        """Follow cached parents from `block` down to height `number`; return the oldest that is reached."""
+        for height in range(_number_of(block) - 1, number - 1, -1):
             parent = self._blocks.get(str(block.get("parentHash")))
-            if parent is None or _number(parent) != height:
+            if parent is None or _number_of(parent) != height:
                 break
             block = parent
         return block
 
-    def _keep(self, block: object) -> bool:
-        """Remember a block; return False if the endpoint has told none."""
+    def _cache_block(self, block: object) -> bool:
+        """Add a block, and drop the earliest if the cache is full; return False if `block` is none."""
         if not isinstance(block, dict):
             return False
-        with self._keeping:
-            name = str(block.get("hash"))
-            self._blocks[name] = self._blocks.get(name, {}) | block  # the stream tells more than a call
-            if len(self._blocks) > 2 * self._room:
+        with self._cache_lock:
+            block_hash = str(block.get("hash"))
+            # Merged, since a streamed block has more keys than one from a call.
+            self._blocks[block_hash] = self._blocks.get(block_hash, {}) | block
+            if len(self._blocks) > 2 * self._cache_depth:
                 del self._blocks[next(iter(self._blocks))]
         return True
 
     @contextmanager
-    def _one_at_a_time(self) -> Iterator[None]:
-        is_held = self._asking.acquire(timeout=WAIT_SECONDS)
+    def _wait_for_turn(self) -> Iterator[None]:
+        """Let one thread ask the chain at a time, but go on anyway after WAIT_SECONDS (rule 6)."""
+        is_held = self._call_lock.acquire(timeout=WAIT_SECONDS)
         try:
             yield
         finally:
             if is_held:
-                self._asking.release()
+                self._call_lock.release()
 
 
-def _logs_of(address: str, block: _Block) -> list[Any]:
+def _select_logs(address: str, block: _Block) -> list[Any]:
+    """Return the logs that the contract at `address` has written in a streamed block."""
     return [log for log in block.get("logs", ()) if log["address"].lower() == address.lower()]
 
 
-def _number(block: _Block) -> int:
+def _number_of(block: _Block) -> int:
     return quantity(block["number"])

@@ -21,7 +21,7 @@ from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.replay.certificates import signatures_of
 
 TRANSACTION_GAS_CAP = 1 << 24
-"""The highest gas limit of a transaction since Osaka (EIP-7825)."""
+"""The highest gas limit of a transaction since Ethereum's Osaka upgrade (EIP-7825)."""
 _FITS_ANY_BLOCK = 1_000_000
 """Up to so much gas, the chain is not asked for the gas limit of its blocks."""
 _CANNOT_PAY = ("insufficient funds", "upfront cost exceeds", "insufficientfunds")  # geth, Besu, Nethermind
@@ -107,7 +107,7 @@ def estimate_gas(
 ) -> int:
     """Return the gas limit for a call: the estimate and a quarter, as far as the chain allows that.
 
-    The estimate is for the pending block, because windows are block numbers: a call may be valid in the next
+    The estimate is for the pending block, since deadlines are block numbers: a call may be valid in the next
     block and not in this one. For a transaction that already waits use the latest block, since the pending
     one includes it.
     Raises:
@@ -201,7 +201,7 @@ def _look_up(rpc: JsonRpc, method: str, tx_hash: bytes) -> Any:
     try:
         return rpc.call(method, to_hex(tx_hash))
     except RpcError as error:
-        if error.indexing:
+        if error.indexing:  # geth, while it builds its index of transactions
             raise NotIndexedError(f"{rpc.shown} still indexes transactions; try again later") from error
         raise
 

@@ -135,7 +135,7 @@ def read_views(
 
 def state_of(values: tuple[Any, ...], contract: Contract) -> LedgerState:
     """Return what the view `state` answered."""
-    if not contract.fair_turns:
+    if not contract.fair_turns:  # so it is version 1 of the contract
         # Version 1 has two more fields after `end`, for it counts the seal's leaves, and lacks `suspended`.
         values = (*values[:3], *values[5:-1], 0, values[-1])
     state = LedgerState(*values)
@@ -143,7 +143,7 @@ def state_of(values: tuple[Any, ...], contract: Contract) -> LedgerState:
 
 
 def read_code(rpc: JsonRpc, federation: Federation) -> bytes:
-    """Return the contract's code on the chain, immutables included."""
+    """Return the contract's code on the chain, with the constants that its deployment has fixed."""
     return data(rpc.call("eth_getCode", to_hex(federation.contract), "latest"))
 
 
