@@ -1,16 +1,17 @@
 """Follows one contract on one chain, and keeps the index up to date through forks too.
 
 The *index* is the database behind the REST API and the dashboard: block headers, the contract's events, and
-the *projections*, rows of rounds and reputations that are derived from them. Its *checkpoint* is the last
-indexed block. The chain's *head* is its newest block, and a *final* block is one that no fork should replace.
+the *projections*, rows of rounds and reputations that are derived from them. The chain's *head* is its
+newest block, and a *final* block is one that no fork should replace. The index's *checkpoint* names the last
+indexed block, the newest final one (`finalized`), and the head as it was last seen.
 
 Rules:
-1. Up to `projector.BATCH` blocks are written in one database transaction: headers, events, projections and
+1. A batch of blocks is written in one database transaction: their headers, events, projections and the
    checkpoint together or not at all. So wherever the observer is stopped, a new start leads to the same rows.
 2. Final blocks are read in ranges, and most empty ones among them are not stored. Any other block is written
    only after its parent.
 3. When the chain has changed branch, the index goes back to the common ancestor. It keeps the removed blocks,
-   marked as not *canonical* (threat C1). An older head of the same branch is only an endpoint that lags.
+   marked as not *canonical*. An older head of the same branch is only an endpoint that lags.
 4. A fork deeper than MAX_REORG, or below a final block, is never followed: the observer stops and reports it.
    A `movable` chain, which members can move to another host, may lose any block after its last final
    certificate.
@@ -80,11 +81,11 @@ class Observer:
         head: the number of the newest block seen; -1 before the first poll.
     """
 
-    _store: Store
-    _source: LedgerReader
-    _record: FederationRecord
-    _finality: Finality
-    _movable: bool = False
+    _store: Store  # the database, the documents by hash (`blobs`), and a cache of replayed `states`
+    _source: LedgerReader  # reads the chain
+    _record: FederationRecord  # the federation's row in the database, with the block of its deployment
+    _finality: Finality  # says which blocks are final: by their depth, or by a tag of the chain's
+    _movable: bool = False  # rule 4
     last_look: float | None = field(default=None, init=False)
     last_error: str | None = field(default=None, init=False)
     head: int = field(default=-1, init=False)
@@ -126,7 +127,7 @@ class Observer:
         """Add the rows from those documents of certified rounds that have arrived; no chain is asked."""
         with self._store.database.read() as connection:
             after = 0 if lacks_documents(connection, self._record.id) else None
-        while after is not None:
+        while after is not None:  # a batch of rounds at a time; `after` is the last round of the one before
             with self._store.database.write() as connection:
                 chain_log.hold_federation(connection, self._record.id)
                 state = self._read_state(connection, chain_log.checkpoint(connection, self._record.id))
@@ -142,10 +143,8 @@ class Observer:
                 continue
             except (BranchError, VerificationError) as error:
                 with self._store.database.read() as connection:
-                    earlier_count, event_count = (
-                        event_count,
-                        chain_log.count_events(connection, self._record.id),
-                    )
+                    earlier_count = event_count
+                    event_count = chain_log.count_events(connection, self._record.id)
                 has_progressed = event_count != earlier_count
                 failures = 1 if has_progressed else failures + 1
                 if failures == ATTEMPTS:
@@ -231,9 +230,8 @@ class Observer:
         ancestor = self._find_common_ancestor(checkpoint, head)
         if ancestor.hash == checkpoint.hash:
             return checkpoint
-        moved = Checkpoint(
-            ancestor.number, ancestor.hash, min(checkpoint.finalized, ancestor.number), head.number
-        )
+        finalized = min(checkpoint.finalized, ancestor.number)
+        moved = Checkpoint(ancestor.number, ancestor.hash, finalized, head.number)
         with self._store.database.write() as connection:
             self._require_unmoved(connection, checkpoint)
             chain_log.orphan_blocks(connection, self._record.id, ancestor.number)
@@ -281,11 +279,13 @@ class Observer:
             # A fork has taken blocks back. Each of their heights gets its new block, even an empty one.
             last = head if highest_stored >= head.number else header_at(self._source, highest_stored)
             stages.append((last, -1))
+        # No fork is followed below a final block, or deeper than MAX_REORG, so no empty one is needed there.
         stages.append((head, max(final, head.number - MAX_REORG - 1)))
 
         for last, settled in stages:
             number = self._record.first_block - 1 if checkpoint is None else checkpoint.number
             parent = None if checkpoint is None else checkpoint.hash
+            # The last argument is called whenever an answer may have left out events (rule 5).
             for blocks in blocks_after(
                 self._source, number, parent, last, settled, self._forget_confirmation
             ):
@@ -324,6 +324,7 @@ class Observer:
             chain_log.add_blocks(connection, self._record.id, blocks[:accepted])
             projector.write_rounds(connection, self._record, state, changed_rounds)
             chain_log.set_checkpoint(connection, self._record.id, moved)
+        # Cached as the state after the last block, so that the next batch need not replay all events.
         self._store.states.keep(self._record, state.seen(last.number, last.hash))
         if trouble is not None:
             raise trouble
@@ -374,7 +375,8 @@ def observe(
 ) -> Observer:
     """Return the observer of a federation whose contract was deployed in block `first_block`.
 
-    The embedded chain is `movable`: when it moves to another member, it may lose blocks that were final.
+    The embedded chain, which one member's node runs, is `movable`: when it moves to another member, it may
+    lose blocks that were final.
     """
     with store.database.write() as connection:
         record = chain_log.register_federation(connection, federation, first_block, source.contract)
@@ -384,7 +386,7 @@ def observe(
 def check_index(store: Store, record: FederationRecord) -> tuple[str, ...]:
     """Return the names of the projected rows that do not follow from the stored events; change nothing.
 
-    A row that was edited, added or deleted is named by table and key (threat P2), and so are blocks that were
+    A row that was edited, added or deleted is named by table and key, and so are blocks that were
     taken from the canonical ones, whose events are not seen. VerificationError: an event was removed or
     changed.
     """

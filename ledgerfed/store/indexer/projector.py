@@ -126,10 +126,10 @@ def _make_round_row(trace: RoundTrace, base_model: bytes, end: int, transcript: 
         trace.opened_in,
         end,
         transcript,
-        root=sealed.root if sealed else None,
-        n=sealed.n if sealed else None,
+        root=sealed.root if sealed else None,  # the Merkle root of the members' commitments to updates
+        n=sealed.n if sealed else None,  # their number
         sealed_block=sealed.at.block_number if sealed else None,
-        forced=len(trace.forced),
+        forced=len(trace.forced),  # commitments that the seal left out, and that members added themselves
         score_root=scored.root if scored else None,
         scored_block=scored.at.block_number if scored else None,
         manifest=certified.manifest if certified else None,
@@ -138,5 +138,5 @@ def _make_round_row(trace: RoundTrace, base_model: bytes, end: int, transcript: 
         ended_block=ended.at.block_number if ended else None,
         aborted_in=ended.phase if isinstance(ended, Aborted) else None,
         epoch=trace.epoch.number,
-        attempt=trace.attempt,
+        attempt=trace.attempt,  # how many proofs of faults have given the round more time to be certified
     )

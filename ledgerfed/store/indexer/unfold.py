@@ -59,7 +59,7 @@ def unfold_round(
 
     this_round = (state.federation, certified.number)
     commitments = {item.index: item.commitment for item in evidence.commitments}
-    score_root = build_tree(commitments, state.depth).root
+    score_root = build_tree(commitments, state.depth).root  # of the validators' commitments to their scores
     transcript = _replay_transcript(certified.manifest, manifest, evidence, state.depth)
     contradictions = []
     if (manifest.federation, manifest.round) != this_round or manifest.base_model != certified.base_model:
@@ -93,7 +93,7 @@ def _replay_transcript(
     """
     root = build_tree({item.index: item.leaf for item in evidence.leaves}, depth).root
     certificate = Certify(manifest.round, manifest_hash, manifest.model, manifest.reputation_root)
-    transcript = evidence.opened_at
+    transcript = evidence.opened_at  # as the seal found it; `history` has the state changes after the seal
     for step in (Seal(evidence.round, root, len(evidence.leaves)), *evidence.history, certificate):
         transcript = step.after(transcript)
     return transcript
