@@ -28,6 +28,10 @@ _EVENTS_IN_A_BIN: Final = 5
 _MOST_SPLIT: Final = 20
 _NEGLIGIBLE: Final = ONE >> 11
 _FEW: Final = 10
+_DOUBT_DIVISOR: Final = 64
+"""Scales the doubts about a test and a median to that about a curve, so that one `_NEGLIGIBLE` serves all:
+a cell near a median is split while it is wider than 1/32 of its end. It decides which sums are asked, so
+the replay of stored studies depends on it."""
 
 
 class LifeTableCounts(NamedTuple):
@@ -191,7 +195,7 @@ def _doubts(cells: Sequence[Cell]) -> list[int]:
     """Return for each cell how far the order of its rows can move a curve, a test and a median."""
     risk_sets = zip(*(at_risk(cells, group) for group in range(len(cells[0].groups))), strict=True)
     all_events = sum(fates.totals[0] for cell in cells for fates in cell.groups)
-    survival, found = [ONE] * len(cells[0].groups), []
+    survival, doubts = [ONE] * len(cells[0].groups), []
     for cell, rows in zip(cells, risk_sets, strict=True):
         of_curves = of_medians = 0
         for group, (own, n) in enumerate(zip(cell.groups, rows, strict=True)):
@@ -201,9 +205,10 @@ def _doubts(cells: Sequence[Cell]) -> list[int]:
                 before * own.events * (own.censored + own.entries) // max(_FEW, n - own.censored) ** 2
             )
             if own.events and 4 * before > ONE and 4 * survival[group] < 3 * ONE:
-                of_medians = ONE * (cell.end - cell.start) // (64 * max(1, cell.end))
+                of_medians = ONE * (cell.end - cell.start) // (_DOUBT_DIVISOR * max(1, cell.end))
         events = sum(own.events for own in cell.groups)
         others = cell.within - 1 + sum(own.entries for own in cell.groups)
-        of_tests = ONE * events * others // (64 * max(_FEW, sum(rows)) * max(1, isqrt(all_events)))
-        found.append(of_curves + of_tests + of_medians)
-    return found
+        test_scale = max(_FEW, sum(rows)) * max(1, isqrt(all_events))
+        of_tests = ONE * events * others // (_DOUBT_DIVISOR * test_scale)
+        doubts.append(of_curves + of_tests + of_medians)
+    return doubts
