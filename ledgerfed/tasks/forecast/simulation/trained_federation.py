@@ -587,6 +587,7 @@ class Simulation:
 
     @property
     def tested_rows(self) -> int:
+        """How many of the newest rows a comparison tests on by default."""
         return most_tested(self._table.panels, self.h)
 
     def _without(self, rows: int) -> Played:

@@ -16,7 +16,8 @@ Two kinds of gap get special treatment:
 - an *observed covariate*, such as a sensor, is known only up to the present, and is 0 in the design where it
   has no reading. If such *blind* rows would spoil the fit, they are left out.
 
-Shapes: T rows in the series, n of them that count, d columns.
+A design keeps all T rows of the series, with regressors `X` [T, d] and targets `y`. Its mask `rows` marks the
+n that count, `sample()` returns those, and `where_standing` narrows them to the rows with certain readings.
 """
 
 from __future__ import annotations
@@ -178,10 +179,11 @@ def _build_designs(
 ) -> tuple[Design, Design]:
     """Return a panel's regression rows, and the same with stand-ins as the targets of closed times."""
     whole = bridged_design(panel, basis, scale)  # it has stand-ins for missing lags, but not for targets
+    # A basis with `ahead` forecasts any row up to a day ahead directly, and not one row after the other.
     keeps_real_targets = basis.ahead or (panel.frequency.within_day and not sent)
     if keeps_real_targets:
         return whole, whole
-    filled_panel = without_breaks(panel, seen)
+    filled_panel = without_breaks(panel, seen)  # with stand-ins at its closed times
     if filled_panel is panel:  # it is never closed
         return whole, whole
     return whole, _repeat_covariates(with_targets(whole, filled_panel, scale), whole)
@@ -208,6 +210,7 @@ def _blind_rows_spoil(train: Design) -> bool:
     It matters if a least squares fit to the informed rows errs BLIND times as much on the blind ones.
     """
     informed = train.where_standing(_covariates_with_readings(train)).rows[train.rows]
+    # An update needs SAMPLES_PER_COLUMN rows for each column, or validators reject it.
     if informed.all() or informed.sum() < SAMPLES_PER_COLUMN * train.basis.width:
         return False
     X, y = train.sample()
@@ -235,7 +238,7 @@ def fit_local(prepared: PreparedSeries, family: Family) -> LocalModel:
     """
     rows, season = prepared.train, np.zeros(len(prepared.train.y))
     has_yearly_waves = VARIATION in rows.basis.calendar  # this column accompanies them
-    sends_predictions = family.exchange_weight < 1
+    sends_predictions = family.exchange_weight < 1  # at 1, its update is made from the real targets
     if has_yearly_waves and sends_predictions:
         rows, season = _remove_yearly_waves(rows)
     fitted = family.fit(rows)

@@ -1,9 +1,17 @@
-"""Adds modalities with a source of their own to a member's series, as observed covariates.
+"""Adds the features of a member's modalities to its series, as covariates for forecasting.
+
+A *panel* is one series on a regular time grid, with its covariates. A *modality* is a further source with a
+table and times of its own, such as a sensor's log or images. It takes three steps:
+
+1. `read_tables` reads each modality's table.
+2. `settle_all` fixes each one's *encoding*: which encoder turns it into features, with which settings. The
+   founder does that once, and all members then use the same.
+3. `with_modalities` asks the encoder for the features of each *case*, a *unit* (here a series) at a time.
 
 Rules:
-- a row of a series stands for a period of the calendar (`tables.period_bounds`), mostly the step that begins
-  at its time. Its features are made of what is known when that period ends, as its target is; forecasts use
-  them from the next row on. The default window is that period, however long the month or the day is;
+- a row of a series stands for a period of the calendar, mostly the step that begins at its time. Its features
+  are made of what is known when that period ends, as its target is; forecasts use them from the next row on.
+  The default window is that period, however long the month or the day is;
 - times with a zone are compared as instants; a table without one is on the series' local clock;
 - a table without the column of the series' names applies to all series; one with some of several key columns
   to those that agree in these;
@@ -46,19 +54,27 @@ if TYPE_CHECKING:
     import pandas as pd
 
 STATISTICS: Final = ("mean", "last")
+"""What is computed of a window of readings or events by default."""
 EMBEDDING: Final = 8
-"""Each feature is tested at several lags, so forecasts take fewer than risk models."""
+"""The default number of an image's features. Each is tested at several lags, so risk models take more."""
 _EVERY_SERIES: Final = "all series"
+"""The unit of a modality's rows if its table names no series."""
 _BEFORE_END: Final = 1e-3
 """Seconds: a reading at the very end of a step belongs to the next."""
 _USUAL: Final = Columns()
+"""The default names of the columns: `unique_id` for the series, and `ds` for the time."""
 Chosen = Mapping[str, Mapping[str, Any]]
 """The settings that a user has chosen, by modality; `encoder` names the encoder."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Added:
-    """Panels with the features of modalities; `notes` say what of these was not used."""
+    """The result of `with_modalities`.
+
+    Attributes:
+        panels: the series, with the modalities' features among their covariates.
+        notes: sentences for the user, such as what of a modality was not used.
+    """
 
     panels: tuple[Panel, ...]
     notes: tuple[str, ...]
@@ -79,31 +95,39 @@ def read_tables(data: Mapping[str, Data], names: Columns = _USUAL) -> dict[str, 
         raise InvalidValueError(
             f"{taken[0]!r} names columns of the target's table; call the modality otherwise"
         )
-    return {name: _read(name, table, names) for name, table in data.items()}
+    return {name: _read_table(name, table, names) for name, table in data.items()}
 
 
-def _read(name: str, data: Data, names: Columns) -> ModalityTable:
-    ids = names.series, _USUAL.series, *names.keys
-    source = open_source(name, data, ids, names.time)
-    dates = [column for column, cells in source.frame.items() if cells.dtype.kind == "M"]
-    fallback = dates[0] if len(dates) == 1 else names.time
+def _read_table(name: str, data: Data, names: Columns) -> ModalityTable:
+    """Return one modality's table, with a series and a time for each row."""
+    id_columns = names.series, _USUAL.series, *names.keys
+    source = open_source(name, data, id_columns, names.time)
+
+    # The times are under the name that the target's table has, or under `ds`, or in the only column of dates.
+    date_columns = [column for column, cells in source.frame.items() if cells.dtype.kind == "M"]
+    fallback = date_columns[0] if len(date_columns) == 1 else names.time
     time = source.find(names.time) or source.find(_USUAL.time) or fallback
     if time != names.time and source.find(time):
-        source = open_source(name, data, ids, time)
-    series = source.find(ids[0]) or source.find(ids[1])
+        source = open_source(name, data, id_columns, time)
+
+    # The series are named in one column, or by the key columns that the table has, or not at all.
+    series = source.find(names.series) or source.find(_USUAL.series)
     frame, notes = source.frame, source.notes
-    if any(keys := [source.find(key) for key in names.keys]) and not source.find(ids[0]):
+    keys = [source.find(key) for key in names.keys]
+    if any(keys) and not source.find(names.series):
         units = row_names([frame[key].tolist() if key else None for key in keys])
-        series = ids[0]
-        frame = frame.drop(columns=[key for key in keys if key]).assign(**{ids[0]: units})
+        series = names.series
+        frame = frame.drop(columns=[key for key in keys if key]).assign(**{series: units})
     if series is None:
-        series = ids[0]
-        frame = frame.assign(**{ids[0]: _EVERY_SERIES})
-        notes += (f"{source.origin} has no column {ids[0]!r}, so it applies to all series",)
+        series = names.series
+        frame = frame.assign(**{series: _EVERY_SERIES})
+        notes += (f"{source.origin} has no column {series!r}, so it applies to all series",)
+
+    # `origin` is what messages call the table: the user's file, and not the frame that was made of it.
     table = read_modality(source.origin, frame, id_col=series, time_col=time)
-    said = (note.replace(table.origin, source.origin) for note in table.notes)
+    table_notes = (note.replace(table.origin, source.origin) for note in table.notes)
     return replace(
-        table, origin=source.origin, folder=source.folder, notes=(*notes, *said), doubts=source.doubts
+        table, origin=source.origin, folder=source.folder, notes=(*notes, *table_notes), doubts=source.doubts
     )
 
 
@@ -114,16 +138,18 @@ def continued(table: ModalityTable, newer: ModalityTable) -> ModalityTable:
     """
     import pandas as pd
 
-    def kind(one: ModalityTable) -> tuple[object, ...]:
-        return one.clock, one.zoned, _EVERY_SERIES in one.units
+    def kind(part: ModalityTable) -> tuple[object, ...]:
+        return part.clock, part.zoned, _EVERY_SERIES in part.units
 
     if kind(table) != kind(newer):
         raise InvalidValueError(
             f"{newer.origin} names series or times otherwise than the earlier rows; write them alike"
         )
-    keys = [pd.MultiIndex.from_arrays([one.units, one.times]) for one in (table, newer)]
-    older = table[~keys[0].isin(keys[1])]
-    frame = older.frame if older.folder == newer.folder else older.frame.apply(_located, folder=older.folder)
+    old_keys, new_keys = (pd.MultiIndex.from_arrays([part.units, part.times]) for part in (table, newer))
+    older = table[~old_keys.isin(new_keys)]
+    frame = older.frame
+    if older.folder != newer.folder:  # relative paths of recordings and images will start at the newer one
+        frame = frame.apply(_make_paths_absolute, folder=older.folder)
     return replace(
         newer,
         frame=pd.concat([frame, newer.frame], ignore_index=True),
@@ -132,8 +158,9 @@ def continued(table: ModalityTable, newer: ModalityTable) -> ModalityTable:
     )
 
 
-def _located(cells: pd.Series, folder: Path) -> pd.Series:
+def _make_paths_absolute(cells: pd.Series, folder: Path) -> pd.Series:
     """Return a column with absolute paths where its cells name files in a folder."""
+    # Numbers and dates name no file. A WFDB recording is named without the ending of its header, `.hea`.
     texts = () if cells.dtype.kind in "biufM" else cells.dropna().unique()
     files = (cell for cell in texts if any(isfile(folder / f"{cell}{suffix}") for suffix in ("", ".hea")))
     return cells.replace({cell: str((folder / str(cell)).absolute()) for cell in files})
@@ -159,7 +186,8 @@ def settle_all(
             )
     timed = {name: table for name, table in tables.items() if table.clock is not Clock.NONE}
     return tuple(
-        _settled(name, table, chosen.get(name, {}), Frequency.of(step)) for name, table in timed.items()
+        _settle_encoding(name, table, chosen.get(name, {}), Frequency.of(step))
+        for name, table in timed.items()
     )
 
 
@@ -168,12 +196,15 @@ def settle_described(
 ) -> tuple[Encoding, list[str]]:
     """Return the encoding and the features of a modality that has no table; raises as `settle_all`."""
     table = described_table(name, chosen, _clock(frequency))
-    encoding = _settled(name, table, chosen, frequency)
-    found = encode(encoding, table, Cases(table.units, table.times, table.clock))
-    return encoding, [feature.name for feature in found.features]
+    encoding = _settle_encoding(name, table, chosen, frequency)
+    encoded = encode(encoding, table, Cases(table.units, table.times, table.clock))
+    return encoding, [feature.name for feature in encoded.features]
 
 
-def _settled(name: str, table: ModalityTable, chosen: Mapping[str, Any], frequency: Frequency) -> Encoding:
+def _settle_encoding(
+    name: str, table: ModalityTable, chosen: Mapping[str, Any], frequency: Frequency
+) -> Encoding:
+    """Return a modality's encoding: the `chosen` settings, over defaults that suit forecasts."""
     if table.clock is not _clock(frequency):
         have, give = "numbers", "dates, such as 2026-01-31 14:00"
         if frequency.rule is Rule.STEPS:
@@ -186,8 +217,10 @@ def _settled(name: str, table: ModalityTable, chosen: Mapping[str, Any], frequen
         "bands": {"mfcc": 0},
         "image": {"width": EMBEDDING},
     }
-    found = settle(name, table, chosen)
-    return settle(name, table, {**suited[found.encoder], **chosen}) if found.encoder in suited else found
+    encoding = settle(name, table, chosen)  # it finds the encoder, on which the defaults depend
+    if encoding.encoder not in suited:
+        return encoding
+    return settle(name, table, {**suited[encoding.encoder], **chosen})
 
 
 def static_notes(tables: Mapping[str, ModalityTable], time: str) -> list[str]:
@@ -210,7 +243,9 @@ def with_modalities(
 ) -> Added:
     """Return the panels with the features of those `encodings` that have a table.
 
-    `zone` names the local clock of series that have none of their own, such as those of dates.
+    `zone` names the local clock of series that have none of their own, such as those of dates. `work` has the
+    cache of encoded features.
+
     Raises:
         InvalidValueError: a table's names or times do not go with those of the series, or it cannot be used.
         ConfigurationError: this machine has other weights than an encoding pins.
@@ -218,43 +253,59 @@ def with_modalities(
     notes: list[str] = []
     for encoding in encodings:
         if encoding.name in tables:
-            names, values, said = _features(panels, encoding, tables[encoding.name], work, zone)
+            names, values, feature_notes = _compute_features(
+                panels, encoding, tables[encoding.name], work, zone
+            )
             panels = [
                 with_readings(panel, encoding.name, names, readings)
                 for panel, readings in zip(panels, values, strict=True)
             ]
-            notes += said
+            notes += feature_notes
     return Added(tuple(panels), tuple(notes))
 
 
-def _features(
+def _compute_features(
     panels: Sequence[Panel], encoding: Encoding, table: ModalityTable, work: Work, zone: str | None
 ) -> tuple[list[str], list[Floats], list[str]]:
     """Return the names of a modality's features, their values [T, features] for each panel, and notes."""
+    # Lay all panels' rows end to end, each with the end and the length of its period, and its unit.
     frequency = panels[0].frequency
-    rows = [len(panel) for panel in panels]
-    clocks = [panel.zone or (Zone.named(zone) if zone else None) for panel in panels]
-    bounds = [_bounds(p, clock if table.zoned else None) for p, clock in zip(panels, clocks, strict=True)]
-    ends, lengths = np.concatenate([b[1:] for b in bounds]), np.concatenate([np.diff(b) for b in bounds])
-    units, owners = np.unique(_units(panels, table), return_inverse=True)
-    owners = np.repeat(owners, rows)
-    first, places = _distinct_rows(owners, ends, np.where(lengths > 0, lengths, frequency.period))
+    row_counts = [len(panel) for panel in panels]
+    zones = [panel.zone or (Zone.named(zone) if zone else None) for panel in panels]
+    bounds = [
+        _period_bounds(panel, panel_zone if table.zoned else None)
+        for panel, panel_zone in zip(panels, zones, strict=True)
+    ]
+    ends = np.concatenate([panel_bounds[1:] for panel_bounds in bounds])
+    lengths = np.concatenate([np.diff(panel_bounds) for panel_bounds in bounds])
+    units, unit_of_panel = np.unique(_match_units(panels, table), return_inverse=True)
+    unit_of_row = np.repeat(unit_of_panel, row_counts)
+
+    # Rows that agree in all three are one case, so a table for all series is encoded only once.
+    first_rows, case_of_row = _distinct_rows(
+        unit_of_row, ends, np.where(lengths > 0, lengths, frequency.period)
+    )
     # Hours without a zone may be those of UTC, which needs none; dates have no zone unless one is named.
-    without_clock = False if frequency.period >= DAY else None
-    zoned = table.zoned if all(clocks) else without_clock
-    cases = Cases(units[owners[first]], ends[first] - _BEFORE_END, _clock(frequency), zoned)
-    found = _encoded(encoding, table, cases, work, frequency, lengths[first])
-    values = np.where(_repeats(table, cases, found.values)[:, None], np.nan, found.values)[places]
+    without_zone = False if frequency.period >= DAY else None
+    zoned = table.zoned if all(zones) else without_zone
+    cases = Cases(units[unit_of_row[first_rows]], ends[first_rows] - _BEFORE_END, _clock(frequency), zoned)
+
+    # Encode the cases, and hand each row the features of its case.
+    encoded = _encode_periods(encoding, table, cases, work, frequency, lengths[first_rows])
+    is_repeat = _mark_repeats(table, cases, encoded.values)
+    values = np.where(is_repeat[:, None], np.nan, encoded.values)[case_of_row]
     values[lengths == 0] = np.nan  # the clock skips these rows
-    notes = [*found.notes]
+
+    notes = [*encoded.notes]
     if table.zoned and cases.zoned is None:
         notes.append(f"{table.origin} has a time zone; times of the series without one are taken for UTC")
     if table.zoned is False and any(panel.zone for panel in panels):
         notes.append(f"{table.origin} has no time zone; its times are taken for the series' local time")
-    return [feature.name for feature in found.features], np.split(values, np.cumsum(rows)[:-1]), notes
+    names = [feature.name for feature in encoded.features]
+    return names, np.split(values, np.cumsum(row_counts)[:-1]), notes
 
 
-def _units(panels: Sequence[Panel], table: ModalityTable) -> Texts:
+def _match_units(panels: Sequence[Panel], table: ModalityTable) -> Texts:
     """Return the name under which a modality has the rows for each series."""
     example = next(iter(table.units), "")
     shared = set(table.units) == {_EVERY_SERIES}
@@ -262,7 +313,7 @@ def _units(panels: Sequence[Panel], table: ModalityTable) -> Texts:
 
 
 def _distinct_rows(*keys: Integers) -> tuple[Integers, Integers]:
-    """Return one position for each combination of the keys, in their order, and the number of each row's."""
+    """Return a row for each distinct combination of the keys, sorted, and each row's place in that list."""
     order = np.lexsort(keys[::-1])
     starts = run_starts(*(key[order] for key in keys))
     places = np.empty(len(order), np.int64)
@@ -274,7 +325,7 @@ def _clock(frequency: Frequency) -> Clock:
     return Clock.NUMBERS if frequency.rule is Rule.STEPS else Clock.DATES
 
 
-def _bounds(panel: Panel, zone: Zone | None) -> Integers:
+def _period_bounds(panel: Panel, zone: Zone | None) -> Integers:
     """Return when each row's period begins, and the last one ends, in seconds [T + 1]; with a zone, in UTC.
 
     A time that the clock shows twice is the earlier instant, and one that it skips is that of the change.
@@ -287,7 +338,7 @@ def _bounds(panel: Panel, zone: Zone | None) -> Integers:
     return np.minimum.accumulate(instants[::-1])[::-1]
 
 
-def _encoded(
+def _encode_periods(
     encoding: Encoding,
     table: ModalityTable,
     cases: Cases,
@@ -295,23 +346,32 @@ def _encoded(
     frequency: Frequency,
     lengths: Integers,
 ) -> Encoded:
-    """Return the features of the cases; a window of one step has the `lengths` of their periods."""
-    found = encode(encoding, table, cases, work)
+    """Return the features of the cases, whose periods have these `lengths` in seconds.
+
+    Where the window is one step, a case whose month or day is not of the usual length is encoded again.
+    """
+    encoded = encode(encoding, table, cases, work)
     if encoding.settings.get("window") != length_text(frequency.period, cases.clock):
-        return found
-    values = found.values.copy()
+        return encoded
+    values = encoded.values.copy()
     for length in np.setdiff1d(lengths, [0, frequency.period]).tolist():
-        fitted = replace(encoding, settings={**encoding.settings, "window": length_text(length, cases.clock)})
-        values[lengths == length] = encode(fitted, table, cases[lengths == length], work).values
-    return replace(found, values=values)
+        resized = replace(
+            encoding, settings={**encoding.settings, "window": length_text(length, cases.clock)}
+        )
+        values[lengths == length] = encode(resized, table, cases[lengths == length], work).values
+    return replace(encoded, values=values)
 
 
-def _repeats(table: ModalityTable, cases: Cases, values: Floats) -> Booleans:
+def _mark_repeats(table: ModalityTable, cases: Cases, values: Floats) -> Booleans:
     """Return which cases have the features of their unit's case before, and no new row of the table."""
-    seen = np.zeros(len(cases), np.int64)
-    rows = by_unit(table.units)
-    for unit, asking in by_unit(cases.units).items():
-        if unit in rows:
-            seen[asking] = np.searchsorted(np.sort(table.times[rows[unit]]), cases.times[asking], "right")
+    rows_so_far = np.zeros(len(cases), np.int64)
+    table_rows = by_unit(table.units)
+    for unit, unit_cases in by_unit(cases.units).items():
+        if unit in table_rows:
+            rows_so_far[unit_cases] = np.searchsorted(
+                np.sort(table.times[table_rows[unit]]), cases.times[unit_cases], "right"
+            )
     same = ((values[1:] == values[:-1]) | np.isnan(values[1:])).all(axis=1)
-    return np.append(False, same & (seen[1:] == seen[:-1]) & (cases.units[1:] == cases.units[:-1]))
+    return np.append(
+        False, same & (rows_so_far[1:] == rows_so_far[:-1]) & (cases.units[1:] == cases.units[:-1])
+    )

@@ -1,4 +1,17 @@
-"""Turns a member's table and modalities into the series that its node trains on and forecasts."""
+"""Turns a member's table and modalities into the series that its node trains on and forecasts.
+
+The table has the targets, and becomes one *panel* for each series: its values on a regular time grid, with
+its covariates. A *modality* is a further source with a file and times of its own, such as a sensor's log. Its
+*encoding* says how all members turn it into features, which are *observed* covariates: known only up to the
+present. The *basis* is the federation's agreed list of regression columns, with those encodings.
+
+- `survey_with` is for a founder, before there is a basis: it finds out what the files offer.
+- `read_table` is for a member's node, in two steps: `read_rows` reads the panels, and `usable` turns those
+  that can be trained on into regression rows.
+
+Each returns *notes*, sentences for the user on what was used and what was left out. A note is ordinary text,
+or is marked as `routine` or `decisive`, which says how prominently it is shown.
+"""
 
 from __future__ import annotations
 
@@ -41,67 +54,82 @@ _NO_WORK: Final = Work()
 def read_rows(
     source: Source, basis: Basis, places: Mapping[str, str] = _NONE, work: Work = _NO_WORK
 ) -> MemberRows:
-    """Return a member's present rows with the features of its modalities, whose `places` are given by name.
+    """Return a member's present panels, with the features of its modalities.
 
-    A member may lack a modality of the basis, and series that it has withdrawn are left out. It raises what
-    `read_member` and `with_modalities` raise.
+    A member may lack a modality of the basis, and series that it has withdrawn are left out.
+
+    Args:
+        source: where the member's table is, and how to read it.
+        basis: the federation's columns.
+        places: where each of the member's modalities is, by name.
+        work: the cache of encoded features, a listener for progress, and which series are withdrawn.
+
+    Raises:
+        NotFoundError, InvalidValueError, ConfigurationError: a file is missing, or does not fit the basis.
     """
-    found = _without(read_member(source, basis), work.withdrawn(), source)
+    rows = _drop_withdrawn(read_member(source, basis), work.withdrawn(), source)
     if not basis.encodings and not places:
-        return found
-    used = [encoding.name for encoding in basis.encodings]
-    tables = read_tables(
-        {name: places[name] for name in used if name in places}, _names(found.series, found.time)
-    )
-    added = with_modalities(found.panels, basis.encodings, tables, work, source.timezone)
+        return rows
+    agreed = [encoding.name for encoding in basis.encodings]
+    available = {name: places[name] for name in agreed if name in places}
+    tables = read_tables(available, _name_columns(rows.series, rows.time))
+    added = with_modalities(rows.panels, basis.encodings, tables, work, source.timezone)
+
+    notes: list[str] = []
     observed = [str(covariate) for covariate in observed_in(basis) if covariate.modality in tables]
-    notes: list[str] = [routine(f"observed: {', '.join(observed)}")] if observed else []
-    lacking = [name for name in used if name not in places]
-    notes += (
-        decisive(
-            f"no file of the modality {name!r} is given; your forecasts do without it", "modalities not given"
-        )
-        for name in lacking
-    )
-    unknown = [name for name in places if name not in used]
-    notes += (f"not used: the modality {name!r}, which the federation does not have" for name in unknown)
-    return replace(found, panels=added.panels, notes=(*found.notes, *notes, *added.notes))
+    if observed:
+        notes.append(routine(f"observed: {', '.join(observed)}"))
+    for name in agreed:
+        if name not in places:
+            text = f"no file of the modality {name!r} is given; your forecasts do without it"
+            notes.append(decisive(text, "modalities not given"))
+    unknown = [name for name in places if name not in agreed]
+    notes += [f"not used: the modality {name!r}, which the federation does not have" for name in unknown]
+    return replace(rows, panels=added.panels, notes=(*rows.notes, *notes, *added.notes))
 
 
-def _without(found: MemberRows, withdrawn: Withdrawn, source: Source) -> MemberRows:
-    """Return the series that are not withdrawn; InvalidValueError: none is left."""
-    if not (gone := {*compress(found.table, withdrawn.among(found.table))}):
-        return found
-    if not (panels := tuple(panel for panel in found.panels if panel.name not in gone)):
+def _drop_withdrawn(rows: MemberRows, withdrawn: Withdrawn, source: Source) -> MemberRows:
+    """Return the series that the site has not withdrawn from all use; InvalidValueError: none is left."""
+    dropped = set(compress(rows.table, withdrawn.among(rows.table)))  # `table` has each series by name
+    if not dropped:
+        return rows
+    panels = tuple(panel for panel in rows.panels if panel.name not in dropped)
+    if not panels:
         raise InvalidValueError(f"all series of {shown_url(source.place)} are withdrawn; name another table")
-    table = {name: rows for name, rows in found.table.items() if name not in gone}
-    note = f"left out {len(gone)} of {len(found.table)} series, which this site has withdrawn"
-    return replace(found, panels=panels, table=table, notes=(*found.notes, note))
+    table = {name: series for name, series in rows.table.items() if name not in dropped}
+    note = f"left out {len(dropped)} of {len(rows.table)} series, which this site has withdrawn"
+    return replace(rows, panels=panels, table=table, notes=(*rows.notes, note))
 
 
 def survey_with(
     source: Source, places: Mapping[str, str], chosen: Chosen = _NONE, work: Work = _NO_WORK
 ) -> tuple[Survey, tuple[Encoding, ...]]:
-    """Return the `survey` of a founder's table and modalities, and the encodings of those with times.
+    """Return what a founder's table and modalities offer for a basis, and the encodings of those with times.
 
-    `Survey.observed` includes the features that improve the founder's forecasts.
+    The survey's `observed` includes the features that improve the founder's forecasts. `chosen` has the
+    user's settings for each modality's encoder; the other arguments are those of `read_rows`.
     """
     encodings: list[Encoding] = []
     notes: list[str] = []
 
-    def add(panels: Sequence[Panel], layout: Layout) -> Sequence[Panel]:
-        tables = read_tables(places, _names(layout.series, layout.time))
+    # `survey` calls this once it has read the table, and before it tries which covariates help.
+    def add_features(panels: Sequence[Panel], layout: Layout) -> Sequence[Panel]:
+        tables = read_tables(places, _name_columns(layout.series, layout.time))
         encodings.extend(settle_all(tables, chosen, panels[0].frequency))
         added = with_modalities(panels, encodings, tables, work, source.timezone)
         notes.extend([*static_notes(tables, layout.time), *added.notes])
         return added.panels
 
-    found = survey(source, add)
-    notes.extend(unhelpful(encodings, found.observed))
-    return replace(found, notes=(*found.notes, *notes)), tuple(encodings)
+    surveyed = survey(source, add_features)
+    notes.extend(unhelpful(encodings, surveyed.observed))
+    return replace(surveyed, notes=(*surveyed.notes, *notes)), tuple(encodings)
 
 
-def _names(series: str | None, time: str | None) -> Columns:
+def _name_columns(series: str | None, time: str | None) -> Columns:
+    """Return under which columns a modality's series and times are looked for: those of the member's table.
+
+    Where several key columns name a series together, `series` has their names with JOIN between them.
+    """
     keys = tuple(series.split(JOIN)) if series and JOIN in series else ()
     return Columns(series or Columns().series, time or Columns().time, keys=keys)
 
@@ -118,20 +146,26 @@ def read_table(
 
 
 def usable(found: MemberRows, basis: Basis) -> Reading:
-    """Return what a member can train on; it raises what `read_table` raises about its rows."""
+    """Return those of the panels in `found` that a member can train on, as regression rows.
+
+    Raises:
+        ConfigurationError: a series lacks a covariate that the basis needs.
+        InvalidValueError: no series has a complete row, and none is merely too short.
+    """
     series, short, refused = [], [], []
     needed = values_to_train(basis)
     for panel in found.panels:
-        values = int((~np.isnan(panel.target)).sum())
-        if values < needed:
+        value_count = int((~np.isnan(panel.target)).sum())
+        if value_count < needed:
             short.append(
-                f"{panel.name!r} has {values} of the {needed} values that training takes; "
+                f"{panel.name!r} has {value_count} of the {needed} values that training takes; "
                 "it is forecast all the same"
             )
             continue
         try:
-            asked = until(panel, 1)
-            series.append(prepare(asked, windows(asked, basis, 1), basis))
+            # Add the next row, which is to be forecast, and split the others into hold-out and training.
+            extended = until(panel, 1)
+            series.append(prepare(extended, windows(extended, basis, 1), basis))
         except NotFoundError as error:
             raise ConfigurationError(f"{panel.name} does not fit the federation's basis: {error}") from error
         except InvalidValueError as error:
@@ -140,4 +174,5 @@ def usable(found: MemberRows, basis: Basis) -> Reading:
                 raise
     if refused and not series and not short:
         raise InvalidValueError(f"no series can take part; {refused[0]}")
+    # `doubts` are the notes on values and series that were left out when the table was read.
     return Reading(tuple(series), (*short, *refused, *found.doubts), found.notes)

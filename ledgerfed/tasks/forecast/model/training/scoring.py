@@ -1,22 +1,25 @@
 """Scores other members' forecasting updates on a validator's own hold-out rows.
 
-An update holds the sufficient statistics of a member's linear regression: a precision matrix RᵀR and a vector
-η = Rᵀz. The *base model*, the global model before this round, has coefficients θ and a precision Λ. The score
-says how much the update improves the base model on rows that the validator has not trained on:
+The global model is a linear regression with d columns. The *base model*, the global model before this round,
+has coefficients θ and a precision Λ, their inverse covariance. An update is not a gradient, but the
+sufficient statistics of a member's rows X and targets y: the precision P = XᵀX / s² and the vector
+η = Xᵀy / s², for the noise variance s². A validator, a member of the committee, scores the revealed updates:
 
-1. Apply the *gates* V1 to V6, the checks of origin, form and plausibility. One that fails is not scored.
-2. Cap the precision that an update claims, by a factor c from 0 to 1, so that no member outweighs the others.
-3. Join it with the base model, as in a Bayesian update: θ' = (Λ + c RᵀR)⁻¹ (Λθ + c η). Here Λ is that of one
-   average contributor; against the whole of it, a single update would have no measurable effect.
-4. The score is the relative fall of the mean squared error from θ to θ', clipped to [-1, 1].
+1. Apply the *gates* V1 to V6, the checks of origin, form, plausibility and copying that all validators
+   compute alike. An update that fails one is not scored.
+2. Find each update's *cap* c, from 0 to 1: the factor that cuts the precision that it claims down to a
+   multiple of the updates' weighted median, so that no member outweighs the others.
+3. Take the validator's hold-out rows, on which it has not trained.
+4. Join the update with the base model, as in a Bayesian update: θ' = (Λ + cP)⁻¹ (Λθ + cη). Here Λ is divided
+   by the number of the model's contributors; against all of it, one update would have no measurable effect.
+5. The score is the relative fall of the mean squared error on those rows from θ to θ', clipped to [-1, 1].
 
-An *observed covariate*, such as a sensor, is 0 in rows without a reading. One that the validator mostly lacks
-is left out of both models. The variance that the remaining covariates explain is added to the error by which
-the fall is divided. A good sensor leaves a tiny error, and against that alone an update without the sensor,
-or with it in slightly other units, would look many times worse.
+Steps 3 and 5 treat *observed covariates* specially: columns, such as a sensor's, that are known only up to
+the present, and are 0 in rows without a reading. A member may lack them altogether.
 
 Scores are computed in floats from private rows, so nobody can check them. They are rounded to Q16, the
-fixed-point form in which ONE = 65536 stands for 1, and the committee goes by their median.
+fixed-point form in which ONE = 65536 stands for 1. The validator then commits to its scores and reveals them,
+and the round's decision goes by the committee's median for each update.
 """
 
 from __future__ import annotations
@@ -38,62 +41,74 @@ from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, clip_score
 from ledgerfed.tasks.forecast.model.training.local import PreparedSeries
 
 MOST_OFF: Final = 1.5
-"""When a validator scores an update, errors are cut at so many standard deviations of the series. Otherwise a
-few days decide, and members with different weekly patterns refuse each other's updates."""
+"""The largest error of one row that counts, in standard deviations of the series. Without this limit a few
+days would decide a score, and members with different weekly patterns would reject each other's updates."""
 _LEAST_COVERAGE: Final = 0.5
 """A validator has an observed covariate if at least this share of its hold-out rows has a reading of it."""
+_LEAST_ROWS_LEFT: Final = _LEAST_COVERAGE / 2
+"""Rows without a reading are dropped only if this share of the hold-out rows remains to score on."""
 Rows = tuple[Floats, Floats]
-"""The regressors X [n, d] and the targets y [n]."""
+"""The standardised regressors X [n, d] and targets y [n] of n rows."""
 
 
 def give_verdicts(
     series: Sequence[PreparedSeries], index: int, given: RoundInput, held: frozenset[int]
 ) -> tuple[int, ...]:
-    """Return a validator's scores in Q16, one for each possible member, by index.
+    """Return a validator's scores in Q16, one for each place in the contract's registry of members.
 
-    An update that fails a gate gets GATED, and one that was never revealed to this validator NOT_HELD. The
-    validator's own update gets 0 if it passes the gates.
+    Two markers, far below any score, stand where there is none: GATED for an update that was revealed and
+    failed a gate, and NOT_HELD where this validator has no revealed update to judge. The validator's own
+    update gets 0 if it passes the gates.
 
     Args:
-        series: the validator's series, whose hold-out rows are pooled.
-        index: the validator's place in the contract's registry.
-        given: the round's rules, base model and updates.
-        held: the members whose updates have arrived.
+        series: the validator's series as regression rows; their hold-out rows are pooled.
+        index: the validator's own place in the registry.
+        given: the round's input: its configuration, base model and updates.
+        held: the members whose updates have arrived at this validator.
     """
-    candidates = pass_gates(given, held)  # step 1; a candidate's `reason` names the gate that it failed
+    # Step 1. Each member gets a candidate, whose `reason` is None if its update has passed. It then has the
+    # decoded `update`, and its exact `information`, from which step 2 computes the cap.
+    candidates = pass_gates(given, held)
     survivors = [
         candidate
         for candidate in candidates
         if candidate.reason is None and candidate.update and candidate.information
     ]
-    caps = information_caps(given, survivors)  # step 2
-    rows = held_out(series)
     scores = [NOT_HELD] * given.config.capacity
     for candidate in candidates:
-        if candidate.opening is not None and candidate.reason is not None:
+        was_revealed = candidate.opening is not None  # the preimage of its member's commitment
+        if was_revealed and candidate.reason is not None:
             scores[candidate.index] = GATED
-    observed = list(series[0].holdout.basis.observed)
-    rows, lacking = _select_rows_with_readings(rows, observed)
-    explained = _variance_explained(rows, observed)
-    for candidate in survivors:
-        if candidate.index == index:
+
+    caps = information_caps(given, survivors)  # step 2
+
+    # Step 3. All series have the same columns, the federation's `basis`.
+    rows = held_out(series)
+    observed_columns = list(series[0].holdout.basis.observed)
+    rows, lacking_columns = _select_rows_with_readings(rows, observed_columns)
+    explained_variance = _variance_explained(rows, observed_columns)
+
+    for survivor in survivors:  # steps 4 and 5
+        if survivor.index == index:
             scores[index] = 0
-            continue
-        cap = caps[candidate.index]
-        scores[candidate.index] = _score_update(rows, given.base, candidate.update, cap, lacking, explained)
+        else:
+            scores[survivor.index] = _score_update(
+                rows, given.base, survivor.update, caps[survivor.index], lacking_columns, explained_variance
+            )
     return tuple(scores)
 
 
 def _select_rows_with_readings(rows: Rows, observed: Sequence[int]) -> tuple[Rows, list[int]]:
     """Return the rows to score on, and those of the `observed` columns that the validator lacks.
 
-    The rows are those with a reading in each other observed column; all, if fewer than a quarter are.
+    The validator lacks a column if most rows have no reading of it; step 4 leaves it out of both models.
+    The rows to score on are those with a reading in each other observed column, or all if too few have that.
     """
     X, y = rows
     lacking = [column for column in observed if np.mean(X[:, column] != 0) < _LEAST_COVERAGE]
     available = [column for column in observed if column not in lacking]
     has_readings = (X[:, available] != 0).all(axis=1)
-    if has_readings.mean() >= _LEAST_COVERAGE / 2:
+    if has_readings.mean() >= _LEAST_ROWS_LEFT:
         rows = X[has_readings], y[has_readings]
     return rows, lacking
 
@@ -128,33 +143,48 @@ def _score_update(
     base: GlobalModel,
     update: object,
     cap: int,
-    lacking: Collection[int] = (),
-    explained: float = 0.0,
+    lacking_columns: Collection[int] = (),
+    explained_variance: float = 0.0,
 ) -> int:
-    """Return the score of one update in Q16 (steps 3 and 4); -ONE if its numbers break the computation.
+    """Return the score of one update in Q16 (steps 4 and 5); -ONE if its numbers break the computation.
 
-    `cap` is c in Q16. The `lacking` columns are left out of both models, and `explained` is the variance that
-    the other observed covariates explain.
+    Args:
+        rows: the validator's hold-out rows.
+        base: the base model.
+        update: a survivor's `Update`; a candidate's type also allows None and the updates of other tasks.
+        cap: c, in Q16.
+        lacking_columns: the observed covariates that the validator lacks; θ and θ' are solved without them.
+        explained_variance: by how much the observed covariates lower the noise variance of these rows.
     """
     if not isinstance(update, Update):
         raise InvalidValueError("a candidate that passed the gates has no information")
     X, y = rows
-    theta, precision = _average_contributor(base)
-    claimed_precision, eta = _precision_and_eta(update)
-    weight = cap / ONE
+    base_theta, base_precision = _average_contributor(base)  # θ and Λ
+    update_precision, update_eta = _precision_and_eta(update)  # P and η
+    c = cap / ONE
+
+    # Step 4.
     try:
-        theta_before = _solve_without(precision, precision @ theta, lacking) if lacking else theta
-        before = mean_square(y - X @ theta_before)
-        joined_precision = precision + weight * claimed_precision
-        theta_after = _solve_without(joined_precision, precision @ theta + weight * eta, lacking)
-    except np.linalg.LinAlgError:  # what it claims drowns everything else in rounding
+        base_eta = base_precision @ base_theta
+        theta_before = base_theta
+        if lacking_columns:
+            theta_before = _solve_without(base_precision, base_eta, lacking_columns)
+        error_before = mean_square(y - X @ theta_before)
+        joined_precision = base_precision + c * update_precision
+        theta_after = _solve_without(joined_precision, base_eta + c * update_eta, lacking_columns)
+    except np.linalg.LinAlgError:  # the update claims so much that all else is lost in rounding
         return -ONE
+
+    # Step 5.
     with np.errstate(over="ignore", invalid="ignore"):
-        after = mean_square(y - X @ theta_after)
-    if not np.isfinite(after) or before <= 0:
+        error_after = mean_square(y - X @ theta_after)
+    if not np.isfinite(error_after) or error_before <= 0:
         return -ONE
-    improvement = (before - after) / (before + explained)
-    return clip_score(round(ONE * max(-2.0, improvement)))  # `round` would fail on an infinite value
+    # A good sensor leaves a tiny error. Relative to that alone, an update without the sensor, or with it in
+    # slightly other units, would look many times worse. So what sensors explain is added to the divisor.
+    improvement = (error_before - error_after) / (error_before + explained_variance)
+    # Any floor below -1 gives the same score; without one, `round` would fail on an infinite value.
+    return clip_score(round(ONE * max(-2.0, improvement)))
 
 
 @lru_cache(maxsize=2)
@@ -165,13 +195,13 @@ def _average_contributor(base: GlobalModel) -> tuple[Floats, Floats]:
 
 @lru_cache(maxsize=256)
 def _precision_and_eta(update: Update) -> tuple[Floats, Floats]:
-    """Return RᵀR [d, d] and Rᵀz [d]; cached, as every validator of a simulation needs the same."""
+    """Return P [d, d] and η [d] in floats; cached, as every validator of a simulation needs the same."""
     information = dequantise(update)
     return information.precision(), information.eta()
 
 
 def _solve_without(precision: Floats, eta: Floats, without: Collection[int]) -> Floats:
-    """Return the coefficients, float64 [d], if those of the columns `without` must be 0."""
+    """Return the θ [d] that solves `precision` θ = `eta`, with the columns `without` left out and 0."""
     if not without:
         return np.asarray(np.linalg.solve(precision, eta), np.float64)
     free = [column for column in range(len(eta)) if column not in without]

@@ -1,10 +1,14 @@
 """Makes the update of each of a member's series, and chooses those that go into the member's sum.
 
+A member sends one forecasting update, the sum of its series' sufficient statistics. One faulty series can
+make validators reject the whole sum. So the member first tries the sum at the two *gates*, or checks, that
+need nobody else's update: V5, for enough rows and plausible values, and V6, for a copy of the base model.
+
 Rules:
-- a series whose update cannot be made is left out; the error of a member's only series is the member's;
-- if gate V5 would refuse the sum, the series that spoil it are left out. Those that pass the gate alone are
-  added first, so a sound series is not blamed for another;
-- nothing is left out if that does not help, or to get past gate V6: a copy of fewer series is still a copy.
+1. A series whose update cannot be made is left out. If it is the member's only one, its error is raised.
+2. If V5 would reject the sum, the series that *spoil* it are left out. Those that pass the gate alone are
+   added first, so that a sound series is not blamed for another.
+3. Nothing is left out if that does not help, or to get past V6: a copy of fewer series is still a copy.
 """
 
 from __future__ import annotations
@@ -27,73 +31,90 @@ from ledgerfed.tasks.forecast.model.training.local import PreparedSeries
 from ledgerfed.tasks.forecast.model.training.update import TrainingContext, UpdateMaker, honest_update
 
 Made = tuple[PreparedSeries, Update]
+"""A series as regression rows, and the update that was made of it."""
 LeaveOut = Callable[[PreparedSeries, Exception], None]
 """Is told of a series that is not in the sum, and why."""
-_UNSPOILED: Final = (Reason.TOO_FEW_SAMPLES, Reason.BASE_COPY)
-"""Refusals that no series is to blame for."""
+_NO_SERIES_TO_BLAME: Final = (Reason.TOO_FEW_SAMPLES, Reason.BASE_COPY)
+"""The gates' reasons that leaving a series out cannot mend (rule 3)."""
 
 
 def series_updates(
     start: RoundStart, contexts: Iterable[TrainingContext], make_update: UpdateMaker, leave_out: LeaveOut
 ) -> list[Made]:
-    """Return the series that go into the sum, each with its update; only an honest member asks the gates.
+    """Return the series that go into the sum, each with its update.
+
+    Args:
+        start: what the member knows when the round opens, such as the configuration and the base model.
+        contexts: for each series, what its update is made from.
+        make_update: makes one series' update. With any but `honest_update`, the gates are not tried.
+        leave_out: is called for each series that is not returned.
 
     Raises:
-        FitError, InvalidValueError: no series gives an update.
+        FitError, InvalidValueError: the member has one series, and it gives no update.
     """
-    made: list[Made] = []
+    updates: list[Made] = []
     failed: list[tuple[PreparedSeries, Exception]] = []
     for context in contexts:
         try:
-            made.append((context.prepared, make_update(context)))
+            updates.append((context.prepared, make_update(context)))
         except FitError as error:
             failed.append((context.prepared, error))
         except (InvalidValueError, ArithmeticError, np.linalg.LinAlgError) as error:
             why = f"the update cannot be computed ({error}); check the series for extreme or constant values"
             failed.append((context.prepared, InvalidValueError(why)))
-    if len(failed) == 1 and not made:
+    if len(failed) == 1 and not updates:
         raise failed[0][1]
     for prepared, reason in failed:
         leave_out(prepared, reason)
-    return _unspoiled(start, made, leave_out) if make_update is honest_update else made
+    return _drop_spoilers(start, updates, leave_out) if make_update is honest_update else updates
 
 
-def _unspoiled(start: RoundStart, made: list[Made], leave_out: LeaveOut) -> list[Made]:
-    """Return the series without those that spoil their sum; all of them if there is no sum without."""
-    start = replace(start, config=replace(start.config, min_series=1))  # parts of the sum are judged too
-    if len(made) < 2 or _flaw(start, made) is None:
-        return made
-    sound, suspect = list[Made](), list[Made]()
-    for one in made:
-        (sound if _flaw(start, [one]) is None else suspect).append(one)
-    kept: list[Made] = []
-    spoilers = [*_add(start, kept, sound), *_add(start, kept, suspect)]
-    if not kept:
-        return made
+def _drop_spoilers(start: RoundStart, updates: list[Made], leave_out: LeaveOut) -> list[Made]:
+    """Return the series without those that spoil their sum (rule 2); all if none would remain (rule 3)."""
+    # V5 asks for the rows of `min_series` series. Here parts of the sum are tried too, down to one series.
+    start = replace(start, config=replace(start.config, min_series=1))
+    if len(updates) < 2 or _find_flaw(start, updates) is None:
+        return updates
+    sound: list[Made] = []
+    suspect: list[Made] = []
+    for series_update in updates:
+        if _find_flaw(start, [series_update]) is None:
+            sound.append(series_update)
+        else:
+            suspect.append(series_update)
+    accepted: list[Made] = []
+    spoilers = _add_by_bisection(start, accepted, sound)
+    spoilers += _add_by_bisection(start, accepted, suspect)
+    if not accepted:
+        return updates
     for prepared, flaw in spoilers:
         leave_out(prepared, flaw)
-    return kept
+    return accepted
 
 
-def _add(start: RoundStart, kept: list[Made], more: Sequence[Made]) -> list[tuple[PreparedSeries, Exception]]:
-    """Append to `kept` those of `more` that do not spoil its sum, by bisection; return the others."""
-    flaw = _flaw(start, [*kept, *more]) if more else None
+def _add_by_bisection(
+    start: RoundStart, accepted: list[Made], candidates: Sequence[Made]
+) -> list[tuple[PreparedSeries, Exception]]:
+    """Append to `accepted` the candidates that do not spoil its sum; return each other one with its flaw."""
+    flaw = _find_flaw(start, [*accepted, *candidates]) if candidates else None
     if flaw is None:
-        kept += more
+        accepted.extend(candidates)
         return []
-    if len(more) == 1:
-        return [(more[0][0], flaw)]
-    half = len(more) // 2
-    return [*_add(start, kept, more[:half]), *_add(start, kept, more[half:])]
+    if len(candidates) == 1:
+        spoiler, _ = candidates[0]
+        return [(spoiler, flaw)]
+    half = len(candidates) // 2
+    spoilers = _add_by_bisection(start, accepted, candidates[:half])
+    return spoilers + _add_by_bisection(start, accepted, candidates[half:])
 
 
-def _flaw(start: RoundStart, made: Sequence[Made]) -> InvalidValueError | None:
+def _find_flaw(start: RoundStart, updates: Sequence[Made]) -> InvalidValueError | None:
     """Return what is wrong with the sum of these series, None if nothing is."""
     try:
-        total = add_up([update for _, update in made], model_to_theta(start.base))
+        total = add_up([update for _, update in updates], model_to_theta(start.base))
     except InvalidValueError as error:
         return error
-    reason = refusal(start.config, start.base, total)
-    if reason is None or reason in _UNSPOILED:
+    reason = refusal(start.config, start.base, total)  # of gates V5 and V6; None if it passes
+    if reason is None or reason in _NO_SERIES_TO_BLAME:
         return None
     return InvalidValueError(f"with it the others would reject the update {in_words(reason)}")

@@ -1,10 +1,16 @@
-"""A member's side of forecasting with secure sums; `consensus.information.sums` is the exact side.
+"""Makes a member's forecasting update under secure aggregation, where only the members' total is opened.
+
+The update is the gradient and the information (the Hessian) of the member's least squares loss at the *base
+model*, the global model so far. It is made from a *batch*: a span of rows that were in no earlier sum, and
+are *spent* afterwards. Nobody can score a hidden update, so it must lie within public bounds instead. These
+apply after *whitening*, a change of coordinates that turns the base model's information per row into the
+identity. The round then splits the update into secret shares, and proves that it is bounded.
 
 Rules:
-- an update has the exact statistics of one batch (`forecast.model.training.batches`). No native model shapes
-  it, since that was fitted to other rows too;
-- each series counts by its rows, over the base model's squared error on them;
-- a member whose information exceeds the bound claims less where it has most, and keeps its own best fit.
+1. An update has the exact statistics of one batch. The member's local model does not shape it, since that was
+   fitted to other rows too.
+2. Each series counts by its rows, over the base model's mean squared error on them.
+3. A member whose information exceeds the bound claims less where it has most, and keeps its own best fit.
 """
 
 from __future__ import annotations
@@ -29,56 +35,72 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.forecast.model.training.batches import Batch, next_batch, span_of
 
 LEAST_NOISE: Final = 1e-6
-"""Of a standardised series that the base model predicts exactly."""
+"""The least mean squared error by which rule 2 divides: the base model may predict a series exactly."""
 _CAPS: Final = np.linspace(1 + INFORMATION / ONE, 1.25, 16)
-"""The largest eigenvalues of a whitened information that are tried, in this order."""
+"""The limits on the eigenvalues of a whitened information that rule 3 tries, the laxest first. The bound is
+INFORMATION / ONE, on the distance from the identity; so at the first limit, one eigenvalue takes it all."""
 
 
 class ForecastSums:
-    """The `SumTask` of a member whose present series `panels` returns."""
+    """A forecasting member's private data, as the `SumTask` that a round of secure aggregation calls.
+
+    `panels` returns the member's present series with their covariates. Each method's `start` has what the
+    member has `spent`, and in `before` the configuration, the base model and the sums so far.
+    """
 
     def __init__(self, panels: Callable[[], Sequence[Panel]]) -> None:
         self._panels = panels
-        self._found: tuple[object, Batch | str] | None = None
+        self._cached: tuple[object, Batch | str] | None = None
 
     def lacks(self, start: SumStart) -> str | None:
         """Return why the member has no batch, and when it will have one; None if it has."""
-        found = self._next(start)
-        if not isinstance(found, str):
+        batch_or_reason = self._find_batch(start)
+        if not isinstance(batch_or_reason, str):
             return None
-        why = f"{found}. Forecasting goes on meanwhile"
-        series = count_different(panel.name for panel in self._panels())
-        return why if series < start.before.config.min_series else Awaited(why)
+        reason = f"{batch_or_reason}. Forecasting goes on meanwhile"
+        series_count = count_different(panel.name for panel in self._panels())
+        if series_count < start.before.config.min_series:
+            return reason
+        return Awaited(reason)  # no fault of the member: new rows will mend it
 
     def summand(self, start: SumStart) -> Summand:
-        """Return the next batch's update; InvalidValueError: there is none."""
-        if isinstance(batch := self._next(start), str):
+        """Return the next batch's update, with its number of rows and the span that it spends.
+
+        Raises:
+            InvalidValueError: there is no batch.
+        """
+        batch = self._find_batch(start)
+        if isinstance(batch, str):
             raise InvalidValueError(batch)
-        return Summand(_bounded(batch, plan_of(start.before)), batch.cases, (batch.span,))
+        return Summand(_make_bounded_update(batch, plan_of(start.before)), batch.cases, (batch.span,))
 
     def everything(self) -> tuple[Span, ...]:
         """Return the span up to the member's newest value."""
         return span_of(self._panels())
 
-    def _next(self, start: SumStart) -> Batch | str:
+    def _find_batch(self, start: SumStart) -> Batch | str:
+        """Return the next batch, or why there is none. It is cached, since `lacks` is asked often."""
         panels = tuple(self._panels())
         before = start.before
         config, opened = before.config, before.sums.opened
-        asked = panels, start.spent.spans, opened, config
-        if self._found is None or self._found[0] != asked:
+        cache_key = panels, start.spent.spans, opened, config
+        if self._cached is None or self._cached[0] != cache_key:
             basis = Basis.from_bytes(config.basis)
             try:
                 batch = next_batch(
                     panels, basis, before.privacy, start.spent, opened=opened, min_series=config.min_series
                 )
-                self._found = asked, batch
+                self._cached = cache_key, batch
             except InvalidValueError as error:
-                self._found = asked, str(error)
-        return self._found[1]
+                self._cached = cache_key, str(error)
+        return self._cached[1]
 
 
 def slopes(batch: Batch, theta: Floats) -> tuple[Floats, Floats]:
-    """Return the mean gradient [d] and information [d, d] of a batch's rows at the coefficients [d]."""
+    """Return the mean gradient [d] and information [d, d] of a batch's rows at the coefficients `theta` [d].
+
+    The gradient points towards a smaller error. Both include a small ridge penalty.
+    """
     d, rows = len(theta), 0
     gradient, information = np.zeros(d), np.zeros((d, d))
     for series in batch.series:
@@ -90,13 +112,25 @@ def slopes(batch: Batch, theta: Floats) -> tuple[Floats, Floats]:
     return gradient / rows - RIDGE * theta, information / rows + RIDGE * np.eye(d)
 
 
-def _bounded(batch: Batch, plan: Plan) -> tuple[int, ...]:
+def _make_bounded_update(batch: Batch, plan: Plan) -> tuple[int, ...]:
+    """Return a batch's update as integers; the sum's `plan` has the base model and the bounds."""
     whitening = Whitening(plan.bounds)
     gradient, information = slopes(batch, model_to_theta(plan.base))
     W = whitening.whitener
-    values, axes = np.linalg.eigh(W @ information @ W.T)
-    fitting = (cap for cap in _CAPS if np.linalg.norm(np.minimum(values, cap) - 1) <= INFORMATION / ONE)
-    kept = 1 / np.maximum(1.0, values / next(fitting, _CAPS[-1]))
-    gradient = (axes * kept) @ axes.T @ W @ gradient
-    difference = (axes * (kept * values - 1)) @ axes.T
-    return integers(*whitening.whitened_blocks(gradient, difference))
+    eigenvalues, axes = np.linalg.eigh(W @ information @ W.T)
+
+    # Rule 3. Gradient and information shrink by the same share along each axis, so their best fit stays.
+    shares = 1 / np.maximum(1.0, eigenvalues / _choose_cap(eigenvalues))
+    whitened_gradient = (axes * shares) @ axes.T @ W @ gradient
+    difference_from_identity = (axes * (shares * eigenvalues - 1)) @ axes.T
+
+    # `integers` clips either part that still exceeds its bound, and rounds towards zero.
+    return integers(*whitening.whitened_blocks(whitened_gradient, difference_from_identity))
+
+
+def _choose_cap(eigenvalues: Floats) -> float:
+    """Return the laxest limit on the eigenvalues that keeps the information in bounds, or else the last."""
+    for cap in _CAPS:
+        if np.linalg.norm(np.minimum(eigenvalues, cap) - 1) <= INFORMATION / ONE:
+            return float(cap)
+    return float(_CAPS[-1])

@@ -76,6 +76,7 @@ def notices_drift(prepared: PreparedSeries, base: GlobalModel) -> bool:
     """
     if not base.contributors:
         return False
+    # A gap longer than the columns look back (`reach`) begins a new stay. `rows` marks the rows that count.
     stop, gap = len(prepared.train.rows), prepared.whole.basis.reach
     last_restart = int(np.flatnonzero(restarts(prepared.whole.y[:stop], gap))[-1])
     start = max(last_restart, int(np.argmax(prepared.holdout.rows)))
@@ -138,7 +139,7 @@ def make_update(
     theta = model_to_theta(base)
     measured = with_misfit_as_noise(measured, theta) if base.contributors else with_least_noise(measured)
 
-    claim = claimed(measured, theta)  # step 4
+    claim = claimed(measured, theta)  # step 4: the further from the base model, the fewer rows
     claim = with_own_error(claim, prepared.train, target_weight)  # step 5: unlike other members' updates
     claim = apart_from_base(claim, theta)  # and unlike the base model
 
@@ -151,8 +152,8 @@ def make_update(
         claim = discounted(claim, measured.n, theta, last_fits(history), np.random.default_rng(list(seed)))
 
     return quantise(  # step 6
-        with_least_residual(claim),
-        schema=prepared.train.basis.basis_id,
+        with_least_residual(claim),  # V5 rejects a fit that is too good to be true
+        schema=prepared.train.basis.basis_id,  # the hash of the agreed columns
         base_model=base.hash(),
         family=family_tag(local.family.name),
         bits=bits_needed(claim),
