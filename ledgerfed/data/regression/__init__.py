@@ -1,4 +1,13 @@
-"""Converts between fitted models (floats) and the integers that members exchange and hash."""
+"""The linear regression that a forecasting federation shares: its columns, a member's rows, and its update.
+
+From a series to an update:
+
+1. `basis` lists the columns on which all members agree. `features` and `screening` choose them.
+2. `design` turns a series into rows on those columns; `imputation` bridges its gaps.
+3. `information` reduces the rows to their sufficient statistics.
+4. `random_effects` and `own_error` adjust what the member claims of them.
+5. `quantise` rounds them to the integers that members exchange and hash.
+"""
 
 from ledgerfed.data.regression.basis import Basis
 from ledgerfed.data.regression.design import Design, design

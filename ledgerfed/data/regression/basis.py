@@ -1,9 +1,13 @@
-"""The shared basis: the lags, channels and calendar terms that are the columns of every regression row.
+"""The *basis*: the agreed columns of a forecasting federation's linear regression.
+
+Members' coefficients can be combined only if their columns mean the same. So the basis is part of the
+federation's configuration, as a JSON *document*, and every update names it by its hash. A *channel* is one
+covariate, and a *modality* the source of several, such as the weather.
 
 Rules:
 - the columns stand in this order: the target's past, channel terms, calendar terms, intercept;
-- the target's past is some of its lags, for a model of the next row, or the columns of
-  `data.regression.direct` or `data.regression.short_term`, for a model of any row up to a day ahead;
+- the target's past is some of its lags, for a model of the next row. For a model of any row up to a day
+  ahead it is a fixed set of means and recent values (`direct` for hourly rows, `short_term` for shorter);
 - the document contains everything that gives a column its meaning, in integers and strings only; its hash is
   the basis id, the schema of every update on it;
 - target and channels are in units of the node's own mean and spread, which never leave it, unless the basis
@@ -36,6 +40,7 @@ AGE = "age"
 MEAN = "mean"
 SD = "sd"
 TRANSFORMS = (STANDARD, ANY, HELD, OBSERVED, AGE, f"{MEAN}:k", f"{SD}:k")
+"""How a channel becomes a column; `ChannelTerm` explains each."""
 PAST = "past"
 """The modality of the observed covariates that stand in the target's own table."""
 WEEKDAYS = tuple(f"weekday:{day}" for day in range(7))
@@ -63,7 +68,7 @@ def fourier(cycle: str, harmonics: int = 1) -> tuple[str, ...]:
 
 @dataclass(frozen=True, slots=True)
 class ChannelTerm:
-    """A column made of channels of one modality, `lag` grid steps back.
+    """One column of a basis that is made of covariates, the channels of a modality.
 
     Two transforms need a reading; a row without one is left out:
 
@@ -71,7 +76,7 @@ class ChannelTerm:
     - `any` takes several and is 1 where at least one of them is not zero, else 0.
 
     The others take one channel and are never missing, so that rarely measured channels, and modalities that
-    some nodes lack, can be columns:
+    some nodes lack, can be columns. A reading *stands* as long as it is valid:
 
     - `held` is the value that stands at that lag in units of the node's own spread, cut at 4 of them, and 0,
       the node's mean, where nothing stands;
@@ -80,8 +85,20 @@ class ChannelTerm:
     - `mean:k` and `sd:k` are mean and population deviation of `held` over the readings that stand in the k
       grid steps up to that lag, and 0 if there is none.
 
-    `scale` and `centre`, in millionths of the channel's unit, replace the node's own spread and mean; the
-    scale 0 and the centre None leave them.
+    Attributes
+    ----------
+    modality : str
+        The name of the covariates' source.
+    channels : tuple of str
+        The covariate's name; several only for the transform `any`.
+    lag : int
+        How many rows back the value is taken; 0 only for a modality that is known ahead.
+    transform : str, default "standard"
+        How the readings become a column, as listed above.
+    scale : int, default 0
+        A fixed spread, in millionths of the channel's unit; with 0, each node uses its own.
+    centre : int, optional
+        A fixed mean, in millionths of the channel's unit; by default each node uses its own.
     """
 
     modality: str
@@ -132,22 +149,42 @@ def masked(modality: str, channel: str, lag: int) -> tuple[ChannelTerm, ...]:
 
 @dataclass(frozen=True, slots=True)
 class Basis:
-    """The columns of a design: `target` in `unit` on a grid of `period` seconds, and what explains it.
+    """The columns of the federation's regression, on which all members agree: a target and what explains it.
 
-    Where a lag of the target is missing, the last value up to `hold` steps before it stands in; with 0, the
-    default, such a row is left out. `scale` and `centre` fix the target's units as those of a `ChannelTerm`
-    do.
-
-    With `logarithm`, members take the target in logarithms (`series.standardise`), and cannot fix its units.
-
-    With `ahead`, the number of rows in a day, there are no lags: each row is forecast from 1 to `ahead` rows
-    before, on the columns of `data.regression.direct`, so that the model forecasts every horizon directly.
-    With `units`, a number of random features, the columns are those of `data.regression.short_term`.
-
-    With a `rule` other than seconds, the grid counts months, business days or steps, and `period` is the mean
-    distance of its rows (`series.frequency`).
-
-    `encodings` say how each member makes the channels of a modality that has a source of its own.
+    Attributes
+    ----------
+    target : str
+        The name of what is forecast.
+    unit : str
+        The target's unit.
+    period : int
+        The mean distance of two rows, in seconds.
+    lags : tuple of int
+        The lags of the target that are columns.
+    channels : tuple of ChannelTerm, optional
+        The columns that are made of covariates.
+    calendar : tuple of str, optional
+        The calendar terms, such as "weekday:0" for Mondays or "sin:year:2" for a wave of half a year.
+    intercept : bool, default True
+        Whether the last column is a constant.
+    hold : int, default 0
+        Where a lag of the target is missing, the last value up to so many rows before it stands in. With 0,
+        such a row is left out.
+    scale : int, default 0
+        A fixed spread of the target, in millionths of its unit; with 0, each node uses its own.
+    centre : int, optional
+        A fixed mean of the target, in millionths of its unit; by default each node uses its own.
+    logarithm : bool, default False
+        Whether members take the target in logarithms. It excludes `scale` and `centre`.
+    ahead : int, default 0
+        The number of rows in a day, for a model that forecasts each horizon up to a day directly. It has a
+        fixed set of means and recent values in place of `lags`. With 0, the model forecasts the next row.
+    encodings : tuple of Encoding, optional
+        How each member makes the channels of a modality that has a source of its own.
+    rule : Rule, default Rule.SECONDS
+        What the grid counts: seconds, business days, months or plain steps.
+    units : int, default 0
+        With `ahead`, the number of random features, which suit rows shorter than an hour.
     """
 
     target: str
@@ -170,7 +207,7 @@ class Basis:
         require_range("the period of a basis", self.period, 1, 1 << 40)
         Frequency.of(self.period, self.rule)
         if require_range("the units of a basis", self.units, 0, short_term.MOST_UNITS) or self.ahead:
-            self._require_known_ahead()
+            self._require_direct_columns()
         _require_units(self.target, self.scale, self.centre)
         if self.logarithm and (self.scale or self.centre is not None):
             raise InvalidValueError(f"{self.target!r} is taken in logarithms; pin neither scale nor centre")
@@ -185,10 +222,11 @@ class Basis:
         if not self.names or len(set(self.names)) != len(self.names):
             raise InvalidValueError(f"a basis needs different columns, got {list(self.names)}")
         encoded = [encoding.name for encoding in self.encodings]
-        if len({*encoded, PAST}) <= len(encoded):
+        if len(set(encoded)) < len(encoded) or PAST in encoded:
             raise InvalidValueError(f"modalities need different names, other than {PAST!r}; got {encoded}")
 
-    def _require_known_ahead(self) -> None:
+    def _require_direct_columns(self) -> None:
+        """Raise InvalidValueError unless the other fields suit a basis with `ahead`."""
         if self.ahead * self.period != CYCLES["day"] or self.ahead < 2:
             raise InvalidValueError(
                 f"rows are forecast up to a day ahead, {CYCLES['day'] / self.period:g} rows, got {self.ahead}"
@@ -217,7 +255,7 @@ class Basis:
 
     @property
     def observed(self) -> dict[int, ChannelTerm]:
-        """The terms of observed covariates (`regression.observed`), by their position among all columns."""
+        """The terms of observed covariates, which are known only up to the present, by column number."""
         sources = {PAST, *(encoding.name for encoding in self.encodings)}
         terms = enumerate(self.channels, self.past)
         return {column: term for column, term in terms if term.modality in sources and term.lag}
@@ -261,12 +299,25 @@ class Basis:
         return document_hash(self.document())
 
     def at_horizon(self, steps: int) -> Basis:
-        """Return the basis of direct forecasts `steps` grid steps ahead; for 1 step, the basis itself.
+        """Return the basis of direct forecasts several rows ahead.
 
         Lags of the target and of channels move back by `steps` - 1, so that row t holds only what is known
         at t - `steps`. Calendar terms and channels at lag 0 are known ahead and stay.
-        Raises:
-            InvalidValueError: less than 1 step, a lag would become too long, or the basis has `ahead`.
+
+        Parameters
+        ----------
+        steps : int
+            The horizon, in rows.
+
+        Returns
+        -------
+        Basis
+            The basis with the moved lags; for 1 step, an equal one.
+
+        Raises
+        ------
+        InvalidValueError
+            Less than 1 step, a lag would become too long, or the basis has `ahead`.
         """
         require_range("the steps of a horizon", steps, 1, MAX_LAG)
         if self.ahead and steps > 1:
@@ -280,12 +331,24 @@ class Basis:
         )
 
     def without_year(self) -> Basis:
-        """Return the basis of a seasonally adjusted series: without the waves of the year and `VARIATION`."""
+        """Return the basis of a seasonally adjusted series.
+
+        Returns
+        -------
+        Basis
+            The basis without the waves of the year, and without the term "variation" that goes with them.
+        """
         dropped = (*self.yearly.values(), VARIATION)
         return replace(self, calendar=tuple(term for term in self.calendar if term not in dropped))
 
     def document(self) -> dict[str, Any]:
-        """Return the basis as a JSON-able document of integers, strings and booleans."""
+        """Return the basis as it is stored and hashed.
+
+        Returns
+        -------
+        dict
+            A JSON object of integers, strings and Booleans.
+        """
         target = {"lags": list(self.lags), "name": self.target, "unit": self.unit}
         return {
             "calendar": list(self.calendar),
@@ -296,31 +359,56 @@ class Basis:
                     "modality": term.modality,
                     "transform": term.transform,
                 }
-                | _set(term, "scale", "centre")
+                | _fields_unlike_default(term, "scale", "centre")
                 for term in self.channels
             ],
             **({"encodings": [e.document() for e in self.encodings]} if self.encodings else {}),
             "intercept": self.intercept,
             "period": self.period,
             **({} if self.rule is Rule.SECONDS else {"rule": self.rule.value}),
-            "target": target | _set(self, "hold", "logarithm", "ahead", "scale", "centre", "units"),
+            "target": target
+            | _fields_unlike_default(self, "hold", "logarithm", "ahead", "scale", "centre", "units"),
         }
 
     @staticmethod
     def from_bytes(data: bytes) -> Basis:
-        """Read the canonical bytes of a document, as a configuration holds them.
+        """Read a basis as a federation's configuration holds it.
 
-        Raises:
-            InvalidValueError: not canonical, or not the document of a basis.
+        Parameters
+        ----------
+        data : bytes
+            The canonical JSON of its document.
+
+        Returns
+        -------
+        Basis
+            The basis.
+
+        Raises
+        ------
+        InvalidValueError
+            The bytes are not canonical, or not the document of a basis.
         """
         return Basis.from_document(parse_canonical(data))
 
     @staticmethod
     def from_document(document: Mapping[str, Any]) -> Basis:
-        """Read a document back.
+        """Read a basis from its document.
 
-        Raises:
-            InvalidValueError: keys are missing or unknown, or a value is not allowed.
+        Parameters
+        ----------
+        document : mapping
+            What `document` has returned.
+
+        Returns
+        -------
+        Basis
+            The basis.
+
+        Raises
+        ------
+        InvalidValueError
+            Keys are missing or unknown, or a value is not allowed.
         """
         try:
             target = {**document["target"]}
@@ -349,8 +437,8 @@ def _require_units(name: str, scale: int, centre: int | None) -> None:
         require_range(f"the centre of {name!r}", centre, -(1 << 53) + 1, (1 << 53) - 1)
 
 
-def _set(item: Basis | ChannelTerm, *names: str) -> dict[str, int]:
+def _fields_unlike_default(item: Basis | ChannelTerm, *names: str) -> dict[str, int]:
     """Return those of the fields that do not have their default."""
-    given = {field.name: getattr(item, field.name) for field in fields(item) if field.name in names}
-    usual = {field.name: field.default for field in fields(item)}
-    return {name: value for name, value in given.items() if value != usual[name]}
+    values = {field.name: getattr(item, field.name) for field in fields(item) if field.name in names}
+    defaults = {field.name: field.default for field in fields(item)}
+    return {name: value for name, value in values.items() if value != defaults[name]}

@@ -59,17 +59,27 @@ LEAST_VARIATION = 0.005
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Design:
-    """A panel as regression rows. No row is removed for a gap, so that row t stays at time t.
+    """A series as the rows of a regression with d columns.
 
-    Attributes:
-        basis: the columns.
-        times: the time of each row, datetime64[s] [T].
-        X: the standardised regressors, float64 [T, d]; NaN where missing.
-        y: the standardised targets, float64 [T]; NaN where missing.
-        rows: marks the rows that count, those that are complete and inside the window; bool [T].
-        weights: the rows' weights in fits and scores, float64 [T]; None if all are 1.
-        standing: true where a real value *stands*, false where it is missing or padded with 0; bool [T, d].
-            With None, every value that is not NaN stands.
+    No row is removed for a gap, so that row t stays at time t. Of the T rows, n *count*.
+
+    Attributes
+    ----------
+    basis : Basis
+        The columns.
+    times : ndarray
+        The time of each row, datetime64[s] [T].
+    X : ndarray
+        The standardised regressors, float64 [T, d]; NaN where missing.
+    y : ndarray
+        The standardised targets, float64 [T]; NaN where missing.
+    rows : ndarray
+        Marks the rows that count, those that are complete and inside the window; bool [T].
+    weights : ndarray, optional
+        The rows' weights in fits and scores, float64 [T]; None if all are 1.
+    standing : ndarray, optional
+        True where a real value *stands*, false where it is missing or padded with 0; bool [T, d]. With None,
+        every value that is not NaN stands.
     """
 
     basis: Basis
@@ -87,17 +97,41 @@ class Design:
         return np.asarray(standing[self.rows].any(axis=0))
 
     def where_standing(self, columns: Iterable[int]) -> Design:
-        """Return the design in which only those rows count that have a reading in each of the `columns`."""
+        """Narrow the rows that count to those with certain readings.
+
+        Parameters
+        ----------
+        columns : iterable of int
+            Positions among the columns.
+
+        Returns
+        -------
+        Design
+            The design in which a row counts only if it also has a real value in each of the `columns`.
+        """
         standing = ~np.isnan(self.X) if self.standing is None else self.standing
         return replace(self, rows=self.rows & standing[:, list(columns)].all(axis=1))
 
     def within(self, window: Window) -> Design:
-        """Return the design cut at the end of `window`, counting only the rows inside it.
+        """Narrow the design to a window of rows.
 
         Later rows are removed, so that no fit can look ahead; earlier rows stay, because lags and filters
         need them.
-        Raises:
-            InvalidValueError: the window ends after the design, or holds no complete row.
+
+        Parameters
+        ----------
+        window : Window
+            The rows `start` <= t < `stop`, such as the training window of `split`.
+
+        Returns
+        -------
+        Design
+            The design cut at the window's end, in which only rows inside the window count.
+
+        Raises
+        ------
+        InvalidValueError
+            The window ends after the design, or holds no complete row.
         """
         stop = window.stop
         if stop > len(self.times):
@@ -119,11 +153,28 @@ class Design:
         )
 
     def sample(self) -> tuple[Floats, Floats]:
-        """Return X [n, d] and y [n] of the rows that count, both multiplied by the weights."""
+        """Return the rows that count, ready for least squares.
+
+        Returns
+        -------
+        tuple of ndarray
+            X [n, d] and y [n], both multiplied by the weights.
+        """
         return self.weighted(self.X), self.weighted(self.y)
 
     def weighted(self, values: Floats) -> Floats:
-        """Return `values` [T] or [T, d] of the rows that count, times weights with mean square 1."""
+        """Select and weight any values as `sample` does.
+
+        Parameters
+        ----------
+        values : ndarray
+            A value or a vector for each row, [T] or [T, d].
+
+        Returns
+        -------
+        ndarray
+            Those of the rows that count, times the weights scaled to a mean square of 1.
+        """
         selected = values[self.rows]
         if self.weights is None or not len(selected):
             return selected
@@ -179,6 +230,7 @@ def design(panel: Panel, basis: Basis, scale: Standardisation) -> Design:
 
     X = np.column_stack(columns)
     standing = ~np.isnan(X)
+    # The channels follow the `past` columns of step 1. Padding with 0 lets their rows count all the same.
     padded = [basis.past + place for place, term in enumerate(basis.channels) if term.padded]
     X[:, padded] = np.nan_to_num(X[:, padded])
     is_complete = ~(np.isnan(X).any(axis=1) | np.isnan(y))

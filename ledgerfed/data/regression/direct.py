@@ -59,8 +59,8 @@ def leads(times: Times, cycle: int) -> Integers:
 
 def weights(ahead: Integers, cycle: int) -> Floats:
     """Return the weights of rows that are forecast `ahead` [T] rows ahead, float64 [T]."""
-    chance = 1 - np.exp(-4 * (ahead - 1) / cycle)
-    return np.asarray(1 / (_CERTAIN + (1 - _CERTAIN) * chance))
+    uncertainty = 1 - np.exp(-4 * (ahead - 1) / cycle)
+    return np.asarray(1 / (_CERTAIN + (1 - _CERTAIN) * uncertainty))
 
 
 def columns_ahead(values: Floats, ahead: Integers, cycle: int) -> Floats:
@@ -76,20 +76,33 @@ def columns_ahead(values: Floats, ahead: Integers, cycle: int) -> Floats:
 
 
 def each_column(values: Floats, rows: Integers, ahead: Integers, cycle: int) -> list[Floats]:
-    """Return the 13 columns of some `rows`, each in the shape to which these and `ahead` broadcast."""
-    newest, hours = rows - ahead, mean_of_days(values, cycle)
-    usual = taken(hours, rows - cycle * -(-ahead // cycle))
-    every = np.arange(len(values))
-    day, week = (taken(_mean(values, every, span, cycle), newest) for span in (cycle, 7 * cycle))
-    before = taken(hours, every - cycle)
-    off = [otherwise(taken(values - before, newest - back), 0.0) for back in range(3)]
-    rise = otherwise(usual - taken(before, newest), 0.0)
-    same = [rows - span * -(-ahead // span) for span in (cycle, 7 * cycle)]
-    then = [otherwise(taken(values, row), usual) for row in same]
-    rises = [otherwise(taken(values, row) - taken(values, row - ahead), rise) for row in same]
-    fading = [off[0] * np.exp(-ahead / (share * cycle)) for share in _FADING]
+    """Return the 13 COLUMNS of some `rows`, each in the shape to which these and `ahead` broadcast."""
+    newest, hour_means = rows - ahead, mean_of_days(values, cycle)
+    # `span * -(-ahead // span)` rounds the horizon up to whole days or weeks: to an hour that is known.
+    its_hour = taken(hour_means, rows - cycle * -(-ahead // cycle))
+    every_row = np.arange(len(values))
+    day, week = (taken(_mean(values, every_row, span, cycle), newest) for span in (cycle, 7 * cycle))
+
+    # How far the three newest values were from their hours' means, and how the target has risen between the
+    # newest value's hour and the row's: on average, yesterday and a week ago.
+    earlier_hour_means = taken(hour_means, every_row - cycle)
+    deviations = [otherwise(taken(values - earlier_hour_means, newest - back), 0.0) for back in range(3)]
+    rise = otherwise(its_hour - taken(earlier_hour_means, newest), 0.0)
+    same_hour_rows = [rows - span * -(-ahead // span) for span in (cycle, 7 * cycle)]
+    same_hour_values = [otherwise(taken(values, row), its_hour) for row in same_hour_rows]
+    rises = [otherwise(taken(values, row) - taken(values, row - ahead), rise) for row in same_hour_rows]
+
+    # What the newest values say fades with the horizon.
+    fading = [deviations[0] * np.exp(-ahead / (share * cycle)) for share in _FADING]
     soon = np.exp(-(ahead - 1) / _SOON)
-    return [usual, *then, day, week, *fading, *(soon * column for column in (*off, rise, *rises))]
+    return [
+        its_hour,
+        *same_hour_values,
+        day,
+        week,
+        *fading,
+        *(soon * column for column in (*deviations, rise, *rises)),
+    ]
 
 
 def mean_of_days(values: Floats, cycle: int) -> Floats:

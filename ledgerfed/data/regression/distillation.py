@@ -1,9 +1,11 @@
-"""Says how much of a local model's errors a distilled update must add back.
+"""Says how much of a local model's errors a *distilled* update must add back.
 
-A distilled update projects the model's predictions onto the basis. If the model suits the series, its errors
-are noise, and the projection estimates the shared coefficients better than the rows do. If the basis explains
-much of these errors, as with a seasonal profile of an autocorrelated series, the projection is biased: it
-would contradict the member's own rows (gate V5) and mislead the global model.
+A member's update is a linear regression on the *basis*, the federation's agreed columns. A distilled one is
+fitted to the predictions of the member's own model, and not to the observed targets. If that model suits the
+series, its errors are noise, and this projection estimates the shared coefficients better than the rows do.
+If the basis explains much of these errors, as with a seasonal profile of an autocorrelated series, the
+projection is biased: it would mislead the global model, and contradict the member's own rows, for which
+validators reject it (gate V5).
 
 So the exact statistics are shrunk towards the projection, as by a positive-part James-Stein estimator. With F
 the statistic of the regression of the errors on the basis, the squared bias is F - 1 in units of the sampling
@@ -19,7 +21,7 @@ import numpy as np
 from ledgerfed.data.series.arrays import Floats
 
 POOLED: Final = 4
-"""The fewest members of a federation."""
+"""The number of members over which the variance is taken to average: the fewest that tolerate a fault."""
 
 
 def missed_share(X: Floats, errors: Floats) -> float:
@@ -31,7 +33,9 @@ def missed_share(X: Floats, errors: Floats) -> float:
         return 0.0
     theta, _, rank, _ = np.linalg.lstsq(X, errors, rcond=None)
     explained = X @ theta
-    noise = float(np.sum((errors - explained) ** 2)) / max(1, len(errors) - int(rank))
-    variance = int(rank) * noise
-    bias = float(explained @ explained) - variance
-    return bias / (bias + variance / POOLED) if bias > 0 else 0.0
+    noise_variance = float(np.sum((errors - explained) ** 2)) / max(1, len(errors) - int(rank))
+    sampling_variance = int(rank) * noise_variance
+    squared_bias = float(explained @ explained) - sampling_variance
+    if squared_bias > 0:
+        return squared_bias / (squared_bias + sampling_variance / POOLED)
+    return 0.0

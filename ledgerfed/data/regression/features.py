@@ -1,4 +1,16 @@
-"""Chooses the features of the global model from the frequency and the number of rows."""
+"""Chooses the columns of a new federation's global model, its *basis*, from the frequency and the rows.
+
+The model is a linear regression. `shared_columns` takes the first of three forms for which an ordinary member
+has enough rows:
+
+1. Hourly rows: *direct* columns, means and recent values from which any row up to a day ahead is forecast.
+2. Shorter rows, if asked for: the same idea, with random features.
+3. Any frequency: lags of the target and calendar terms, for a model of the next row.
+
+Each form also has the covariates: those that are *known ahead*, such as holidays, and *observed* ones, which
+are known only up to the present. The limits below keep an honest member's update within gate V5, the
+validators' check for enough rows and plausible values.
+"""
 
 from __future__ import annotations
 
@@ -43,34 +55,43 @@ def shared_columns(
     yearly: bool = False,
     short_term: bool = False,
 ) -> Basis:
-    """Return the columns of the shared model, for rows of a frequency, or `step` seconds apart.
+    """Return the columns of the global model.
 
-    `rows` is how many an ordinary member can train on. Hourly series are forecast directly for every horizon,
-    from what is known that long before (`data.regression.direct`); others row by row, from `lagged_columns`.
-    Of the `encodings`, those are kept whose modality has a feature in `observed`. With `yearly`, the waves
-    of the year are columns too, as far as the rows allow. With `short_term`, rows shorter than an hour are
-    forecast directly too, with as many random features as the rows allow (`data.regression.short_term`).
+    Args:
+        target: the name of what is forecast.
+        unit: its unit.
+        step: the rows' frequency, or their distance in seconds.
+        rows: how many rows an ordinary member can train on.
+        known_ahead: the columns of covariates that are known ahead.
+        logarithm: whether the target is taken in logarithms.
+        observed: the observed covariates, with their lags.
+        encodings: how further sources (modalities) become features; only those in `observed` are kept.
+        yearly: whether form 3 gets waves of the year, as far as the rows allow.
+        short_term: whether form 2 may be chosen. It gets as many random features as the rows allow.
+
     Raises:
         InvalidValueError: the rows are too few for `observed`, or a modality in it has no encoding.
     """
     terms = [term for covariate in observed for term in covariate.terms()]
-    used = tuple(e for e in encodings if any(term.modality == e.name for term in terms))
+    used = tuple(encoding for encoding in encodings if any(term.modality == encoding.name for term in terms))
     _require_possible(observed, used, rows)
     frequency = Frequency.of(step)
     plain = Basis(target, unit, frequency.period, (), (*known_ahead, *terms), rule=frequency.rule)
     plain = replace(plain, logarithm=logarithm, encodings=used)
-    if frequency == Frequency(HOUR):
+    # The first `reach` rows of a series serve only as its past. WEEKDAYS[5:] are Saturday and Sunday.
+    if frequency == Frequency(HOUR):  # form 1
         direct = replace(plain, calendar=WEEKDAYS[5:], ahead=DAY // HOUR)
         if rows - direct.reach >= ROWS_PER_COLUMN * direct.width:
             return direct
     if short_term and frequency.within_day and frequency.period < HOUR and not DAY % frequency.period:
+        # Form 2, if the rows divide a day evenly.
         covers_two_weeks = rows * frequency.period >= 2 * WEEK
         weekend = WEEKDAYS[5:] if covers_two_weeks else ()
-        least = replace(plain, calendar=weekend, ahead=DAY // frequency.period, units=FEWEST_UNITS)
-        if (room := (rows - least.reach) // ROWS_PER_COLUMN - least.width) >= 0:
-            return replace(least, units=min(MOST_UNITS, FEWEST_UNITS + room))
-    lagged = lagged_columns(plain, rows)
-    return _with_year(lagged, rows) if yearly else lagged
+        smallest = replace(plain, calendar=weekend, ahead=DAY // frequency.period, units=FEWEST_UNITS)
+        if (room := (rows - smallest.reach) // ROWS_PER_COLUMN - smallest.width) >= 0:
+            return replace(smallest, units=min(MOST_UNITS, FEWEST_UNITS + room))
+    lagged = lagged_columns(plain, rows)  # form 3
+    return _add_yearly_waves(lagged, rows) if yearly else lagged
 
 
 def suits_short_term(frequency: Frequency, rows: int) -> bool:
@@ -81,7 +102,7 @@ def suits_short_term(frequency: Frequency, rows: int) -> bool:
     return rows * frequency.period >= DAY
 
 
-def _with_year(basis: Basis, rows: int) -> Basis:
+def _add_yearly_waves(basis: Basis, rows: int) -> Basis:
     """Return the basis with as many harmonics of the year as the rows allow, or unchanged if that is none.
 
     Where a year has few rows, the harmonics come before all lags but the first.
@@ -91,7 +112,7 @@ def _with_year(basis: Basis, rows: int) -> Basis:
         return basis
     weekdays = tuple(term for term in basis.calendar if term in WEEKDAYS)
     plain = replace(basis, calendar=(*weekdays, VARIATION), lags=basis.lags if weekdays else basis.lags[:1])
-    room = (rows - basis.reach) // ROWS_PER_COLUMN - plain.width
+    room = (rows - basis.reach) // ROWS_PER_COLUMN - plain.width  # for so many further columns
     waves = fourier("year", max(0, min(MAX_HARMONIC, int(year) // 2, (room + 1) // 2)))
     waves = tuple(wave for wave in waves if wave != f"sin:year:{year / 2:g}")  # it is 0 in every row
     waves = waves if len(waves) <= room else waves[:-2]
@@ -130,21 +151,22 @@ def lagged_columns(basis: Basis, rows: int) -> Basis:
     known ahead. With few rows, the oldest lags are left out.
     """
     step = basis.frequency
-    calendar, hold = _calendar(step, rows), _hold(step)
+    calendar, hold = _calendar_terms(step, rows), _rows_to_hold(step)
     lags: list[int] = []
-    for lag in _lags(step):
-        far = lag > 7 if step == Frequency(DAY) else step.within_day and lag == 2 * step.season
-        if far and lag * ROWS_PER_LAG > rows:
+    for lag in _candidate_lags(step):
+        spans_two_seasons = lag > 7 if step == Frequency(DAY) else step.within_day and lag == 2 * step.season
+        if spans_two_seasons and lag * ROWS_PER_LAG > rows:
             continue
         columns = len(lags) + 1 + len(calendar) + len(basis.channels)
         complete = rows - max(*lags, lag, 1) - hold  # rows that have all their lags
         if not lags or complete >= ROWS_PER_COLUMN * columns:
             lags.append(lag)
     lagged = replace(basis, lags=tuple(sorted(lags)), hold=hold, ahead=0, units=0)
-    return replace(lagged, calendar=calendar, intercept=WEEKDAYS[0] not in calendar)
+    has_every_weekday = WEEKDAYS[0] in calendar  # their columns then add up to an intercept
+    return replace(lagged, calendar=calendar, intercept=not has_every_weekday)
 
 
-def _lags(frequency: Frequency) -> list[int]:
+def _candidate_lags(frequency: Frequency) -> list[int]:
     """Return the target's lags, the most useful first."""
     near, cycle, step = [1, 2, 3], frequency.season, frequency.period
     if frequency == Frequency(DAY):
@@ -161,7 +183,7 @@ def _lags(frequency: Frequency) -> list[int]:
     ]
 
 
-def _calendar(frequency: Frequency, rows: int) -> tuple[str, ...]:
+def _calendar_terms(frequency: Frequency, rows: int) -> tuple[str, ...]:
     """Return the columns of the calendar; a cycle that so many rows do not cover twice has none."""
     step = frequency.period
     if frequency.rule is not Rule.SECONDS:
@@ -175,6 +197,6 @@ def _calendar(frequency: Frequency, rows: int) -> tuple[str, ...]:
     return fourier("year", 1) if step <= 5 * WEEK else ()
 
 
-def _hold(frequency: Frequency) -> int:
+def _rows_to_hold(frequency: Frequency) -> int:
     """Return for how many missing rows the last value before them may stand in."""
     return min(frequency.season, 6) if frequency.within_day else 3

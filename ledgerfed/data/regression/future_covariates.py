@@ -1,4 +1,9 @@
-"""Columns that are known ahead, such as holidays, where they lack values for the rows to be forecast."""
+"""Fills in and reports future covariates, such as holidays, that lack values for the rows to be forecast.
+
+Such a covariate is a *channel* of a *modality* (a source of covariates) that is `known_ahead`. Throughout,
+`ahead` are the times of the rows to be forecast, on the series' local clock. The messages are `decisive`
+notes, those that could change a reader's decision.
+"""
 
 from __future__ import annotations
 
@@ -21,14 +26,14 @@ def completed(modality: Modality, ahead: Times) -> Modality:
     """
     if not modality.known_ahead or not len(ahead):
         return modality
-    lacking = [_lacking(modality, channel, ahead) for channel in range(len(modality.channels))]
+    lacking = [_times_without_reading(modality, channel, ahead) for channel in range(len(modality.channels))]
     if not any(missing.size for missing in lacking):
         return modality
     times = np.union1d(modality.times, ahead)
     values = np.full((len(times), len(lacking)), np.nan)
     values[np.searchsorted(times, modality.times)] = modality.values
     for channel, missing in enumerate(lacking):
-        values[np.searchsorted(times, missing), channel] = _usual(modality, channel)
+        values[np.searchsorted(times, missing), channel] = _median_reading(modality, channel)
     return replace(modality, times=times, values=values)
 
 
@@ -37,7 +42,7 @@ def shortfalls(panel: Panel, basis: Basis, ahead: Times) -> Iterator[str]:
     used = {(term.modality, name) for term in basis.channels if not term.lag for name in term.channels}
     for modality in panel.modalities:
         for channel, name in enumerate(modality.channels):
-            missing = _lacking(modality, channel, ahead)
+            missing = _times_without_reading(modality, channel, ahead)
             if (modality.name, name) not in used or not missing.size:
                 continue
             first = panel.frequency.label(missing[0])
@@ -65,7 +70,7 @@ def never_met(panel: Panel, ahead: Times) -> Iterator[str]:
                 )
 
 
-def _lacking(modality: Modality, channel: int, ahead: Times) -> Times:
+def _times_without_reading(modality: Modality, channel: int, ahead: Times) -> Times:
     """Return the times without a valid reading; none if the channel has fewer than two.
 
     A reading is valid until the next one, but no longer than the median interval between two.
@@ -87,5 +92,5 @@ def _next_due(read: Times) -> Times:
     return np.asarray(read + np.timedelta64(usual, "s"))
 
 
-def _usual(modality: Modality, channel: int) -> float:
+def _median_reading(modality: Modality, channel: int) -> float:
     return float(np.nanmedian(modality.values[:, channel]))

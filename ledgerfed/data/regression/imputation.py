@@ -1,13 +1,15 @@
 """Fills missing values where they are lags, so that a gap costs a series only the rows that it lacks.
 
-Rules:
+A *panel* is one series with its covariates, and its `Design` the rows of the regression on the federation's
+columns, the *basis*. A *stand-in* is a value that is filled in. Rules:
 - a missing value is the mean of its time in the last seasons, plus the recent distance from such means. Which
   season, if any, and how recent, is decided by what predicts the series' own values best;
-- closed days and hours have the stand-ins of `series.closed_days`;
+- *closed* days and hours, at which a series never has a value, repeat the last open ones;
 - in a long gap the stand-ins lead up to the next value, whose row is then not trained on. No stand-in of a
   gap is a row's target;
-- a basis without `hold`, or whose `hold` spans all its lags, has its own rule for gaps, such as those between
-  patients' stays. Rows that this rule leaves out are forecast, but not trained on.
+- a basis may let the last value stand in for `hold` rows. One without `hold`, or whose `hold` spans all its
+  lags, has its own rule for gaps, such as those between patients' stays. Rows that this rule leaves out are
+  forecast, but not trained on.
 """
 
 from __future__ import annotations
@@ -35,21 +37,32 @@ _SHORT: Final = 3
 
 
 def bridged_design(panel: Panel, basis: Basis, scale: Standardisation) -> Design:
-    """Return a panel's regression rows, with stand-ins for the lags that it lacks; raises as `design`."""
-    aligned = align(panel)
-    plain, known = design(aligned, basis, scale), np.flatnonzero(~np.isnan(panel.target))
-    if not known.size or known.size == known[-1] - known[0] + 1:
+    """Return a panel's regression rows, with stand-ins for the lags that it lacks; raises as `design`.
+
+    The targets `y` stay the real ones, and the mask `rows` marks the rows that may be trained on.
+    """
+    aligned = align(panel)  # the covariates on the target's grid
+    plain = design(aligned, basis, scale)
+    with_value = np.flatnonzero(~np.isnan(panel.target))
+    has_no_gap = not with_value.size or with_value.size == with_value[-1] - with_value[0] + 1
+    if has_no_gap:
         return plain
-    if basis.ahead:
-        rows = design(replace(aligned, target=without_empty_days(panel.target, basis.ahead)), basis, scale)
-        return replace(rows, y=plain.y, rows=rows.rows & ~np.isnan(plain.y))
+
+    if basis.ahead:  # columns for direct forecasts bridge all gaps but those of a day, `ahead` rows, or more
+        target = without_empty_days(panel.target, basis.ahead)
+        bridged_rows = design(replace(aligned, target=target), basis, scale)
+        return replace(bridged_rows, y=plain.y, rows=bridged_rows.rows & ~np.isnan(plain.y))
+
     closed = still_closed(panel)
-    rows = design(replace(aligned, target=filled(panel.target, panel.frequency, closed)), basis, scale)
-    if not 0 < basis.hold < max(basis.lags, default=0):
-        return replace(plain, X=np.where(np.isnan(plain.X), rows.X, plain.X))
-    counting = rows.rows & ~np.isnan(plain.y)
-    counting[_long_gaps(panel.target, closed)[1]] = False
-    return replace(rows, y=plain.y, rows=counting)
+    target = filled(panel.target, panel.frequency, closed)
+    bridged_rows = design(replace(aligned, target=target), basis, scale)
+    has_own_rule = not 0 < basis.hold < max(basis.lags, default=0)
+    if has_own_rule:
+        return replace(plain, X=np.where(np.isnan(plain.X), bridged_rows.X, plain.X))
+    is_trained_on = bridged_rows.rows & ~np.isnan(plain.y)
+    _, after_long_gaps = _long_gaps(panel.target, closed)
+    is_trained_on[after_long_gaps] = False  # their lags were made from their own targets
+    return replace(bridged_rows, y=plain.y, rows=is_trained_on)
 
 
 def with_targets(rows: Design, panel: Panel, scale: Standardisation) -> Design:
@@ -63,15 +76,15 @@ def filled(values: Floats, frequency: Frequency, closed: Booleans | None = None)
     """Return values [T] with a stand-in for each that is missing between the first and the last."""
     known = np.flatnonzero(~np.isnan(values))
     inside = slice(known[0], known[-1] + 1)
-    found, gaps = values.copy(), _gaps(values, closed)
+    result, gaps = values.copy(), _gaps(values, closed)
     if gaps[inside].any():
-        found[inside] = _expected(values[inside], frequency)
+        result[inside] = _best_guesses(values[inside], frequency)
         for last, after in zip(*_long_gaps(values, closed), strict=True):
-            found[last:after] += np.linspace(0, values[after] - found[after], after - last, endpoint=False)
-        found = np.where(gaps, np.clip(found, np.nanmin(values), np.nanmax(values)), values)
+            result[last:after] += np.linspace(0, values[after] - result[after], after - last, endpoint=False)
+        result = np.where(gaps, np.clip(result, np.nanmin(values), np.nanmax(values)), values)
     if closed is not None:
-        found[inside] = found[inside][last_open(closed[inside], frequency)]
-    return found
+        result[inside] = result[inside][last_open(closed[inside], frequency)]
+    return result
 
 
 def _gaps(values: Floats, closed: Booleans | None) -> Booleans:
@@ -92,23 +105,24 @@ def without_empty_days(values: Floats, cycle: int) -> Floats:
     """
     known = np.flatnonzero(~np.isnan(values))
     long = np.flatnonzero(np.diff(known) > cycle)
-    found, before = values.copy(), seasonal_mean(values, cycle, 1) if long.size else values
+    result, before = values.copy(), seasonal_mean(values, cycle, 1) if long.size else values
     for first, stop in zip(known[long] + 1, known[long + 1], strict=True):
-        found[first:stop] = before[first:stop]
-    return found
+        result[first:stop] = before[first:stop]
+    return result
 
 
-def _expected(values: Floats, frequency: Frequency) -> Floats:
+def _best_guesses(values: Floats, frequency: Frequency) -> Floats:
     """Return the best of the `_guesses` of each row; where it has none, the next best."""
+    # Guesses are ranked by their absolute errors, relative to those of the last value on the same rows.
     guesses = np.array(list(_guesses(values, frequency)))
     missed = np.abs(guesses - values)
     tried = ~np.isnan(missed)
     errors = np.where(tried, missed, 0.0).sum(axis=1)
     naive = np.where(tried, missed[0], 0.0).sum(axis=1)  # the guesses begin at different rows
-    found = np.full(len(values), np.nan)
+    best = np.full(len(values), np.nan)
     for guess in guesses[np.argsort(np.where(naive > 0, errors, 1.0) / np.where(naive > 0, naive, 1.0))]:
-        found = np.where(np.isnan(found), guess, found)
-    return found
+        best = np.where(np.isnan(best), guess, best)
+    return best
 
 
 def _guesses(values: Floats, frequency: Frequency) -> Iterator[Floats]:
@@ -121,6 +135,7 @@ def _guesses(values: Floats, frequency: Frequency) -> Iterator[Floats]:
 
 def seasonal_mean(values: Floats, cycle: int, most: int) -> Floats:
     """Return the mean of the last `most` values a multiple of `cycle` rows before each; NaN if none is."""
+    # Sorted by their place in the cycle, those values are neighbours, and cumulative sums give their means.
     by_phase = np.argsort(np.arange(len(values)) % cycle, kind="stable")
     ordered, phase = values[by_phase], by_phase % cycle
     present = ~np.isnan(ordered)
@@ -128,9 +143,9 @@ def seasonal_mean(values: Floats, cycle: int, most: int) -> Floats:
     start = np.maximum(stop - most, stop[np.searchsorted(phase, phase)])
     centre = ordered[present][:1].sum()  # sums of small numbers keep more digits
     sums = np.concatenate([[0.0], np.cumsum(ordered[present] - centre)])
-    found = np.empty(len(values))
-    found[by_phase] = centre + (sums[stop] - sums[start]) / np.where(stop > start, stop - start, np.nan)
-    return found
+    means = np.empty(len(values))
+    means[by_phase] = centre + (sums[stop] - sums[start]) / np.where(stop > start, stop - start, np.nan)
+    return means
 
 
 def missing_rows(panel: Panel, basis: Basis) -> Integers:
@@ -152,10 +167,10 @@ def bridged(panel: Panel, basis: Basis) -> Panel:
 def last_season(panel: Panel, first: int, steps: int) -> Floats:
     """Return the naive forecast of `steps` rows from `first` on, the last season again; float64 [steps]."""
     lag = panel.frequency.season
-    return np.array([_before(panel, row, lag) for row in range(first, first + steps)])
+    return np.array([_last_value_in_phase(panel, row, lag) for row in range(first, first + steps)])
 
 
-def _before(panel: Panel, row: int, lag: int) -> float:
+def _last_value_in_phase(panel: Panel, row: int, lag: int) -> float:
     """Return the newest value a multiple of `lag` rows before `row`, or the mean if there is none."""
     earlier = panel.target[row % lag : row : lag]
     known = earlier[~np.isnan(earlier)]

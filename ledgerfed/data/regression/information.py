@@ -1,9 +1,17 @@
-"""Square-root information: a node's rows as statistics about the shared coefficients, in d(d + 3)/2 numbers.
+"""Reduces a member's regression rows to their sufficient statistics, from which its update is made.
 
-RᵀR = XᵀX / s² + ridge · I and Rᵀz = Xᵀ(λy + (1 − λ)ŷ) / s², by QR of X / s, never by forming XᵀX (Golub & Van
-Loan, Matrix Computations, 5.3). λ = 1 is the exact sufficient statistic of least squares; λ = 0 projects the
-one-step predictions ŷ of any native model onto the basis. Sums over nodes are the statistics of the pooled
-rows (distributed least squares approximation: Zhu, Li, Wang 2019, arXiv 1908.04904).
+For n rows X with d columns, targets y and the noise variance s², the statistics are kept in *square-root
+information* form, in d(d + 3)/2 numbers: an upper triangular R and a vector z with
+
+    RᵀR = XᵀX / s² + ridge · I    and    Rᵀz = Xᵀ(λy + (1 − λ)ŷ) / s².
+
+ŷ are the one-step predictions of the member's own model, of any kind. λ = 1 gives the exact statistics of
+least squares; λ = 0 projects that model onto the shared columns, which distils it. Summed over members,
+RᵀR and Rᵀz are the statistics of the pooled rows (distributed least squares approximation: Zhu, Li, Wang
+2019, arXiv 1908.04904).
+
+R and z come from a QR decomposition of X / s, never from XᵀX, which would square the condition number (Golub
+& Van Loan, Matrix Computations, 5.3).
 """
 
 from __future__ import annotations
@@ -23,9 +31,22 @@ window, and weighs less than a thousandth of one row elsewhere."""
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Information:
-    """`n` rows with noise variance `s2`; `R` float64 [d, d] upper triangular, `z` float64 [d].
+    """The sufficient statistics of a linear regression with d columns, in square-root form.
 
-    `residual` is the sum of squares of y about the fit R⁻¹z, in units of s2.
+    For rows X and targets y, RᵀR = XᵀX / s2 plus a small ridge, and Rᵀz = Xᵀy / s2.
+
+    Attributes
+    ----------
+    n : int
+        The number of rows.
+    s2 : float
+        The noise variance.
+    R : ndarray
+        Upper triangular with a positive diagonal, float64 [d, d].
+    z : ndarray
+        The projected targets, float64 [d].
+    residual : float
+        The sum of squares of y about the fit R⁻¹z, in units of `s2`.
     """
 
     n: int
@@ -38,13 +59,13 @@ class Information:
         d = len(self.z)
         object.__setattr__(self, "R", read_only_floats("R", self.R, (d, d)))
         object.__setattr__(self, "z", read_only_floats("z", self.z, (d,)))
-        _require_present("R", self.R)
-        _require_present("z", self.z)
+        _require_finite("R", self.R)
+        _require_finite("z", self.z)
         if self.n < 0 or not 0 < self.s2 < np.inf or not 0 <= self.residual < np.inf:
             raise InvalidValueError(
                 f"n >= 0, s2 > 0 and residual >= 0 must hold, got {self.n}, {self.s2} and {self.residual}"
             )
-        if self.R[_below(d)].any() or not (self.R.diagonal() > 0).all():
+        if self.R[_below_diagonal(d)].any() or not (self.R.diagonal() > 0).all():
             raise InvalidValueError("R must be upper triangular with a positive diagonal")
 
     @property
@@ -53,15 +74,33 @@ class Information:
         return len(self.z)
 
     def precision(self) -> Floats:
-        """Return RᵀR, float64 [d, d]."""
+        """Return the precision of the coefficients, their inverse covariance.
+
+        Returns
+        -------
+        ndarray
+            RᵀR, float64 [d, d].
+        """
         return self.R.T @ self.R
 
     def eta(self) -> Floats:
-        """Return Rᵀz, float64 [d]."""
+        """Return the information vector, the precision times the coefficients.
+
+        Returns
+        -------
+        ndarray
+            Rᵀz, float64 [d].
+        """
         return self.R.T @ self.z
 
     def theta(self) -> Floats:
-        """Return the node's own coefficients R⁻¹z, float64 [d]."""
+        """Return the coefficients that fit these rows best.
+
+        Returns
+        -------
+        ndarray
+            R⁻¹z, float64 [d].
+        """
         return np.asarray(np.linalg.solve(self.R, self.z), dtype=np.float64)
 
 
@@ -74,10 +113,10 @@ def information(
     ridge: float = RIDGE,
     weights: Floats | None = None,
 ) -> Information:
-    """Return the information in the rows X [n, d] with targets y [n] and native predictions ŷ [n].
+    """Return the information in the rows X [n, d] with targets y [n] and the member's predictions ŷ [n].
 
     Args:
-        lam: λ in [0, 1], the weight of y against ŷ (`exchange_weight` of the family).
+        lam: λ in [0, 1], the weight of y against ŷ (the `exchange_weight` of the member's kind of model).
         s2: noise variance; by default that of y about the node's own fit, unbiased. In later rounds: that
             about the base model (`noise_about`), which makes the sum over nodes feasible generalised least
             squares.
@@ -91,40 +130,45 @@ def information(
             0.
     """
     n = len(X)
-    counts = np.ones(n) if weights is None else weights
-    if y.shape != (n,) or yhat.shape != (n,) or counts.shape != (n,):
+    row_weights = np.ones(n) if weights is None else weights
+    if y.shape != (n,) or yhat.shape != (n,) or row_weights.shape != (n,):
         raise InvalidValueError(f"X has {n} rows, y {y.shape} and yhat {yhat.shape}; they must match")
     if not (0 <= lam <= 1 and ridge >= 0):
         raise InvalidValueError(f"lam must lie in [0, 1] and ridge be at least 0, got {lam} and {ridge}")
-    if not ((counts > 0) & (counts <= 1)).all():
+    if not ((row_weights > 0) & (row_weights <= 1)).all():
         raise InvalidValueError(f"{n} rows need as many weights in (0, 1]")
     for name, values in (("X", X), ("y", y), ("yhat", yhat)):
-        _require_present(name, values)
-    root, response = np.sqrt(counts), lam * y + (1 - lam) * yhat
+        _require_finite(name, values)
+    root_weights, response = np.sqrt(row_weights), lam * y + (1 - lam) * yhat
     if s2 is None:
-        s2 = _own_noise(X, y, response, counts)
-    R, z = _square_root(root[:, None] * X, root * response, s2, ridge)
-    error = root * (y - X @ np.linalg.solve(R, z))
-    return Information(round(float(counts.sum())), s2, R, z, float(error @ error) / s2)
+        s2 = _estimate_noise(X, y, response, row_weights)
+    R, z = _factorise(root_weights[:, None] * X, root_weights * response, s2, ridge)
+    error = root_weights * (y - X @ np.linalg.solve(R, z))
+    return Information(round(float(row_weights.sum())), s2, R, z, float(error @ error) / s2)
 
 
 def noise_about(X: Floats, y: Floats, theta: Floats) -> float:
-    """Return the mean squared error of X θ, the s² of rounds that have a base model."""
+    """Return the mean squared error of X θ: the s² about the global model, once there is one."""
     error = y - X @ theta
     return float(error @ error) / len(y)
 
 
 def exact_noise(X: Floats, y: Floats) -> float:
     """Return the default s² of exact statistics; InvalidValueError: the rows show no noise."""
-    return _own_noise(X, y, y, np.ones(len(y)))
+    return _estimate_noise(X, y, y, np.ones(len(y)))
 
 
-def _own_noise(X: Floats, y: Floats, response: Floats, weights: Floats) -> float:
+def _estimate_noise(X: Floats, y: Floats, response: Floats, weights: Floats) -> float:
+    """Return the unbiased variance of `y` about the weighted least squares fit to `response`.
+
+    The fit is by singular values, since columns may be collinear; those at rounding level are dropped.
+    """
     root = np.sqrt(weights)
     U, S, Vt = np.linalg.svd(root[:, None] * X, full_matrices=False)
     rank = int(np.count_nonzero(np.finfo(float).eps * max(X.shape) * S[0] < S))
     U = U[:, :rank]
     theta = Vt[:rank].T @ (U.T @ (root * response) / S[:rank])
+    # The degrees of freedom: each row counts by its weight, less its leverage.
     freedom = float(weights.sum() - weights @ (U * U).sum(axis=1))
     if len(y) <= rank or freedom <= 0:
         raise InvalidValueError(f"{len(y)} rows leave no degree of freedom for {rank} columns; train on more")
@@ -135,7 +179,8 @@ def _own_noise(X: Floats, y: Floats, response: Floats, weights: Floats) -> float
     return s2
 
 
-def _square_root(X: Floats, response: Floats, s2: float, ridge: float) -> tuple[Floats, Floats]:
+def _factorise(X: Floats, response: Floats, s2: float, ridge: float) -> tuple[Floats, Floats]:
+    """Return R [d, d] and z [d]: the QR triangle of [X | response] / s, with d rows below for the ridge."""
     n, d = X.shape
     s = np.sqrt(s2)
     rows = np.zeros((n + d, d + 1))
@@ -143,21 +188,23 @@ def _square_root(X: Floats, response: Floats, s2: float, ridge: float) -> tuple[
     rows[:n, d] = response / s
     rows[n:, :d] = np.sqrt(ridge) * np.eye(d)
     R = np.linalg.qr(rows, mode="r")[:d]
-    sign = np.where(np.diag(R) < 0, -1.0, 1.0)
+    sign = np.where(np.diag(R) < 0, -1.0, 1.0)  # a positive diagonal makes R unique
     R = np.triu(sign[:, None] * R)
     norms = np.linalg.norm(R[:, :d], axis=0)
-    flat = np.abs(np.diag(R)) <= np.finfo(float).eps * n * norms
-    if flat.any():
-        raise InvalidValueError(f"column {int(np.argmax(flat))} is a combination of others; give a ridge")
+    is_dependent = np.abs(np.diag(R)) <= np.finfo(float).eps * n * norms
+    if is_dependent.any():
+        raise InvalidValueError(
+            f"column {int(np.argmax(is_dependent))} is a combination of others; give a ridge"
+        )
     return R[:, :d], R[:, d]
 
 
 @lru_cache(maxsize=16)
-def _below(d: int) -> Booleans:
+def _below_diagonal(d: int) -> Booleans:
     return np.tri(d, k=-1, dtype=np.bool_)
 
 
-def _require_present(name: str, values: Floats) -> None:
+def _require_finite(name: str, values: Floats) -> None:
     wrong = ~np.isfinite(values)
     if wrong.any():
         place = ",".join(str(int(i)) for i in np.argwhere(wrong)[0])

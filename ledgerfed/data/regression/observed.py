@@ -1,8 +1,11 @@
-"""Observed covariates: columns that are known only up to the present, and so are features at lags.
+"""Observed covariates, such as a sensor: they are known only up to the present, so forecasts use their lags.
+
+The *basis* is the federation's list of regression columns, and a *panel* one series with its covariates.
 
 Rules:
-- one is a column of the target's table, or a feature of an encoded modality;
-- it is a `held` term of the basis at each of its lags, so a member or a stretch of rows may lack it;
+- a covariate is a column of the target's table, or a feature of a *modality*, a source of its own;
+- at each of its lags it is a `held` column of the basis: standardised, and 0 where there is no reading. So a
+  member or a stretch of rows may lack it;
 - a reading stands for its own row, and until the next one is due: over a weekend without readings, or for the
   usual gap if readings are rarer than rows.
 """
@@ -29,7 +32,13 @@ _DUE: Final = 0.9
 
 @dataclass(frozen=True, slots=True)
 class Observed(Record):
-    """A `column` of the target's table, or a feature of a `modality`, and the `lags` at which it is used."""
+    """An observed covariate of a basis.
+
+    Attributes:
+        column: the name of a column of the target's table, or of a modality's feature.
+        lags: how many rows back it is used; each lag is one column of the basis.
+        modality: the feature's source, or PAST for the target's own table.
+    """
 
     column: str
     lags: tuple[int, ...] = (1,)
@@ -61,8 +70,8 @@ class Observed(Record):
     @classmethod
     def from_document(cls, document: object) -> Observed:
         """Read a column's name, or an object with `column` and, if need be, `lags` and `modality`."""
-        given = {"column": document} if isinstance(document, str) else document
-        return cls.completed({"lags": [1], "modality": PAST} | given if isinstance(given, dict) else given)
+        fields = {"column": document} if isinstance(document, str) else document
+        return cls.completed({"lags": [1], "modality": PAST} | fields if isinstance(fields, dict) else fields)
 
 
 def covariates_of(terms: Sequence[ChannelTerm]) -> tuple[Observed, ...]:
@@ -80,31 +89,32 @@ def observed_in(basis: Basis) -> tuple[Observed, ...]:
 
 def without(basis: Basis, columns: Sequence[int]) -> Basis:
     """Return the basis without the channel terms at these positions among all columns."""
-    kept = (term for column, term in enumerate(basis.channels, basis.past) if column not in columns)
-    return replace(basis, channels=tuple(kept))
+    remaining = (term for column, term in enumerate(basis.channels, basis.past) if column not in columns)
+    return replace(basis, channels=tuple(remaining))
 
 
 def with_readings(panel: Panel, modality: str, channels: Sequence[str], values: Floats) -> Panel:
     """Return the panel with one more modality, of readings [T, channels] in its rows; NaN where none is."""
-    held = np.column_stack([_held(column, panel.frequency) for column in values.T])
+    held = np.column_stack([_hold_readings(column, panel.frequency) for column in values.T])
     added = Modality(modality, tuple(channels), panel.times, held, valid_for=0)
     return replace(panel, modalities=(*panel.modalities, added))
 
 
 def never(happens: Booleans, frequency: Frequency) -> Booleans:
     """Return the rows at those times of the day or week at which something never happens, bool [T]."""
-    rows, when = np.arange(len(happens)), np.flatnonzero(happens)
-    found = np.zeros(len(happens), bool)
-    for cycle in frequency.cycles:
-        if when.size and when[-1] - when[0] >= FEWEST_WEEKS * cycle:
-            found |= ~np.isin(rows % cycle, when % cycle)
-    return found
+    rows, occurrences = np.arange(len(happens)), np.flatnonzero(happens)
+    is_never = np.zeros(len(happens), bool)
+    for cycle in frequency.cycles:  # the rows in a day, or in a week; it takes several to know a pattern
+        if occurrences.size and occurrences[-1] - occurrences[0] >= FEWEST_WEEKS * cycle:
+            is_never |= ~np.isin(rows % cycle, occurrences % cycle)
+    return is_never
 
 
-def _held(values: Floats, frequency: Frequency) -> Floats:
-    rows, read = np.arange(len(values)), ~np.isnan(values)
-    chances = np.cumsum(~never(read, frequency))  # counts only the rows in which a reading may come
-    gaps = np.diff(chances[read])
-    due = np.quantile(gaps, _DUE) if gaps.size and np.median(gaps) > 1 else 1
-    latest = np.maximum.accumulate(np.where(read, rows, -1))
-    return np.where((latest >= 0) & (chances - chances[latest] < due), values[latest], np.nan)
+def _hold_readings(values: Floats, frequency: Frequency) -> Floats:
+    """Return a channel's values [T] with each reading repeated until the next one is due."""
+    rows, has_reading = np.arange(len(values)), ~np.isnan(values)
+    chances = np.cumsum(~never(has_reading, frequency))  # counts only the rows in which a reading may come
+    gaps = np.diff(chances[has_reading])
+    rows_until_due = np.quantile(gaps, _DUE) if gaps.size and np.median(gaps) > 1 else 1
+    latest = np.maximum.accumulate(np.where(has_reading, rows, -1))
+    return np.where((latest >= 0) & (chances - chances[latest] < rows_until_due), values[latest], np.nan)

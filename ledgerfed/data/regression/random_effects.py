@@ -1,17 +1,21 @@
-"""Adds up what a member's series tell, and reduces its weight to what it tells about all members.
+"""Reduces the weight of a member's update to what it tells about all members, and adds up its series.
 
-Members differ, and more rows of one member do not make that smaller: with the spread T between members, a
-member's coefficients tell the shared ones with the precision (Λ⁻¹ + T)⁻¹, not Λ. A member estimates its
-difference as its distance from the base model, which is 1 per coefficient if there is only noise, and divides
-its information by that distance (Birge 1932, Physical Review 40; random effects: DerSimonian and Laird 1986,
-Controlled Clinical Trials 7). So a long history does not become an outlier through small differences (gate
-V7), and members that do not differ keep the precision of all their rows.
+An update is the *information* of a linear regression on `n` rows with the noise variance `s2`: a triangular R
+and a vector z, with the precision Λ = RᵀR and the member's own fit R⁻¹z. Its *distance* from coefficients θ
+is ‖z − Rθ‖² per coefficient, which is about 1 if only noise separates them. Validators reject an update with
+too few rows or implausible values (gate V5), a copy (V6), an outlier (V7) or one with a bad score (V8).
 
-It cannot claim fewer rows than gate V5 asks for. So it also counts what the base model misses in its rows as
-noise, which is the same discount without a floor; gates V7 and V8 refuse no update that does so.
-
-Information adds exactly: the sums of RᵀR and of Rᵀz over the series are the statistics of all their rows,
-each weighted by the noise of its own series.
+1. `claimed`. Members differ, and more rows of one member do not make that smaller: with the spread T between
+   members, a member's coefficients tell the shared ones with the precision (Λ⁻¹ + T)⁻¹, not Λ. So a member
+   *claims* only a share of its rows, 1 over its distance from the base model, the last global one (Birge
+   1932, Physical Review 40; random effects: DerSimonian and Laird 1986, Controlled Clinical Trials 7). A long
+   history then does not become an outlier through small differences, and members that do not differ keep
+   the precision of all their rows.
+2. `with_misfit_as_noise`. A member cannot claim fewer rows than V5 asks for. So it also counts what the base
+   model misses in its rows as noise, which is the same discount without a floor. V7 and V8 reject no update
+   that does so.
+3. `add_up`. Information adds exactly: the sums of RᵀR and of Rᵀz over the series are the statistics of all
+   their rows, each weighted by the noise of its own series.
 """
 
 from __future__ import annotations
@@ -36,8 +40,8 @@ LEAST: Final = 1 / 64
 copies (`twin_distance` of gate V6 is a quarter of this)."""
 FAINTEST: Final = 1 / 4
 """The least residual per row that an update states; twice what gate V5 asks for."""
-_FEW: Final = 10
-"""Fewer rows are claimed whole: gate V5 compares R with their rounded number, to a sixteenth."""
+_FEW_ROWS: Final = 10
+"""Below so many, a whole number of rows is claimed: gate V5 compares R with that number, to a sixteenth."""
 _ROUNDING: Final = 2.0**-19
 """A noise variance that covers the rounding of R and z to their bits (`quantise.bits_needed`)."""
 
@@ -48,16 +52,20 @@ def with_misfit_as_noise(info: Information, theta: Floats) -> Information:
     The coefficients and the number of rows stay; `theta` is float64 [d].
     """
     error = info.z - info.R @ theta
-    return _noisier(info, (float(error @ error) + info.residual) / info.n + _ROUNDING / info.s2)
+    mean_squared_error = (float(error @ error) + info.residual) / info.n  # in units of the stated noise
+    return _inflate_noise(info, mean_squared_error + _ROUNDING / info.s2)
 
 
 def with_least_noise(info: Information) -> Information:
     """Return the information with no less noise than the integers of an update resolve; often itself."""
-    return _noisier(info, _ROUNDING / info.s2)
+    return _inflate_noise(info, _ROUNDING / info.s2)
 
 
-def _noisier(info: Information, factor: float) -> Information:
-    return replace(forget(info, 1 / factor), n=info.n, s2=info.s2 * factor) if factor > 1 else info
+def _inflate_noise(info: Information, factor: float) -> Information:
+    """Return the same rows with `factor` times the noise variance; the noise is never lowered."""
+    if factor > 1:
+        return replace(forget(info, 1 / factor), n=info.n, s2=info.s2 * factor)
+    return info
 
 
 def with_least_residual(info: Information) -> Information:
@@ -69,18 +77,19 @@ def claimed(info: Information, theta: Floats) -> Information:
     """Return the information that a member sends; `theta` float64 [d] is the base model."""
     share = claimed_share(info, theta)
     rows = share * info.n
-    return forget(info, round(rows) / info.n if rows < _FEW else share)
+    return forget(info, round(rows) / info.n if rows < _FEW_ROWS else share)
 
 
 def claimed_share(info: Information, theta: Floats) -> float:
     """Return the share of its rows that a member claims: 1 over its distance from `theta`, at most 1.
 
-    At least what gate V5 asks for, and LEAST. The genesis model is far from every member's, so in a first
-    round all members claim about equally many rows.
+    It is at least what gate V5 asks for, and LEAST. The untrained first model is far from every member's, so
+    in a first round all members claim about equally many rows.
     """
     error = info.z - info.R @ theta
     distance = float(error @ error) / info.width
-    return min(1.0, max(1 / max(1.0, distance), SAMPLES_PER_COLUMN * info.width / info.n, LEAST))
+    least_for_gate = SAMPLES_PER_COLUMN * info.width / info.n
+    return min(1.0, max(1 / max(1.0, distance), least_for_gate, LEAST))
 
 
 def forget(info: Information, share: float) -> Information:
@@ -105,7 +114,9 @@ def age_weights(rows: Booleans, gamma: float) -> Floats:
 def add_up(updates: Sequence[Update], theta: Floats | None = None) -> Update:
     """Return the sum of updates relative to one base model; it reports a drift if one of them does.
 
-    Series that differ from the base model may cancel; given its `theta`, the sum stays `apart_from_base`.
+    Series that differ from the base model may cancel, and their sum would look like a copy of it. Given that
+    model's `theta`, such a sum is moved away from it.
+
     Raises:
         InvalidValueError: there is none, or the sum does not fit its integers.
     """
@@ -113,12 +124,12 @@ def add_up(updates: Sequence[Update], theta: Floats | None = None) -> Update:
         raise InvalidValueError("no series is left to make an update from; give more rows")
     if len(updates) == 1:
         return updates[0]
-    one, whole = updates[0], joined([dequantise(update) for update in updates])
+    first, total = updates[0], joined([dequantise(update) for update in updates])
     return quantise(
-        whole if theta is None else apart_from_base(whole, theta),
-        schema=one.schema,
-        base_model=one.base_model,
-        family=one.family,
+        total if theta is None else apart_from_base(total, theta),
+        schema=first.schema,
+        base_model=first.base_model,
+        family=first.family,
         bits=max(update.bits for update in updates),
         drift=any(update.drift for update in updates),
     )
@@ -132,8 +143,9 @@ def joined(parts: Sequence[Information]) -> Information:
     """
     roots = [np.column_stack([part.R, part.z]) for part in parts]
     residuals = [np.append(np.zeros(part.width), math.sqrt(part.residual)) for part in parts]
-    square = np.asarray(np.linalg.qr(np.vstack([*roots, *residuals]), mode="r"))
+    # The last diagonal entry of the triangle is the root of the joint residual. Signs are made positive.
+    triangle = np.asarray(np.linalg.qr(np.vstack([*roots, *residuals]), mode="r"))
     d, n = parts[0].width, sum(part.n for part in parts)
-    rows = np.triu(np.where(np.diag(square) < 0, -1.0, 1.0)[:, None] * square)[:d]
+    rows = np.triu(np.where(np.diag(triangle) < 0, -1.0, 1.0)[:, None] * triangle)[:d]
     s2 = n / sum(part.n / part.s2 for part in parts)
-    return Information(n, s2, rows[:, :d], rows[:, d], float(square[d, d] ** 2))
+    return Information(n, s2, rows[:, :d], rows[:, d], float(triangle[d, d] ** 2))

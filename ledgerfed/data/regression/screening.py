@@ -1,5 +1,9 @@
 """Chooses the observed covariates, and their lags, that improve a forecast of the next row.
 
+A founder does this once, for the *basis*, the columns of the federation's regression. An *observed* covariate
+is known only up to the present, and a *term* is one such covariate at one lag. A *panel* is a series with its
+covariates (its *channels*), and a `Design` its regression rows.
+
 Forward selection: a term joins if it explains errors that the target's past, the calendar and the terms
 before it leave. Rules:
 - a coefficient's variance comes from leave-one-out errors (HC3), so errors may differ in size. It is at least
@@ -27,12 +31,15 @@ from ledgerfed.data.series.arrays import Booleans, Floats, Integers
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 
 CHANCE: Final = 0.05
+"""The significance level of all tests together."""
 NEAR: Final = 7
 """Lags up to this one are tried, and that of a season."""
 MOST_TERMS: Final = 12
+"""The most terms that are chosen, however many rows there are."""
 MOST_SERIES: Final = 50
 """The most series that are asked; of more, an evenly spaced selection."""
 MOST_ROWS: Final = 2_000
+"""Of each series, only so many of the newest rows are used."""
 _EXPLAINED: Final = 1e-6
 """A column with a smaller mean square beside the others, in standardised units, repeats them."""
 _FREE: Final = 1e-3
@@ -41,9 +48,13 @@ _FREE: Final = 1e-3
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Unexplained:
-    """What the columns so far leave of a series' target `y` [n] and of the candidates `X` [n, k].
+    """What a least squares fit on the columns so far leaves of one series.
 
-    `leverage` [n] is each row's in that fit.
+    Attributes:
+        times: the time of each row, in seconds [n].
+        y: the target's residuals [n].
+        X: the residuals of the k candidate terms [n, k].
+        leverage: each row's leverage in that fit [n].
     """
 
     times: Integers
@@ -88,18 +99,24 @@ def screen(panels: Sequence[Panel], basis: Basis, rows: int) -> tuple[Observed, 
     plain = lagged_columns(basis, rows) if basis.ahead else basis
     farthest = max(1, min(plain.reach, rows // ROWS_PER_COLUMN))
     lags = sorted(lag for lag in {*range(1, NEAR + 1), basis.frequency.season} if lag <= farthest)
-    having = [(panel, channels) for panel in panels if (channels := varying(panel))]
-    if not having:
+    with_channels = [(panel, channels) for panel in panels if (channels := varying(panel))]
+    if not with_channels:
         return ()
-    having = having[:: max(1, -(-len(having) // MOST_SERIES))]
-    had = dict.fromkeys(channel for _, own in having for channel in own)
-    terms = [ChannelTerm(modality, (name,), lag, HELD) for modality, name in had for lag in lags]
+    with_channels = with_channels[:: max(1, -(-len(with_channels) // MOST_SERIES))]
+    all_channels = dict.fromkeys(
+        channel for _, channels_of_panel in with_channels for channel in channels_of_panel
+    )
+    terms = [ChannelTerm(modality, (name,), lag, HELD) for modality, name in all_channels for lag in lags]
     wide = replace(plain, channels=(*plain.channels, *terms))
-    first = plain.past + len(plain.channels)
-    designs = [_rows(panel.newest(MOST_ROWS), wide) for panel, _ in having]
-    enough = [found for found in designs if found.rows.sum() >= SAMPLES_PER_COLUMN * plain.width]
-    chosen = select(enough, range(first, first + len(terms)), min(MOST_TERMS, most_observed(rows)))
-    return covariates_of([terms[column - first] for column in chosen])
+    first_term = plain.past + len(plain.channels)
+    designs = [_rows(panel.newest(MOST_ROWS), wide) for panel, _ in with_channels]
+    enough = [
+        candidate_rows
+        for candidate_rows in designs
+        if candidate_rows.rows.sum() >= SAMPLES_PER_COLUMN * plain.width
+    ]
+    chosen = select(enough, range(first_term, first_term + len(terms)), min(MOST_TERMS, most_observed(rows)))
+    return covariates_of([terms[column - first_term] for column in chosen])
 
 
 def varying(panel: Panel) -> list[tuple[str, str]]:
@@ -123,10 +140,13 @@ def select(designs: Sequence[Design], candidates: Sequence[int], most: int) -> l
     while len(chosen) < min(most, len(candidates)):
         evidence = _evidence(series)
         best = int(np.argmax(evidence))
-        if evidence[best] < 1:
+        if evidence[best] < 1:  # not even the best is significant
             break
         chosen.append(candidates[best])
-        series = [one.beside(one.X[:, [best]]) if one.new[best] else one for one in series]
+        series = [
+            residuals.beside(residuals.X[:, [best]]) if residuals.new[best] else residuals
+            for residuals in series
+        ]
     return chosen
 
 
@@ -143,20 +163,26 @@ def _unexplained(rows: Design, candidates: list[int]) -> _Unexplained:
 
 def _evidence(series: Sequence[_Unexplained]) -> Floats:
     """Return each candidate's test statistic over its critical value, float64 [k]."""
-    scores, parts, usual = zip(*(one.scores() for one in series), strict=True)
-    times, places = np.unique(np.concatenate([one.times for one in series]), return_inverse=True)
+    scores, row_parts, classical_variances = zip(*(residuals.scores() for residuals in series), strict=True)
+    times, places = np.unique(np.concatenate([residuals.times for residuals in series]), return_inverse=True)
     summed = np.zeros((len(times), len(scores[0])))
-    np.add.at(summed, places, np.concatenate(parts))
-    tests = summed.shape[1] * min(2, len(series))
-    together = _statistic(np.sum(scores, axis=0), summed, np.sum(usual, axis=0)) / _critical(tests)
-    alone = np.max(list(map(_statistic, scores, parts, usual)), axis=0) / _critical(tests * len(series))
+    np.add.at(summed, places, np.concatenate(row_parts))
+    tests = summed.shape[1] * min(2, len(series))  # with several series, half of CHANCE is for single ones
+    together = _statistic(np.sum(scores, axis=0), summed, np.sum(classical_variances, axis=0)) / _critical(
+        tests
+    )
+    alone = np.max(list(map(_statistic, scores, row_parts, classical_variances)), axis=0) / _critical(
+        tests * len(series)
+    )
     return np.asarray(np.maximum(together, alone))
 
 
-def _statistic(score: Floats, parts: Floats, usual: Floats) -> Floats:
-    variance = np.maximum((parts**2).sum(axis=0), usual)
+def _statistic(score: Floats, row_parts: Floats, classical_variance: Floats) -> Floats:
+    """Return each candidate's absolute score over its standard error, the robust or the classical one."""
+    variance = np.maximum((row_parts**2).sum(axis=0), classical_variance)
     return np.asarray(np.abs(score) / np.maximum(np.sqrt(variance), _EXPLAINED))
 
 
 def _critical(tests: int) -> float:
+    """Return the two-sided critical value of a normal statistic, when so many tests share CHANCE."""
     return -NormalDist().inv_cdf(CHANCE / tests / 2)

@@ -35,6 +35,7 @@ _LINEAR: Final = (
 )
 MOST_UNITS: Final = 46
 FEWEST_UNITS: Final = 8
+"""The range of a basis's `units`, its number of random features."""
 RECENT: Final = 12
 """The rows in the longest mean of the newest values; also the horizon at which half of the growth is over."""
 RIDGE: Final = 1.0
@@ -71,29 +72,43 @@ def columns(values: Floats, times: Times, rows: Integers, ahead: Integers, cycle
         values: the standardised target [T], NaN where missing. A forecast from before its first row is NaN.
         times: of its rows [T], on the local clock.
         rows: positions, of a shape that broadcasts with that of `ahead`.
+        ahead: how many rows before each row it is forecast.
         cycle: the number of rows in a day.
+        units: the number of random features.
     """
+    # The usual value at the row's time of day, and at that of the newest known value: means over some days.
     newest, half = rows - ahead, round(cycle / 144)
     around = recent_mean(values, 2 * half + 1)  # of about half an hour, `half` rows late
     usual = mean_of_days(around, cycle)
-    then = taken(usual, rows + half - cycle * -(-(ahead + half) // cycle))
-    now = taken(usual, newest + half - cycle)
+    usual_at_row = taken(usual, rows + half - cycle * -(-(ahead + half) // cycle))
+    usual_at_newest = taken(usual, newest + half - cycle)
+
+    # The newest values; where one is missing, a longer mean stands in.
     recent = otherwise(
-        taken(recent_mean(values, RECENT), newest), otherwise(now, np.where(newest < 0, np.nan, 0.0))
+        taken(recent_mean(values, RECENT), newest),
+        otherwise(usual_at_newest, np.where(newest < 0, np.nan, 0.0)),
     )
     pair = otherwise(taken(recent_mean(values, 2), newest), recent)
     last = otherwise(taken(values, newest), pair)
-    rough = otherwise(taken(recent_mean(np.abs(np.diff(values, prepend=np.nan)), RECENT), newest), 0.0)
-    week = taken(around, rows + half - 7 * cycle * -(-(ahead + half) // (7 * cycle)))
+    roughness = otherwise(taken(recent_mean(np.abs(np.diff(values, prepend=np.nan)), RECENT), newest), 0.0)
+    week_ago = taken(around, rows + half - 7 * cycle * -(-(ahead + half) // (7 * cycle)))
+
+    # The inputs, in the order of _PAST and _OTHER, and last the horizon, from -2 to 2.
     angle = 2 * np.pi * (_seconds(times[rows]) % DAY) / DAY
-    past = [last, pair, recent, otherwise(then, 0.0), otherwise(then - now, 0.0)]
+    past = [last, pair, recent, otherwise(usual_at_row, 0.0), otherwise(usual_at_row - usual_at_newest, 0.0)]
     clock = [wave(k * angle) for k in _HARMONICS for wave in (np.sin, np.cos)]
-    grown = _grown(ahead)[..., None]
-    inputs = _stacked([*past, rough, *clock, 4 * grown[..., 0] - 2])
-    random = np.maximum(inputs @ (_WEIGHTS[:, :units] / np.sqrt(len(_WEIGHTS))) + _BIASES[:units], 0.0)
+    growth = _grown(ahead)[..., None]
+    inputs = _stacked([*past, roughness, *clock, 4 * growth[..., 0] - 2])
+
+    # The columns, in the order of `names`. All but the first few grow with the horizon.
+    random_features = np.maximum(
+        inputs @ (_WEIGHTS[:, :units] / np.sqrt(len(_WEIGHTS))) + _BIASES[:units], 0.0
+    )
     later = np.concatenate([inputs[..., :-1], np.ones_like(inputs[..., :1])], axis=-1)
-    far = _stacked([last, recent, past[3], otherwise(week - then, 0.0)])
-    return np.concatenate([inputs[..., : len(past)], grown * later, grown**6 * far, grown * random], axis=-1)
+    far = _stacked([last, recent, past[3], otherwise(week_ago - usual_at_row, 0.0)])
+    return np.concatenate(
+        [inputs[..., : len(past)], growth * later, growth**6 * far, growth * random_features], axis=-1
+    )
 
 
 def _grown(ahead: Integers) -> Floats:

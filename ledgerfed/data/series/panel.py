@@ -15,14 +15,28 @@ from ledgerfed.errors import InvalidValueError, NotFoundError
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Modality:
-    """Readings of several channels on one clock.
+    """The covariates from one source: readings of several channels, on a clock of their own.
 
-    `times` is datetime64[s] [n], strictly increasing; `values` float64 [n, channels], NaN where a reading is
-    missing. A modality that is `known_ahead` (a calendar, a fixture list) is known before its time and may be
-    used for a forecast at lag 0. A reading is valid until the next one, but no longer than `valid_for`
-    seconds if that is given. `units`, if given, name the unit of each channel.
-
-    `align` sets `age`, int64 [n, channels]: the seconds since each reading was made, -1 where there is none.
+    Attributes
+    ----------
+    name : str
+        The source's name, such as "weather".
+    channels : tuple of str
+        The names of the quantities that are read.
+    times : ndarray
+        When each of the n readings was made, datetime64[s] [n], strictly increasing.
+    values : ndarray
+        The readings, float64 [n, channels]; NaN where one is missing.
+    known_ahead : bool, default False
+        Whether values are known before their time, as those of a calendar are. Only then may a forecast use
+        them at lag 0.
+    valid_for : int, optional
+        For how many seconds a reading is valid at most; by default until the next one.
+    units : tuple of str, optional
+        The unit of each channel.
+    age : ndarray, optional
+        Set once the modality is aligned to a panel's grid: the seconds since each reading was made,
+        int64 [n, channels]; -1 where there is none.
     """
 
     name: str
@@ -53,16 +67,44 @@ class Modality:
         return ~np.isnan(self.values)
 
     def column(self, channel: str) -> Floats:
-        """Return one channel, float64 [n]; NotFoundError: there is none of this name."""
+        """Return the readings of one channel.
+
+        Parameters
+        ----------
+        channel : str
+            The channel's name.
+
+        Returns
+        -------
+        ndarray
+            Its values, float64 [n].
+
+        Raises
+        ------
+        NotFoundError
+            There is no channel of this name.
+        """
         if channel not in self.channels:
             raise NotFoundError(f"{self.name!r} has no channel {channel!r}, only {list(self.channels)}")
         return self.values[:, self.channels.index(channel)]
 
     def until(self, time: np.datetime64) -> Modality:
-        """Return the readings known before `time`: all of them if the modality is known ahead.
+        """Return the readings that are known before a time.
 
-        Raises:
-            InvalidValueError: nothing is known before `time`.
+        Parameters
+        ----------
+        time : numpy.datetime64
+            The first time whose reading is not known yet.
+
+        Returns
+        -------
+        Modality
+            The earlier readings, or all if the modality is known ahead.
+
+        Raises
+        ------
+        InvalidValueError
+            Nothing is known before `time`.
         """
         if self.known_ahead:
             return self
@@ -73,13 +115,30 @@ class Modality:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Panel:
-    """One target on a regular grid, and its modalities.
+    """One series: a target on a regular time grid of T rows, with its covariates.
 
-    `period` is the mean grid step in seconds, and `rule` what the grid counts (`series.frequency`). `times`
-    are datetime64[s] [T], `target` float64 [T] with NaN where it is missing; `target_name` and `unit` say
-    what it measures. With a `zone`, the times of panel and modalities are wall times of that clock
-    (`series.zones`); a series of dates has none. `cycle` is the number of rows in a season that the member
-    has named, or 0.
+    Attributes
+    ----------
+    name : str
+        The series' name.
+    period : int
+        The mean distance of two rows, in seconds.
+    times : ndarray
+        The time of each row, datetime64[s] [T]. No row is skipped.
+    target : ndarray
+        The values to forecast, float64 [T]; NaN where one is missing.
+    target_name : str
+        What the target measures.
+    unit : str
+        The target's unit.
+    modalities : tuple of Modality, optional
+        The covariates, grouped by their source.
+    rule : Rule, default Rule.SECONDS
+        What the grid counts: seconds, business days, months or plain steps.
+    zone : Zone, optional
+        The local clock whose wall times the panel and its modalities have. A series of dates has none.
+    cycle : float, default 0
+        The number of rows in a season that the member has named, or 0.
     """
 
     name: str
@@ -111,20 +170,69 @@ class Panel:
         return Frequency.of(self.period, self.rule)
 
     def grid(self, rows: ArrayLike) -> Times:
-        """Return the times of these rows, which may lie before the first or after the last."""
+        """Return the times of rows, which may lie before the first or after the last.
+
+        Parameters
+        ----------
+        rows : array_like of int
+            Positions on the grid; 0 is the panel's first row.
+
+        Returns
+        -------
+        ndarray
+            Their times, datetime64[s].
+        """
         return self.frequency.grid(self.times, rows)
 
     def instants(self, times: Times) -> Times:
-        """Return times of the grid in UTC; without a zone, as they are."""
+        """Convert times of the grid to UTC.
+
+        Parameters
+        ----------
+        times : ndarray
+            Wall times on the panel's clock, datetime64[s].
+
+        Returns
+        -------
+        ndarray
+            The same times in UTC; unchanged if the panel has no zone.
+        """
         return times if self.zone is None else self.zone.instants(times)
 
     def rows_at(self, instants: ArrayLike) -> Integers:
-        """Return the row in which each of the `instants` [n] falls, int64 [n]; it may lie off the panel."""
+        """Return the row in which each instant falls.
+
+        Parameters
+        ----------
+        instants : array_like of datetime64
+            Times [n], in UTC if the panel has a zone.
+
+        Returns
+        -------
+        ndarray
+            The rows, int64 [n]; they may lie off the panel.
+        """
         times = np.asarray(instants, "datetime64[s]")
         return self.frequency.rows(self.times[0], times if self.zone is None else self.zone.walls(times))
 
     def modality(self, name: str) -> Modality:
-        """Return the modality of that name; NotFoundError: the panel lacks it."""
+        """Return one of the panel's modalities.
+
+        Parameters
+        ----------
+        name : str
+            The modality's name.
+
+        Returns
+        -------
+        Modality
+            The modality of that name.
+
+        Raises
+        ------
+        NotFoundError
+            The panel lacks it.
+        """
         for modality in self.modalities:
             if modality.name == name:
                 return modality
@@ -133,18 +241,54 @@ class Panel:
         )
 
     def has(self, modality: str, channel: str) -> bool:
-        """Return whether the panel has that channel of that modality, even without any reading."""
+        """Return whether the panel has a covariate.
+
+        Parameters
+        ----------
+        modality : str
+            The name of its modality.
+        channel : str
+            The name of its channel.
+
+        Returns
+        -------
+        bool
+            True if the channel is there, even without any reading.
+        """
         return any(m.name == modality and channel in m.channels for m in self.modalities)
 
     def newest(self, rows: int) -> Panel:
-        """Return the last `rows` rows of the panel, or all if there are fewer."""
+        """Return the end of the panel.
+
+        Parameters
+        ----------
+        rows : int
+            How many of the last rows to keep, 1 or more.
+
+        Returns
+        -------
+        Panel
+            Those rows, or all if there are fewer. The modalities stay whole.
+        """
         return replace(self, times=self.times[-rows:], target=self.target[-rows:])
 
     def head(self, stop: int) -> Panel:
-        """Return the panel as it was known just before grid row `stop`.
+        """Return the panel as it was known just before a row.
 
-        Raises:
-            InvalidValueError: `stop` is not in [1, T], or a channel had no reading yet.
+        Parameters
+        ----------
+        stop : int
+            The first row that is not known yet, from 1 to T.
+
+        Returns
+        -------
+        Panel
+            The rows before it, with the readings that were known by then.
+
+        Raises
+        ------
+        InvalidValueError
+            `stop` is not in [1, T], or a modality had no reading yet.
         """
         if not 1 <= stop <= len(self):
             raise InvalidValueError(f"{self.name!r} has rows 1..{len(self)}, not {stop}")

@@ -1,8 +1,8 @@
-"""The interface of a family of local models, and how a node finds one by name.
+"""The interface of a family of local models, such as ARIMA, and how a node finds one by name.
 
-A family fits its own model to a node's rows and predicts them one step ahead; `exchange` turns model and
-predictions into the statistics that the node shares. A fit starts from the node's rows alone: the base model
-of a round is used later, in `exchange.noise_about`.
+A family fits its own model to a node's rows, a `Design`, and predicts them one step ahead. The node then
+turns rows and predictions into the statistics that it shares, its update. A fit starts from the node's rows
+alone: the global model comes in only when the update is made.
 
 To forecast, a model has `paths` (`Forecasting`), or `forecast.families.paths` derives them from its
 predictions. A family with the class attribute `univariate = True` reads no column of the design: the effect
@@ -105,7 +105,16 @@ class Selectable(Protocol):
 
 @runtime_checkable
 class Family(Protocol):
-    """A kind of local model; `exchange_weight` is λ of `data.regression.information`."""
+    """A kind of local model, which a member fits to its own rows for its update and its forecasts.
+
+    Attributes
+    ----------
+    name : str
+        The name under which the family is registered.
+    exchange_weight : float
+        The weight λ, from 0 to 1, of the observed targets y against the model's predictions ŷ. The member's
+        update is made from λy + (1 − λ)ŷ.
+    """
 
     @property
     def name(self) -> str:
