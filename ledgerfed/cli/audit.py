@@ -8,6 +8,10 @@ A bundle alone is only consistent with itself. *Trust inputs*, facts from elsewh
 federation. Most are values of the *transcript*, the contract's running hash over its changes: the first
 (`--genesis`), that after the last certified round (`--checkpoint`), or the very last (`--transcript`).
 
+A `history` is a bundle's content in memory: the contract's `events`, the documents by hash (`blobs`), the
+newest block (`head`), and perhaps Merkle `proofs` that tie the contract's state to that block. A *validation*
+is a separate study that has measured a risk model on further patients, and has a bundle of its own.
+
 `verify` and `report` print their verdict last. Every command loads this module, so the audit's own modules
 are imported only where they are needed.
 """
@@ -178,7 +182,7 @@ def audit_verify(
     if directory is not None:
         if rpc is None:
             raise InvalidValueError("--dir only lends its key to --rpc; add --rpc URL, or leave --dir out")
-        require_founded(directory)  # from now on, its member dials
+        require_founded(directory)  # it also lets this process connect with that member's key
         inputs += node_inputs(directory)
     require_spared(inputs, [report, weights])
     _require_ending(report, updates=updates)
@@ -197,19 +201,19 @@ def audit_verify(
         "block_hash": block,
         "checkpoint": checkpoint,
     }
-    known: dict[str, Any] = {
+    trusted_hashes: dict[str, Any] = {
         field: from_hex(field, text) for field, text in typed_hashes.items() if text is not None
     }
     history = cache(lambda: open_archive(bundle).history())  # read only if an option needs it
     if rpc is not None:
-        known = _merge_trust_inputs(known, _ask_chain(history(), rpc))
+        trusted_hashes = _merge_trust_inputs(trusted_hashes, _ask_chain(history(), rpc))
     trust = TrustInputs(
         members=None if members is None else options.addresses_in(members),
         anchors=() if anchors is None else _read_anchors(history(), anchors),
         expects_anchors=anchors is not None,
         predecessor=predecessor,
         earlier=tuple(earlier or ()),
-        **known,
+        **trusted_hashes,
     )
 
     # Verify the bundle, its time stamp, and the bundles of studies that have validated its model.
@@ -219,9 +223,11 @@ def audit_verify(
         from ledgerfed.audit.time_stamp import check_stamp
 
         audit = replace(audit, stamp=check_stamp(bundle, authority))
-    people = [name.strip() for name in (names or "").split(",") if name.strip()]
-    *lines, verdict = audit.lines(namer(people)) if details else summary_lines(audit, namer(people))
-    exact_validations = validations_in(audit, validation or (), people)
+    member_names = [name.strip() for name in (names or "").split(",") if name.strip()]
+    *lines, verdict = (
+        audit.lines(namer(member_names)) if details else summary_lines(audit, namer(member_names))
+    )
+    exact_validations = validations_in(audit, validation or (), member_names)
     validations = None if exact_validations is None else exact_validations.released()  # redacted and rounded
 
     # Write the files that were asked for, and print the result.
@@ -230,8 +236,8 @@ def audit_verify(
         needs_last_model = of_round is not None and report.name.endswith(_PROVENANCE)
         reported = verify(weights_of=None) if needs_last_model else audit
         byline = "whoever verified the bundle", _format_verify_command(audit, bundle.name, validations)
-        _write_report(reported, history, report, people, byline, validations, updates=updates)
-    document = audit.document(namer(people))
+        _write_report(reported, history, report, member_names, byline, validations, updates=updates)
+    document = audit.document(namer(member_names))
     if validations is not None:
         document["validation"] = validations.document()
         lines += validations.sentences()
@@ -303,8 +309,9 @@ def _ask_chain(history: FederationHistory, rpc: str) -> dict[str, Any]:
     in_bundle = [(newest, history.head.hash)]
     in_bundle += [(event.at.block_number, event.at.block_hash) for event in history.events]
     is_refuted = any(blocks.get(number) != block_hash for number, block_hash in in_bundle)
-    if history.proofs or is_refuted:
+    if history.proofs or is_refuted:  # the audit compares these hashes with the bundle's
         return {"block_hash": blocks.get(newest, EMPTY), "blocks": blocks}
+    # Ask for the transcript at the bundle's end. It has been the same since the last event that changed it.
     change_blocks = [event.at.block_number for event in history.events if hasattr(event, "transcript")]
     since = min(change_blocks[-1], newest) if change_blocks else newest
     return {"final_transcript": LedgerReader(chain, history.federation).transcript_since(since, newest)}
@@ -325,14 +332,18 @@ def _merge_trust_inputs(from_options: dict[str, Any], from_chain: dict[str, Any]
 
 
 def _read_anchors(history: FederationHistory, url: str) -> tuple[Anchor, ...]:
-    """Read what is written down on the second chain about the federation of a history."""
+    """Return a history's *anchors*: its rounds' certificates, as they were copied to a second chain."""
     from ledgerfed.ledger.anchors import AnchorChain
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.protocol.replay.events import EpochOpened
 
-    later = (event.config_hash for event in history.events if isinstance(event, EpochOpened))
-    rules = [history.config, *(history.blobs[digest] for digest in later if digest in history.blobs)]
-    place = FederationConfig.from_bytes(rules[-1]).anchors
+    # The newest configuration that the bundle has says where on that chain they are.
+    later_hashes = (event.config_hash for event in history.events if isinstance(event, EpochOpened))
+    configurations = [
+        history.config,
+        *(history.blobs[digest] for digest in later_hashes if digest in history.blobs),
+    ]
+    place = FederationConfig.from_bytes(configurations[-1]).anchors
     if place is None:
         raise InvalidValueError("this federation has no anchors; leave --anchors out")
     return AnchorChain(url, place).read()
@@ -390,9 +401,11 @@ def _read_own_name(directory: Path, names: Sequence[str]) -> str:
     """Return the name of the member whose directory this is."""
     from ledgerfed.node.runtime.health.standing import read_sight
 
-    index = None if (sight := read_sight(directory)) is None else sight.note.get("index")
-    is_member = isinstance(index, int) and 0 <= index < len(names)
-    return f"the member {names[index or 0]}" if is_member else "whoever holds the federation's directory"
+    node_state = read_sight(directory)  # what the node last noted down about itself
+    index = None if node_state is None else node_state.note.get("index")
+    if isinstance(index, int) and 0 <= index < len(names):
+        return f"the member {names[index]}"
+    return "whoever holds the federation's directory"
 
 
 def _export_weights(report: AuditReport) -> Iterator[bytes] | None:
@@ -451,6 +464,7 @@ def audit_export(
         require_spared(
             [*node_inputs(directory), *(earlier or ())], [output, _locate_stamp(output, time_stamp)]
         )
+    # `lacking` is the first round whose documents this site does not have, if any; the bundle ends before it.
     history, lacking = read_held(directory, rpc, earlier or ())
     path = output or _locate_own_bundle(directory, history)
     path.parent.mkdir(parents=True, exist_ok=True)
@@ -458,8 +472,9 @@ def audit_export(
     stamp = _request_stamp(path, time_stamp)
     certified = sum(isinstance(event, Certified) for event in history.events)
     config = FederationConfig.from_bytes(history.config)
+    # What the bundle reveals of people, and what verifying it can and cannot prove.
     personal, claims = personal_data(config), claims_before_verifying(config, has_proofs=bool(history.proofs))
-    document = {
+    document: dict[str, Any] = {
         "bundle": str(path),
         "sha256": digest.hex(),
         "rounds": certified,
@@ -467,12 +482,13 @@ def audit_export(
         "time_stamp": None if stamp is None else str(stamp),
         "personal_data": personal.document(),
         "claims": plain(claims),
-        **({} if lacking is None else {"lacking": lacking}),
     }
-    lines = [
-        f"{path}: {certified} certified rounds",
-        *_describe_missing_end(lacking),
-        *([f"{stamp}: its time stamp"] if stamp else []),
+    if lacking is not None:
+        document["lacking"] = lacking
+    lines = [f"{path}: {certified} certified rounds", *_describe_missing_end(lacking)]
+    if stamp:
+        lines.append(f"{stamp}: its time stamp")
+    lines += [
         personal.words,
         "Nothing has been verified yet; `ledgerfed audit verify` proves what is provable.",
         *claim_lines(claims),
@@ -513,7 +529,7 @@ def audit_report(
     require_spared(inputs, [output, bundle, _locate_stamp(bundle, time_stamp), public_key])
     _require_ending(output, updates=updates)
     if public_key is not None:
-        require_home(directory)
+        require_home(directory)  # only a member's own directory has a key to sign with
 
     # Write the bundle, verify it as a reader will, and write the report from that result.
     history, lacking = read_held(directory, rpc, earlier or ())
@@ -541,21 +557,24 @@ def audit_report(
         document[part] = whole_report[part]
     if lacking is not None:
         document["lacking"] = lacking
-    beside = [bundle.with_name(file) for file in _list_validation_files(validations)]
+    validation_bundles = [bundle.with_name(file) for file in _list_validation_files(validations)]
     if validations is not None:
-        document |= {"validation": validations.document(), "validation_bundles": [*map(str, beside)]}
+        document |= {
+            "validation": validations.document(),
+            "validation_bundles": [*map(str, validation_bundles)],
+        }
 
     # The same for people: the files, how a reader confirms them, and last the verdict.
     lines = [f"wrote {output}, and {bundle} for whoever checks it"]
     lines += [
         f"wrote {path}, a validation's bundle; its totals are exact, so treat it as personal data"
-        for path in beside
+        for path in validation_bundles
     ]
     if stamp:
         lines.append(f"{stamp} says since when it exists; --authority checks that")
     if report.personal_data:
         lines.append(report.personal_data.words)
-    lines += _explain_confirmation(report, bundle, beside)
+    lines += _explain_confirmation(report, bundle, validation_bundles)
     lines += ["", headline(report), *report.harm_lines(namer(names)), *_describe_missing_end(lacking)]
     if validations:
         lines += validations.sentences()
@@ -605,7 +624,7 @@ def audit_move(
     """
     from ledgerfed.node.runtime.storage.moving_rounds import move_old_rounds
 
-    done = move_old_rounds(
+    moved = move_old_rounds(
         directory,
         output,
         keep=keep,
@@ -614,8 +633,8 @@ def audit_move(
         on_written=_make_progress_printer(_WRITTEN),
         on_verified=_make_progress_printer(),
     )
-    places = {"bundle": done.bundle and str(done.bundle), "bundles": [*map(str, done.bundles)]}
-    emit(asdict(done) | places, as_json=as_json, lines=[str(done)])
+    places = {"bundle": moved.bundle and str(moved.bundle), "bundles": [*map(str, moved.bundles)]}
+    emit(asdict(moved) | places, as_json=as_json, lines=[str(moved)])
 
 
 def report_for_page(
@@ -626,15 +645,19 @@ def report_for_page(
     screen: Callable[[Study], Study] | None = None,
     audience: Audience | None = None,
 ) -> bytes:
-    """Return the same report, as `pdf` or `html`; its archive goes where `audit export` puts them."""
+    """Return the audit report that a dashboard offers, as `pdf` or `html`, from the chain at `url`.
+
+    Its bundle goes where `audit export` puts them. `screen` and `audience` are those of `own_report`.
+    """
     from ledgerfed.node.runtime.storage.audit_export import read_stored
     from ledgerfed.node.runtime.storage.workspace import connect
 
     history, _ = read_stored(connect(url, file), store, file)
     bundle = _locate_own_bundle(store.directory, history)
-    return own_report(
+    _, rendered = own_report(
         store.directory, history, file.genesis_transcript, bundle, ending, screen, audience, url
-    )[1]
+    )
+    return rendered
 
 
 def own_report(
@@ -647,10 +670,17 @@ def own_report(
     audience: Audience | None = None,
     rpc: str | None = None,
 ) -> tuple[AuditReport, bytes]:
-    """Write and verify the `bundle` of a directory's history; return the report, also as `pdf` or `html`.
+    """Write and verify the bundle of a member's own history; return the result, and its report as a file.
 
-    `screen` gives a plan's results as the report's reader may have them, and `audience` a risk model's
-    validations, whose histories are read from `rpc`.
+    Args:
+        directory: the member's directory.
+        history: what goes into the bundle.
+        genesis: the first transcript, by which the member knows the federation.
+        bundle: where the bundle goes.
+        ending: the report's format, `pdf` or `html`.
+        screen: reduces a statistics study's results to what the report's reader may see.
+        audience: decides which validations of a risk model the reader sees; by default as a member.
+        rpc: the chain from which the validations' histories are read.
     """
     from ledgerfed.store.names import read_names
 

@@ -1,7 +1,14 @@
 """`ledgerfed demo --consortium`: four real nodes on loopback, each with its share of the liver trial.
 
-Each clinic has the data sets `patients`, a table for statistics, and `visits`, a folder for risks. The last
-keeps its patients in a database, under other names and codes, and has yet to confirm their codebook.
+A *consortium* is a federation whose members run studies. The demo starts none: the user drafts and approves
+one in a browser, signed in as each clinic's *custodian*, the person who answers for its data.
+
+1. `prepare` writes each clinic's data sets: `patients`, a table for statistics, and `visits`, a folder for
+   risks. It confirms their *codebooks*, the labels, units and codes of the columns. The last clinic keeps its
+   patients in a database, under other names and codes, and has yet to confirm their codebook.
+2. `running` starts a process for each node. On the first run, the first clinic founds the consortium, and
+   invites and approves the others, by the commands that people would type.
+3. `run_consortium` prints a sign-in link for each clinic's dashboard, and waits.
 
 Internal: it may change in any release.
 """
@@ -36,6 +43,7 @@ from ledgerfed.store.study_folders import study_folders
 
 SITES: Final = ("north", "east", "south", "west")
 OTHER_NAMES: Final = {"age": "AGE_YEARS", "sex": "GENDER", "days": "FOLLOW_UP", "died": "OUTCOME"}
+"""What the last clinic's database calls the columns."""
 PLAN: Final = {
     "columns": {
         "age": {"range": [18, 100], "unit": "years"},
@@ -48,6 +56,7 @@ PLAN: Final = {
         {"name": "survival", "kind": "kaplan_meier", "time": "days", "event": "died", "by": "sex"},
     ],
 }
+"""A study's plan that suits the data; it is left in the workspace as `plan.toml`."""
 _DESCRIBED: Final = {
     "unique_id": ("Patient", ""),
     "age": ("Age", "years"),
@@ -72,7 +81,9 @@ _DESCRIBED: Final = {
 }
 """The label and the unit of each column."""
 Nodes = dict[str, subprocess.Popen[bytes]]
+"""Each site's process."""
 FOUNDING_SECONDS, ENDING_SECONDS = 600, 60
+"""How long all nodes may take to start, and how long each may take to stop before it is killed."""
 _DATABASE_URL: Final = "sqlite:///../registry.db"
 _PROGRAM: Final = (sys.executable, "-c", "from ledgerfed.cli import main; main()")
 
@@ -84,7 +95,7 @@ def run_consortium(workspace: Path, *, as_json: bool) -> None:
     if not all((workspace / site / "node" / FOUNDED).exists() for site in SITES):
         prepare(workspace)
     make_movable(workspace)
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # stop the nodes as on Ctrl-C
     with suppress(KeyboardInterrupt), running(workspace, say) as nodes:
         links = {}
         for site in SITES:
@@ -132,13 +143,13 @@ def make_movable(workspace: Path) -> None:
         for folder in study_folders(workspace / site / "node"):
             for record in (folder / JOINED, folder / MEMBER_RECORD):
                 if record.exists():
-                    note_places(folder, _stored(record), former_workspace / site / "node")
+                    note_places(folder, _read_raw_record(record), former_workspace / site / "node")
     text = setup_file.read_text("utf-8")
     text = text.replace(json.dumps(url, ensure_ascii=False), json.dumps(_DATABASE_URL))
     write_whole(setup_file, text.encode())
 
 
-def _stored(record: Path) -> dict[str, Any]:
+def _read_raw_record(record: Path) -> dict[str, Any]:
     """Return a record with its paths as they were written; ConfigurationError: it is damaged."""
     try:
         return {**json.loads(record.read_bytes())}
@@ -177,7 +188,7 @@ def running(workspace: Path, tell: Callable[[str], None], sites: Sequence[str] =
         arguments = *_PROGRAM, *command, "--json", "--dir", str(homes[site])
         nodes[site] = subprocess.Popen(arguments, cwd=workspace / site, stdout=log, stderr=log)
 
-    def as_founder(*command: str) -> str:
+    def run_as_founder(*command: str) -> str:
         arguments = *_PROGRAM, *command, "--dir", str(homes[founder])
         done = subprocess.run(arguments, cwd=file.parent, capture_output=True, text=True, check=False)
         if done.returncode:
@@ -186,7 +197,8 @@ def running(workspace: Path, tell: Callable[[str], None], sites: Sequence[str] =
             )
         return done.stdout
 
-    def hear(site: str, event: str) -> None:
+    def wait_for(site: str, event: str) -> None:
+        """Wait until a node has logged an event."""
         while f'"event": {json.dumps(event)}'.encode() not in (workspace / site / "log").read_bytes():
             _require_running(workspace, nodes)
             if time.monotonic() - began > FOUNDING_SECONDS:
@@ -201,25 +213,27 @@ def running(workspace: Path, tell: Callable[[str], None], sites: Sequence[str] =
                 start(site, "up")
         else:
             functions.init(consortium=True, name="liver", members=len(sites), file=file)
-            kept = (line for line in file.read_text("utf-8").splitlines())
-            named = (f'member = "{founder}"' if line.startswith("member =") else line for line in kept)
+            lines = file.read_text("utf-8").splitlines()
+            named = (f'member = "{founder}"' if line.startswith("member =") else line for line in lines)
             file.write_text("\n".join([*named, ""]), "utf-8")
             start(founder, "up")
-            hear(founder, "partners")
-            for site, line in zip(partners, as_founder("invite", *partners).splitlines(), strict=True):
+            wait_for(founder, "partners")  # it says how many it still needs
+            # `invite` prints a `ledgerfed join …` command for each partner.
+            for site, line in zip(partners, run_as_founder("invite", *partners).splitlines(), strict=True):
                 start(site, *shlex.split(line)[1:])
             for site in partners:
-                hear(site, "key")
+                wait_for(site, "key")  # it has shown its key, and waits for approval
             tell("admitting the partners, and deploying the contract")
-            as_founder("approve", *partners, "--yes")
+            run_as_founder("approve", *partners, "--yes")
         for site in sites:
-            hear(site, "page")
+            wait_for(site, "page")  # its dashboard is served
         yield nodes
 
 
 def _require_running(workspace: Path, nodes: Nodes) -> None:
-    for site in (site for site, node in nodes.items() if node.poll() is not None):
-        raise ConfigurationError(f"the node of {site} has ended; {workspace / site / 'log'} says why")
+    for site, node in nodes.items():
+        if node.poll() is not None:
+            raise ConfigurationError(f"the node of {site} has ended; {workspace / site / 'log'} says why")
 
 
 def _stop(nodes: Nodes) -> None:
@@ -234,11 +248,14 @@ def _stop(nodes: Nodes) -> None:
 
 
 def _write_data(folder: Path, clinic: str, *, in_database: bool) -> dict[str, dict[str, str]]:
-    """Write a clinic's files, and return its data sets."""
+    """Write a clinic's files, and return its data sets as its `site.toml` lists them."""
     from ledgerfed.data.datasets.liver import load_liver
 
-    (outcomes, modalities), log = load_liver(len(SITES)), load_liver(len(SITES), event_log=True)[0]
-    own, visits = log[log["clinic"] == clinic], folder / "visits"
+    # `outcomes` has a row a visit. The event log has one a patient: the days of follow-up, `ds`, and `y`.
+    outcomes, modalities = load_liver(len(SITES))
+    event_log, _ = load_liver(len(SITES), event_log=True)
+    own = event_log[event_log["clinic"] == clinic]
+    visits = folder / "visits"
     visits.mkdir()
     for name, table in {"outcomes": outcomes.drop(columns="clinic"), **modalities}.items():
         table[table["unique_id"].isin(own["unique_id"])].to_csv(visits / f"{name}.csv", index=False)

@@ -135,6 +135,7 @@ class ForecastDemo:
 
     def _check_record(self, federation: SimulatedFederation, rpc: JsonRpc) -> dict[str, Any]:
         """Step 2: index and export the history, and check it against the contract and offline."""
+        # An agent is a member's node, and the `file` has the members, the contract and the configuration.
         first_node, file, ledger = federation.agents[0], federation.file, federation.ledger
         history = read_history(ledger, file.deployed_in, federation.fetch)
 
@@ -142,6 +143,7 @@ class ForecastDemo:
         with open_store(self.directory) as store:
             for data in (history.config, *history.blobs.values()):  # the first release kept them apart
                 store.blobs.put(data)
+            # With Finality(0), every block counts as final at once.
             observe(store, ledger, file.federation, file.deployed_in, Finality(0)).advance()
 
         last_round = first_node.view.round - 1  # the next one has opened already
@@ -193,15 +195,17 @@ class ForecastDemo:
         first_node = federation.agents[0]
         model = first_node.base_model()  # the next round would start from it: the last certified one
         panels = [member.panel for member in members]
-        errors = errors_of_nodes(members, model, scenario, [first_fit(node)[1] for node in federation.agents])
+        local_models = [first_fit(node)[1] for node in federation.agents]  # those behind the updates
+        errors = errors_of_nodes(members, model, scenario, local_models)
+        # A member's family is its kind of local model, such as ARIMA.
         families = {member.panel.name: member.family for member in members}
         forecasts = next_rows(panels, model, scenario.basis, families)
         _plot_forecasts(panels, forecasts, picture)
 
         # The workspace becomes the first member's, so that `ledgerfed forecast` works in it.
-        if manifests := first_node.manifests():
+        if manifests := first_node.manifests():  # the outcomes of the certified rounds
             record_forecasts(self.directory, members[0], scenario.basis, manifests[-1])
-        write_showcase(self.directory, showcase(scenario, members, forecasts))
+        write_showcase(self.directory, showcase(scenario, members, forecasts))  # the dashboard's charts
         self.tell(self._describe_forecasts(errors, forecasts))
         return {
             "errors": {method: round(value, 6) for method, value in mean_errors(errors).items()},

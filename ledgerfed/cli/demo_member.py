@@ -1,6 +1,7 @@
 """Leaves the tables and the ordinary record of the demo's first member in a workspace, as its node would.
 
-`forecast`, `predict`, `results` and their routes then answer there as they do for any member.
+`forecast`, `predict`, `results` and their routes then answer there as they do for any member. The record,
+`MemberData`, says where the member's tables are. A `Manifest` is the outcome of a certified round.
 
 Internal: it may change in any release.
 """
@@ -33,14 +34,19 @@ def record_forecasts(workspace: Path, member: Member, basis: Basis, last: Manife
     from ledgerfed.data.tables.member import table_channels
     from ledgerfed.tasks.forecast.refresh import ForecastRecord
 
+    # The table has the series' target, and the covariates that the model's columns, the `basis`, use.
     panel = member.panel.newest(NEWEST_ROWS)
     table = pd.DataFrame({"member": panel.name, "time": panel.times, basis.target: panel.target})
-    readings = {one.name: pd.DataFrame(one.values, one.times, [*one.channels]) for one in panel.modalities}
+    readings = {
+        covariates.name: pd.DataFrame(covariates.values, covariates.times, [*covariates.channels])
+        for covariates in panel.modalities
+    }
     for modality, channel in table_channels(basis):
         table[channel] = table["time"].map(readings[modality][channel])
-    place = _written(workspace, "series", table)
+    place = _write_table_once(workspace, "series", table)
     source = Source(place, target=basis.target, time="time", series="member", keep_unusual=True)
     data = MemberData(source, horizon=AHEAD, family=member.family)
+    # This is what a node calls after each round: it forecasts with the round's model, and stores that.
     ForecastRecord(workspace, data, dict, _say_failure).after_round(last)
 
 
@@ -57,17 +63,17 @@ def record_patients(
 ) -> None:
     """Write the first clinic's tables, and its record of these certified rounds."""
     MemberData(
-        Source(_written(workspace, "outcomes", outcomes)),
+        Source(_write_table_once(workspace, "outcomes", outcomes)),
         round=manifests[-1].round,
         model=to_hex(manifests[-1].model),
-        modalities={name: _written(workspace, name, table) for name, table in modalities.items()},
-        manifests={str(one.round): to_hex(one.hash()) for one in manifests},
+        modalities={name: _write_table_once(workspace, name, table) for name, table in modalities.items()},
+        manifests={str(manifest.round): to_hex(manifest.hash()) for manifest in manifests},
         index=0,
     ).write(workspace)
 
 
-def _written(workspace: Path, name: str, table: pd.DataFrame) -> str:
-    """Return the place of a table. One that is there stays, since the user may have added rows."""
+def _write_table_once(workspace: Path, name: str, table: pd.DataFrame) -> str:
+    """Write a table and return its path. One that is there stays, since the user may have added rows."""
     path = workspace / MEMBER_TABLES / f"{name}.csv"
     if not path.exists():
         path.parent.mkdir(exist_ok=True)

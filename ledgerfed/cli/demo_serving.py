@@ -26,13 +26,18 @@ def serve_demo(
     """Serve the workspaces, by task, until a signal comes; print the demo's `document` with the addresses."""
     if as_json:
         log_as_json()
-    first, url = next(iter(workspaces)), "http://{}:{}".format(*listener.getsockname())
+    first_task = next(iter(workspaces))
+    url = "http://{}:{}".format(*listener.getsockname())
     with ExitStack() as stack:
+        # Each workspace's chain runs as long as the server does.
         chains = {
             task: shown_url(stack.enter_context(chain_of(path, None))) for task, path in workspaces.items()
         }
-        server = stack.enter_context(workspace_server(workspaces[first]))
-        pages = {task: url if task == first else f"{url}{STUDY_PREFIX}{task}/overview" for task in chains}
+        # The server opens the first workspace, and shows the demo's others as studies named by their tasks.
+        server = stack.enter_context(workspace_server(workspaces[first_task]))
+        pages = {
+            task: url if task == first_task else f"{url}{STUDY_PREFIX}{task}/overview" for task in chains
+        }
         width = max(map(len, pages.values()))
         lines = [
             "",

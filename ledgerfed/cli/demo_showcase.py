@@ -1,4 +1,4 @@
-"""What the dashboard shows of the demo's forecast federation.
+"""What the dashboard shows of the demo's forecast federation: a title, a sentence, and a chart a member.
 
 Internal: it may change in any release.
 """
@@ -32,11 +32,14 @@ def showcase(scenario: DemoScenario, members: Sequence[Member], forecasts: Seque
     about = (
         f"{len(members)} members forecast {scenario.basis.measured}. {byzantine} are Byzantine on purpose."
     )
-    shown = [_shown(member.panel, forecast) for member, forecast in zip(members, forecasts, strict=True)]
-    return Showcase(TITLES[scenario.name], about, shown)
+    charts = [
+        _make_chart(member.panel, forecast) for member, forecast in zip(members, forecasts, strict=True)
+    ]
+    return Showcase(TITLES[scenario.name], about, charts)
 
 
-def _shown(panel: Panel, forecast: Forecast) -> ShownForecast:
+def _make_chart(panel: Panel, forecast: Forecast) -> ShownForecast:
+    """Return a series' newest values, its federated and local forecasts, and the 80 % prediction interval."""
     times = np.concatenate([panel.times[-OBSERVED:], forecast.times]).astype("datetime64[s]")
     low, high = forecast.bands[80]
     return ShownForecast(

@@ -1,5 +1,9 @@
 """The study of `ledgerfed demo`: a Cox model under secure aggregation, read from its verified bundle.
 
+Four clinics fit the model by rounds of sums, of which only the totals are opened. The rounds run on a chain,
+and their history is written as an audit bundle. The table that is printed does not come from the fit itself:
+the audit computes it again from the certified totals in that bundle.
+
 Internal: it may change in any release.
 """
 
@@ -31,18 +35,23 @@ def statistics_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[
     workspace = directory / COX
     bundle = workspace / BUNDLE
     if not (workspace / SHOWCASE).exists() or not bundle.exists():
-        _play(directory, seed)
+        _run_on_chain(directory, seed)
+
+    # Audit the bundle, knowing only the hash of the contract's deployment from the federation's `file`.
     file = require_founded(workspace)
     report = verify_bundle(bundle, TrustInputs(file.genesis_transcript))
-    if report.passed:
+    if report.passed:  # leave the first clinic's table, so that `ledgerfed results` works here
         patients = trial_table(seed)
         record_patients(workspace, report.manifests, patients[patients["clinic"] == file.names[0]], {})
-    found = Results() if report.study is None else report.study.results(file.names.__getitem__)
-    results = found.document()["results"]
-    for result in results:  # a new bundle has no pulls, but the demonstration has every clinic's rows
-        result["pulls"] = result["pulls"] or [
-            {"member": member, "bound": int(bound)} for member, bound in fit_cox(seed, None).pulls.items()
-        ]
+    audited = Results() if report.study is None else report.study.results(file.names.__getitem__)
+    results = audited.document()["results"]
+
+    # A member's *pull* bounds how far a coefficient would move without it, in standard errors. A new bundle
+    # has no pulls, but the demo has every clinic's rows, and gets them from a fit in memory.
+    for result in results:
+        if not result["pulls"]:
+            pulls = fit_cox(seed, None).pulls
+            result["pulls"] = [{"member": member, "bound": int(bound)} for member, bound in pulls.items()]
     document = {
         "members": list(file.names),
         "rounds": [entry.document() for entry in report.rounds],
@@ -50,25 +59,28 @@ def statistics_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[
         "bundle": str(bundle),
         "verified": report.passed,
     }
-    lines = [
-        f"{ABOUT}.",
-        SECURE_AGGREGATION,
-        *(line for table in found.tables for line in (table.lines() if details else _in_brief(table))),
-        *(("", *report.lines()) if details or not report.passed else ()),
-        proof(report, bundle),
-    ]
+    lines = [f"{ABOUT}.", SECURE_AGGREGATION]
+    for table in audited.tables:
+        lines += table.lines() if details else _format_briefly(table)
+    if details or not report.passed:
+        lines += ["", *report.lines()]  # each step of the audit
+    lines.append(proof(report, bundle))  # the verdict: VERIFIED, or not
     return document, lines
 
 
-def _in_brief(table: Table) -> list[str]:
+def _format_briefly(table: Table) -> list[str]:
+    """Return a table's rows under one line that says what they are based on; an empty table in full."""
     if not table.rows:
         return table.lines()
     rows = (f"  {line}" for line in table.readable.lines())
     return [f"Cox regression, stratified by clinic: {table.basis}", *rows]
 
 
-def _play(directory: Path, seed: int) -> None:
-    """Run all sums on a new chain, in place of an interrupted run; the showcase marks their end."""
+def _run_on_chain(directory: Path, seed: int) -> None:
+    """Run all sums on a new chain, in place of an interrupted run.
+
+    The showcase, the dashboard's title and introduction, is written last, and so marks a finished run.
+    """
     workspace = directory / COX
     discard(directory)
     fit_cox(seed, directory)

@@ -54,9 +54,8 @@ def refusals(report: AuditReport, names: Sequence[str]) -> Iterator[str]:
             rounds_of.setdefault((index, Reason(reason)), []).append(str(summary.number))
     for (index, reason), numbers in sorted(rounds_of.items()):
         noun = "round" if len(numbers) == 1 else "rounds"
-        outcome = (
-            "rejected" if is_refusal(reason) else "left out"
-        )  # an update that never came is not rejected
+        # An update that never came is not rejected.
+        outcome = "rejected" if is_refusal(reason) else "left out"
         yield f"{names[index]} was {outcome} in {noun} {', '.join(numbers)}: it {reason.words}"
 
 

@@ -1,4 +1,10 @@
-"""The directory of `ledgerfed demo`: whose it is, and that starting over deletes nobody else's files."""
+"""Guards the *workspace*, the directory of `ledgerfed demo`: starting over deletes nobody else's files.
+
+Rules:
+- a workspace is marked by a file with the demo's seed and scenario, and a later run must have the same;
+- a directory with other content and no mark is never used;
+- a workspace is deleted only if the demo could have left every name in it. The lists below have these names.
+"""
 
 from __future__ import annotations
 
@@ -34,6 +40,7 @@ _OWN_BEGINNINGS: Final = (
     *(f".{ALTERED}", f".{RISK_REPORT}", ".member.json", ".places.json", ".models.json", ".extent.json"),
     ".sign-in.",  # of its dashboard
 )
+"""How its other names begin, such as those of the database, of locks, and of drafts of files."""
 _MEMBERS_FOLDER: Final = re.compile(rf"{MEMBER_TABLES}|forecasts(-[0-9a-f]{{8}})?")
 _MEMBERS_FILE: Final = re.compile(r"(\.)?(series|outcomes|labs|signs|patients|round-\d+)\.csv(?(1).*)")
 """A table or stored forecasts, or the draft of one; a user may well keep other files beside them."""
@@ -43,7 +50,7 @@ def claim(directory: Path, seed: str, *, fresh: bool) -> None:
     """Make the workspace, or make sure that it belongs to a demonstration with this seed and scenario."""
     from ledgerfed.store.directory_version import require_known
 
-    require_known(directory)
+    require_known(directory)  # refuses the directory of a newer release
     mark = directory / SEED_FILE
     if directory.exists() and not mark.exists() and any(directory.iterdir()):
         raise ConfigurationError(f"{directory} holds something else; choose another directory with --dir")
@@ -52,17 +59,17 @@ def claim(directory: Path, seed: str, *, fresh: bool) -> None:
     directory.mkdir(parents=True, exist_ok=True)
     if not mark.exists():
         mark.write_text(f"{seed}\n", "ascii")
-    found = mark.read_bytes().decode("ascii", "backslashreplace").strip()
-    if found != seed:
+    marked_seed = mark.read_bytes().decode("ascii", "backslashreplace").strip()
+    if marked_seed != seed:
         raise ConfigurationError(
-            f"{directory} holds the demonstration with seed {found or 'unknown'}, not {seed}; "
+            f"{directory} holds the demonstration with seed {marked_seed or 'unknown'}, not {seed}; "
             "give those, another --dir, or --fresh to start over"
         )
 
 
 def discard(workspace: Path) -> None:
     """Delete a workspace; ConfigurationError: it holds something that no demonstration left there."""
-    if foreign := _foreign(workspace):
+    if foreign := _list_foreign_files(workspace):
         raise ConfigurationError(
             f"{foreign[0].parent} holds something else too: {foreign[0].name}; move it away, or choose "
             "another --dir"
@@ -71,7 +78,8 @@ def discard(workspace: Path) -> None:
         shutil.rmtree(workspace)
 
 
-def _foreign(workspace: Path) -> list[Path]:
+def _list_foreign_files(workspace: Path) -> list[Path]:
+    """Return what no demonstration has left in a workspace, or in the workspaces inside it."""
     from ledgerfed.store.directory_version import MARKER
 
     if not workspace.is_dir():
@@ -79,7 +87,7 @@ def _foreign(workspace: Path) -> list[Path]:
     foreign: list[Path] = []
     for entry in sorted(workspace.iterdir()):
         if entry.name in (RISK, STATISTICS, COX):
-            foreign += _foreign(entry)
+            foreign += _list_foreign_files(entry)
         elif _MEMBERS_FOLDER.fullmatch(entry.name) and entry.is_dir():
             foreign += (file for file in sorted(entry.iterdir()) if not _MEMBERS_FILE.fullmatch(file.name))
         elif entry.name not in {*OWN, MARKER} and not entry.name.startswith(_OWN_BEGINNINGS):
