@@ -1,4 +1,17 @@
-"""Epochs, the owner, and the faults that were proven."""
+"""REST routes for who governs a federation: its epochs, its owner, and the faults that were proven.
+
+- An *epoch* is a run of rounds with the same members, committee and configuration. Epochs are numbered from
+  0, and a change of any of the three is first proposed, and then opens the next one.
+- The *owner* is the account that may propose such a change alone.
+- A *dispute* is a proof of a fault, such as two conflicting signatures, that the contract has accepted.
+
+`desk.look` opens a `view`, one snapshot of the index that this server keeps of the chain's events. Its
+`state` is the contract's, replayed from those events; `state.genesis` is None until the deployment is
+indexed. `present` turns a part of it into the schema of the answer, and `cut_list` takes the page that was
+`asked` for. Every answer can change, so none is stored (`reply_live`).
+
+The routes' docstrings are their descriptions in the OpenAPI document.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +43,8 @@ def list_epochs(desk: DeskOf, federation: FederationId, asked: PageAsked) -> Res
     """Each with its committee and what it changed, and what is announced for the next one."""
     with desk.look(federation) as view:
         epochs = view.state.epochs[::-1] if view.state.genesis else ()
-        page = cut_list(view, desk.cursors, asked, epochs, lambda epoch: (-epoch.number,))
+        # The keys of a list must ascend, and this one has the newest first.
+        page = cut_list(view, desk.cursors, asked, epochs, key_of=lambda epoch: (-epoch.number,))
         document = EpochList(
             items=[present.epoch(view, epoch) for epoch in page.items],
             proposal=present.proposal(view.state, view.name),
@@ -68,11 +82,13 @@ def list_disputes(
 ) -> Response:
     """Oldest first, each with its culprits and what it led to."""
     with desk.look(federation) as view:
-        proven = enumerate(view.state.disputes, 1)
-        wanted = [(n, found) for n, found in proven if not rounds or found.event.round in rounds]
-        page = cut_list(view, desk.cursors, asked, wanted, lambda item: (item[0],))
+        numbered = enumerate(view.state.disputes, 1)
+        wanted = [
+            (number, dispute) for number, dispute in numbered if not rounds or dispute.event.round in rounds
+        ]
+        page = cut_list(view, desk.cursors, asked, wanted, key_of=lambda pair: (pair[0],))
         document = DisputeList(
-            items=[present.dispute(view, number, found) for number, found in page.items],
+            items=[present.dispute(view, number, dispute) for number, dispute in page.items],
             next_cursor=page.next_cursor,
             next=page.next,
             meta=view.meta(),

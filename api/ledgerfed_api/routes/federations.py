@@ -1,4 +1,15 @@
-"""Federations, with their contract's ABI and their bundle."""
+"""REST routes for whole federations: their list, one's state, its contract's ABI, and its audit bundle.
+
+A federation is one deployment of the contract. A path names it by the contract's address, or by its name. An
+*audit bundle* is a zip archive of its whole history, which anybody can verify offline; this server only hands
+out bundles that a command or the node has written.
+
+The `desk` holds what all routes share, such as the server's settings and its index of the chain's events.
+`desk.look` opens a `view` of one federation on one snapshot of that index, and `view.record` says where the
+federation is deployed. `present` makes the schema of the answer, and `reply_live` sends one that may change.
+
+The routes' docstrings are their descriptions in the OpenAPI document.
+"""
 
 from __future__ import annotations
 
@@ -31,9 +42,10 @@ def list_federations(desk: DeskOf, asked: WholeAsked) -> Response:
     """In the order in which they were entered."""
     with desk.read() as connection:
         records = desk.served(connection)
+        # While the index is catching up, an empty list would mislead; `desk.read` adds why to the error.
         if not records and desk.pending():
             raise NotFoundError("no federation is known here")
-        page = cut_list(None, desk.cursors, asked, records, lambda record: (record.id,))
+        page = cut_list(None, desk.cursors, asked, records, key_of=lambda record: (record.id,))
         items = [present.federation(desk.view(connection, record)) for record in page.items]
     return reply_live(FederationList(items=items, next_cursor=page.next_cursor, next=page.next))
 
@@ -69,31 +81,31 @@ def get_abi(desk: DeskOf, federation: FederationId) -> Response:
 def get_bundle(desk: DeskOf, federation: FederationId) -> Response:
     """All that a third party needs to replay the federation offline: `ledgerfed audit verify BUNDLE`."""
     with desk.look(federation) as view:
-        about = view.record.federation
+        deployment = view.record.federation
     directory = desk.settings.workspace
-    bundles = sorted((*directory.glob("bundles/*.zip"), *directory.glob(FINAL)), key=_age)
-    newest = next((path for path in reversed(bundles) if _is_about(path, about)), None)
+    # FINAL is the bundle that a node writes by itself when a study ends.
+    bundles = sorted((*directory.glob("bundles/*.zip"), *directory.glob(FINAL)), key=_written_at)
+    newest = next((path for path in reversed(bundles) if _claims_federation(path, deployment)), None)
     if newest is None:
-        command = "ledgerfed audit export" + (
-            f" --study {study_name(directory)}" if is_study(directory) else ""
-        )
+        command = "ledgerfed audit export"
+        if is_study(directory):  # one of a consortium's federations
+            command += f" --study {study_name(directory)}"
         raise NotFoundError(f"no audit bundle of {federation} was exported yet; run {command}")
-    name = f"ledgerfed-{about.chain_id}-{to_hex(about.contract)}.zip"
+    name = f"ledgerfed-{deployment.chain_id}-{to_hex(deployment.contract)}.zip"
     return FileResponse(newest, media_type=_ZIP, filename=name, headers={"Cache-Control": "no-cache"})
 
 
-def _age(path: Path) -> tuple[int, str]:
+def _written_at(path: Path) -> tuple[int, str]:
+    """Return what sorts files from the oldest to the newest; equal times go by name."""
     return path.stat().st_mtime_ns, path.name
 
 
-def _is_about(path: Path, federation: Federation) -> bool:
+def _claims_federation(path: Path, federation: Federation) -> bool:
     """Whether the archive says that it is about a federation; `audit verify` finds out whether it is."""
     try:
         with zipfile.ZipFile(path) as archive:
             manifest = json.loads(archive.read("manifest.json"))
-        return (manifest["chain_id"], manifest["contract"]) == (
-            federation.chain_id,
-            to_hex(federation.contract),
-        )
+        claimed = manifest["chain_id"], manifest["contract"]
+        return claimed == (federation.chain_id, to_hex(federation.contract))
     except (OSError, zipfile.BadZipFile, KeyError, ValueError, TypeError):
         return False

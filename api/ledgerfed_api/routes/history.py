@@ -1,4 +1,10 @@
-"""The metrics of the member's own client by round: the data of its learning curves.
+"""The REST route for a member's learning curves: what its own client has measured in each round.
+
+In a federation that trains a neural network, the *client* is the member's own model and training loop, as in
+Flower. Its `fit` and `evaluate` return metrics, which the node keeps in its directory. They are not on the
+chain, so the path names no federation: `desk.newest` opens a `view` of the one that this server shows.
+
+The docstrings of the route and of the schemas are their descriptions in the OpenAPI document.
 
 Internal: it may change in any release.
 """
@@ -57,13 +63,13 @@ def list_history(
     """Of `fit`, and of `evaluate` on each certified model. Only on its machine, or with a service's key."""
     with desk.newest() as view:
         require_network(view)
-        kept = metrics_of(view)
+        metrics = metrics_of(view)
         stages = stage or STAGES
-        wanted = [entry for entry in kept.entries if entry.stage in stages and entry.round >= first]
-        page = cut_list(view, desk.cursors, asked, wanted, _key)
+        wanted = [entry for entry in metrics.entries if entry.stage in stages and entry.round >= first]
+        page = cut_list(view, desk.cursors, asked, wanted, _entry_key)
         answer = History(
-            items=[_item(view, one) for one in page.items],
-            notes=[*kept.notes],
+            items=[_present_entry(view, entry) for entry in page.items],
+            notes=[*metrics.notes],
             next_cursor=page.next_cursor,
             next=page.next,
             meta=view.meta(),
@@ -71,11 +77,12 @@ def list_history(
     return Response(answer.model_dump_json(), media_type=JSON)
 
 
-def _key(entry: RoundMetrics) -> Key:
+def _entry_key(entry: RoundMetrics) -> Key:
+    """Return what orders the entries, and so marks where a page has ended."""
     return entry.round, STAGES.index(entry.stage), entry.member
 
 
-def _item(view: View, entry: RoundMetrics) -> HistoryItem:
+def _present_entry(view: View, entry: RoundMetrics) -> HistoryItem:
     return HistoryItem.model_validate(
         {
             "round": entry.round,

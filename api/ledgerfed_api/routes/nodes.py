@@ -109,6 +109,7 @@ def get_statement(desk: DeskOf, federation: FederationId, node: NodeId) -> Respo
     with desk.look(federation) as view:
         index = member_of(view, node)
         statement = None
+        # A statement is a member's signed answers about itself; it may have made several, or none.
         if (newest := newest_statement(view, index)) is not None:
             round_number, signed = newest
             statement = Statement(

@@ -1,4 +1,9 @@
-"""Parameters that several resources take."""
+"""The parameters that several routes take, as types by which FastAPI validates and documents them.
+
+`DeskOf` and `StudiesOf` are no part of a request: they hand a route the server's own objects. The *desk* has
+the settings and the index of the chain's events, and opens a `View`, one snapshot of one federation. A member
+is called a *node* here, and is numbered by its index in the contract's registry of keys.
+"""
 
 from __future__ import annotations
 
@@ -95,16 +100,23 @@ def member_of(view: View, name: str) -> int:
         NotFoundError: there is none.
     """
     count = len(view.state.members)
-    found: int | None = None
+    node: int | None
     if _ADDRESS.fullmatch(name):
-        address = from_hex("the address", name.lower(), 20)
-        registries = (epoch.members for epoch in reversed(view.state.epochs))
-        held = (members for members in registries if address in members and any(address))
-        found = next((members.index(address) for members in held), None)
+        node = _find_last_holder(view, from_hex("the address", name.lower(), 20))
     elif _INDEX.fullmatch(name):
-        found = int(name)
+        node = int(name)
     else:
-        found = next((index for index in range(count) if view.name(index) == name), None)
-    if found is None or found >= count:
+        node = next((index for index in range(count) if view.name(index) == name), None)
+    if node is None or node >= count:
         raise NotFoundError(f"node {name} is not registered; the federation has {count} nodes")
-    return found
+    return node
+
+
+def _find_last_holder(view: View, address: bytes) -> int | None:
+    """Return the index that had a key in the newest epoch (run of rounds) with that key; None if none had."""
+    if not any(address):  # zeros mark the place of a member that has left
+        return None
+    for epoch in reversed(view.state.epochs):
+        if address in epoch.members:
+            return epoch.members.index(address)
+    return None

@@ -90,6 +90,7 @@ def get_reputation_proof(
     """An aborted round changes no reputation, one under way not yet: the proof is of the round before."""
     with desk.look(federation) as view:
         requested = view.round(round_id)
+        # The newest round up to the requested one of which the index has reputations.
         number = last_reputation_round(view.connection, view.id, requested.number)
         # A round in between whose documents are not indexed yet may have changed the reputation.
         unindexed = [unfinished.number for unfinished in unfinished_rounds(view.connection, view.id)]
@@ -109,7 +110,7 @@ def _prove_leaf(view: View, record: RoundRecord, node: int) -> LeafProof:
     """Return the path from a member's position to the sealed root, whether a leaf or EMPTY stands there."""
     if record.evidence is None or record.root is None:
         raise NotFoundError(f"the evidence of round {record.number} is not here; see its phase")
-    depth = view.begun().depth
+    depth = view.begun().depth  # the trees' height, which the deployment has fixed
     if node >= 1 << depth:
         raise NotFoundError(f"the tree has {1 << depth} positions, there is no position {node}")
     evidence = RoundEvidence.from_bytes(view.store.blobs.get(record.evidence))
@@ -137,7 +138,7 @@ def _prove_reputation(view: View, record: RoundRecord, node: int) -> ReputationP
         raise NotFoundError(
             f"node {node} is not registered; the federation has {len(reputation_records)} nodes"
         )
-    manifest = view.decided(record)
+    manifest = view.decided(record)  # the round's certified outcome, with a verdict for each member
     if manifest is None and record.number > 0:
         raise NotFoundError(f"the manifest of round {record.number} is not here; ask again later")
 

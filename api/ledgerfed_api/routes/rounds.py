@@ -13,6 +13,8 @@ Every route goes the same way:
 4. `reply` stores the bytes of an answer about a round that can no longer change, and calls `build` only if it
    has none. `reply_live` stores nothing, and serves lists of rounds and pages that are filtered or cut.
 
+`view.decided` gives a round's manifest, with a verdict for each member; None if the round decided nothing or
+its documents are not here. An answer's `meta` says up to which block it holds, and whether it is final.
 The routes' docstrings are their descriptions in the OpenAPI document.
 """
 
@@ -101,7 +103,7 @@ def list_rounds(
             first_round=first,
             last_round=last,
             count=count,
-            transcript=to_hex(view.state.transcript) if count else None,
+            transcript=to_hex(view.state.transcript) if count else None,  # the contract's running hash
         )
         return reply_live(document)
 
@@ -199,6 +201,7 @@ def list_scores(desk: DeskOf, federation: FederationId, round_id: RoundId, asked
 
         def build() -> ScoreList:
             manifest = view.decided(record)
+            # Each validator commits to one vector of scores, with an entry for each member.
             vectors = [] if manifest is None else present.score_vectors(view.evidence(manifest), view.name)
             root = None if record.score_root is None else to_hex(record.score_root)
             # The transcript, the contract's running hash, changes with the round, and so dates a cursor.
@@ -244,6 +247,7 @@ def list_certificates(
         record = view.round(round_id)
 
         def build() -> CertificateList:
+            # A dispute that proves a fault voids a certificate; `fallen` lists those, each with its dispute.
             items = [
                 certificate(view, record, void, dispute) for dispute, void in present.fallen(view, record)
             ]

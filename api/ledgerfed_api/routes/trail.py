@@ -117,6 +117,7 @@ def get_event_table(
     def read_columns() -> Columns:
         with desk.look(federation) as view:
             events = filter(is_wanted, canonical_events(view.connection, view.id))
+            # Events are worded by whether updates are hidden, and whether the rounds follow a study's plan.
             return event_columns(events, namer(view.names), hidden=view.is_hidden, planned=view.has_plan)
 
     return _reply_with_table("events", ending, read_columns)
