@@ -1,4 +1,6 @@
-"""Draws the figures of `Results`: curves with their intervals, and forest plots.
+"""Draws the figures of a task's results as SVG: curves with their intervals, calibration and forest plots.
+
+A figure arrives as data only. This module chooses its axes and colours, and a `Plot` collects the shapes.
 
 Internal: it may change in any release.
 """
@@ -32,28 +34,35 @@ _COLOURS: Final = (MAIN, OTHER, "#1a9e77", "#c4569f", "#8673d9", "#d6453d", "#8f
 _DASHES: Final = ("", "7 3", "2 2", "10 3 2 3", "2 6", "16 4", "8 2 2 2 2 2", "5 7")
 LINES: Final = tuple(zip(_COLOURS, _DASHES, strict=True))
 """Each colour has dashes of its own, so that lines differ in black and white too."""
-_WIDTH, _LONGEST, _TITLE, _UPRIGHT = 460, 26, 380, 260
-"""A plot that is still legible on a phone, the letters of a row's label, and the room for axes' titles."""
+_WIDTH: Final = 460
+"""The pixels of a plot that is still legible on a phone."""
+_LONGEST: Final = 26
+"""The most letters of a row's label."""
+_X_TITLE_ROOM, _Y_TITLE_ROOM = 380, 260
+"""The pixels that the axes' titles may take."""
 _SQUARE: Final = 420
 """The height at which both axes are about as long."""
 _TICKS: Final = ((0.5, 0.67, 0.8, 1, 1.25, 1.5, 2), (0.1, 0.2, 0.5, 1, 2, 5, 10))
+"""The ticks of an axis of ratios, the finer first; beyond both, it has powers of ten."""
 _MOST_DECADES: Final = 6
 
 
 def svg_of(figure: Figure, *, is_narrow: bool = False) -> Markup:
     """Return a figure as SVG, with all text escaped; a forest plot that `is_narrow` has labels above rows."""
     if isinstance(figure, CalibrationPlot):
-        return _calibration(figure)
-    return _lines(figure) if isinstance(figure, LineChart) else _forest(figure, is_narrow=is_narrow)
+        return _draw_calibration(figure)
+    if isinstance(figure, LineChart):
+        return _draw_lines(figure)
+    return _draw_forest(figure, is_narrow=is_narrow)
 
 
-def _lines(chart: LineChart) -> Markup:
+def _draw_lines(chart: LineChart) -> Markup:
     xs = [x for curve in chart.curves for x in curve.x] or [0.0]
     ys = [y for curve in chart.curves for y in (*curve.y, *curve.lower, *curve.upper)] or [0.0]
-    title = fitted(chart.y_title, _UPRIGHT)
+    title = fitted(chart.y_title, _Y_TITLE_ROOM)
     make_axis = _share_axis if chart.of_shares else linear_axis
     y = make_axis(title, min(ys), max(ys))
-    plot = Plot(chart.title, linear_axis(fitted(chart.x_title, _TITLE), min(xs), max(xs)), y, _WIDTH)
+    plot = Plot(chart.title, linear_axis(fitted(chart.x_title, _X_TITLE_ROOM), min(xs), max(xs)), y, _WIDTH)
     for curve, colour in zip(chart.curves, cycle(_COLOURS)):
         if curve.lower:
             plot.band(_points(curve, curve.lower), _points(curve, curve.upper), colour)
@@ -62,7 +71,8 @@ def _lines(chart: LineChart) -> Markup:
     return plot.svg()
 
 
-def _calibration(chart: CalibrationPlot) -> Markup:
+def _draw_calibration(chart: CalibrationPlot) -> Markup:
+    """Draw each group's observed share of events, with its interval, against its predicted risk."""
     (groups,) = chart.curves
     x, y = (_share_axis(title, 0, max(*groups.x, *groups.upper)) for title in (chart.x_title, chart.y_title))
     plot = Plot(chart.title, x, y, _WIDTH, _SQUARE)
@@ -83,21 +93,23 @@ def _share_axis(title: str, lowest: float, highest: float) -> Axis:
     return Axis(title, axis.low / 100, axis.high / 100, [(at / 100, f"{label}%") for at, label in axis.ticks])
 
 
-def _forest(figure: ForestPlot, *, is_narrow: bool) -> Markup:
-    rows = [(one.value, one.lower, one.upper) for one in figure.estimates]
-    none = figure.line_at
-    ends = [none, *(end for row in rows for end in row if end is not None)]
+def _draw_forest(figure: ForestPlot, *, is_narrow: bool) -> Markup:
+    """Draw a row for each estimate, row k at the height -k; a value that is None stands at the right end."""
+    rows = [(estimate.value, estimate.lower, estimate.upper) for estimate in figure.estimates]
+    reference = figure.line_at
+    ends = [reference, *(end for row in rows for end in row if end is not None)]
     title = figure.x_title
     x = _ratio_axis(title, ends) if figure.of_ratios else linear_axis(title, min(ends), max(ends))
-    labels = [visible(one.label) for one in figure.estimates]
+    labels = [visible(estimate.label) for estimate in figure.estimates]
     if is_narrow:
         plot = plot_with_captions(figure.title, x, labels or [""])
     else:
         plot = plot_with_rows(figure.title, x, labels or [""], width=_WIDTH, longest=_LONGEST)
-    plot.line([(none, plot.y.low), (none, plot.y.high)], INK, dashed=True)
+    plot.line([(reference, plot.y.low), (reference, plot.y.high)], INK, dashed=True)
     for place, row in enumerate(rows):
         value, low, high = (x.high if end is None else end for end in row)
-        colour = MAIN if place < len(rows) - figure.summaries else OTHER
+        is_summary = place >= len(rows) - figure.summaries  # those are the last rows
+        colour = OTHER if is_summary else MAIN
         plot.line([(low, -place), (high, -place)], colour)
         plot.dot((value, -place), colour)
     return plot.svg()

@@ -69,7 +69,14 @@ _STATED: Final = {"3": "purpose", "5": "data", "6": "people", "26": "limits", "2
 
 @dataclass(frozen=True, slots=True)
 class CardItem:
-    """One item of the checklist; `recorded` is empty if the record has nothing on it."""
+    """One item of the checklist.
+
+    Attributes:
+        number: its number there, such as "7" or "12a–c".
+        topic: what it is about.
+        recorded: what the verified history says on it; empty if nothing.
+        to_add: what a paper's authors must add.
+    """
 
     number: str
     topic: str
@@ -80,18 +87,23 @@ class CardItem:
 def model_card(report: AuditReport, validations: ModelValidations, name: Names) -> dict[str, list[CardItem]]:
     """Return the items by section, for an audit that has passed and has a risk model."""
     assert report.risk is not None
-    parts = _of_study(report, report.risk, name), _of_fit(report.risk), _of_validations(validations)
-    stated = _of_statements(report)
-    return {
-        section: [
-            CardItem(number, topic, _joined(part.get(number, "") for part in (*parts, stated)), to_add)
-            for number, topic, to_add in items
-        ]
-        for section, items in _ITEMS.items()
-    }
+    # Each source gives sentences by the number of an item.
+    sources = (
+        _describe_study(report, report.risk, name),
+        _describe_fit(report.risk),
+        _describe_validations(validations),
+        _cite_statements(report),
+    )
+    card: dict[str, list[CardItem]] = {}
+    for section, items in _ITEMS.items():
+        card[section] = []
+        for number, topic, to_add in items:
+            recorded = _join_sentences(source.get(number, "") for source in sources)
+            card[section].append(CardItem(number, topic, recorded, to_add))
+    return card
 
 
-def _of_study(report: AuditReport, risk: RiskFigures, name: Names) -> dict[str, str]:
+def _describe_study(report: AuditReport, risk: RiskFigures, name: Names) -> dict[str, str]:
     senders = [name(member.index) for member in report.members if member.took_part]
     recorded = {
         "1": f"A multivariable model of the risk of {predicted(risk.basis)}, by federated learning.",
@@ -105,7 +117,8 @@ def _of_study(report: AuditReport, risk: RiskFigures, name: Names) -> dict[str, 
     return recorded
 
 
-def _of_fit(risk: RiskFigures) -> dict[str, str]:
+def _describe_fit(risk: RiskFigures) -> dict[str, str]:
+    """Return the items on the model. Its `basis` lists the columns; a modality is one source of features."""
     basis, last = risk.basis, risk.rounds[-1]
     modalities = (
         f"{use.encoding.name} ({pluralize(use.columns, 'column')}, encoder “{use.encoding.encoder}”)"
@@ -129,7 +142,7 @@ def _of_fit(risk: RiskFigures) -> dict[str, str]:
         "10": f"There are {pluralize(len(basis.columns), 'candidate column')}; item 21 has the cases.",
         "11": "A missing value is taken as the feature's centre, and a missing modality as its regression "
         "on the others. There is no multiple imputation.",
-        "12a–c": _method(risk),
+        "12a–c": _describe_method(risk),
         "13": "ledgerfed does not resample cases to balance the outcomes.",
         "15": "A probability. The model has no threshold.",
         "21": numbers,
@@ -137,7 +150,7 @@ def _of_fit(risk: RiskFigures) -> dict[str, str]:
     }
 
 
-def _method(risk: RiskFigures) -> str:
+def _describe_method(risk: RiskFigures) -> str:
     basis, last = risk.basis, risk.rounds[-1]
     model = "A discrete-time hazard model with a logit link" if basis.horizon else "A logistic regression"
     penalty = "without a penalty"
@@ -158,14 +171,15 @@ def _method(risk: RiskFigures) -> str:
         sentences.append(f"Columns on a logarithmic scale: {logarithms}.")
     if nonlinear := sum(column.shape is not Shape.LINEAR for column in basis.columns):
         sentences.append(f"Candidate columns for non-linear effects and interactions: {nonlinear}.")
-    return _joined(sentences)
+    return _join_sentences(sentences)
 
 
-def _of_validations(validations: ModelValidations) -> dict[str, str]:
+def _describe_validations(validations: ModelValidations) -> dict[str, str]:
+    """Return the items on the studies that have measured the certified model on sites' data."""
     recorded = {
         "22": f"The model of round {validations.round} has the hash {to_hex(validations.fitted.model)}. "
         f"`ledgerfed models --study NAME --export model.json --round {validations.round}` writes it.",
-        "23": _joined(validations.sentences()),
+        "23": _join_sentences(validations.sentences()),
         "24": "Members predict with personal models, adapted to their own cases. This card is of the "
         "certified model.",
     }
@@ -181,14 +195,15 @@ def _of_validations(validations: ModelValidations) -> dict[str, str]:
         recorded["12d–g"] += " Cases are weighted for censoring."
     if subgroups := sorted({analysis.by for analysis in analyses if analysis.by}):
         recorded["14"] = f"The validation has subgroups by {', '.join(subgroups)}."
-    recorded["6"] = _joined(f"In “{study.name}”: {', '.join(study.sites)}." for study in measured)
+    recorded["6"] = _join_sentences(f"In “{study.name}”: {', '.join(study.sites)}." for study in measured)
     recorded["16"] = "The validation in section 1 tells the patients of the training from the others."
     recorded["21"] = "Section 1 has those of the validation."
     return recorded
 
 
-def _of_statements(report: AuditReport) -> dict[str, str]:
-    answers = [said.statement.answers for said in report.statements if said.is_last]
+def _cite_statements(report: AuditReport) -> dict[str, str]:
+    """Return a pointer for each item on which a member's newest signed statement has an answer."""
+    answers = [summary.statement.answers for summary in report.statements if summary.is_last]
     return {
         number: "Members have signed statements on this (“Governance”)."
         for number, question in _STATED.items()
@@ -196,5 +211,5 @@ def _of_statements(report: AuditReport) -> dict[str, str]:
     }
 
 
-def _joined(sentences: Iterable[str]) -> str:
+def _join_sentences(sentences: Iterable[str]) -> str:
     return " ".join(filter(None, sentences))

@@ -70,7 +70,13 @@ _SOURCE: Final = re.compile(r"(?: of|,) (\w+\.vy) (0x[0-9a-f]{64})")
 
 @dataclass(frozen=True, slots=True)
 class Authorship:
-    """Who wrote a report, on which `day`, and the command with which its reader can `check` it."""
+    """The origin of a report.
+
+    Attributes:
+        author: who wrote it.
+        day: when.
+        check: the command with which its reader can verify the bundle again.
+    """
 
     author: str
     day: date
@@ -83,18 +89,31 @@ def report_page(
     written: Authorship | None = None,
     validations: ModelValidations | None = None,
 ) -> str:
-    """Return the page, in which all text is escaped; `names` are the members' names, by registry index.
+    """Return the page, in which all text is escaped.
 
-    A risk model's `validations` are shown as they are released.
+    Args:
+        report: the result of the audit.
+        names: the members' names, by their index in the contract's registry.
+        written: who wrote the report, and when.
+        validations: the studies that have measured a risk model on sites' data. Their tables are shown as
+            they are released to outside readers: redacted and rounded.
     """
     validations = validations_in(report) if validations is None else validations.released()
     name, config = namer(names), report.config
     target = parse_canonical(config.basis).get("target") if config else None
+
+    # The rounds in which a member trained a network from an older model, by member, lag and discount.
     stale: dict[tuple[int, int, float], list[int]] = {}
-    for one in report.network.stale if report.network else ():
-        stale.setdefault((one.node, one.staleness, one.discount), []).append(one.round)
-    last = [said.statement for said in report.statements if said.is_last]
-    result = _result(report, name)
+    for update in report.network.stale if report.network else ():
+        stale.setdefault((update.node, update.staleness, update.discount), []).append(update.round)
+
+    # What each member's newest signed statement says of the model's accuracy.
+    accuracy = {}
+    for summary in report.statements:
+        if summary.is_last and (answer := summary.statement.answers.get("accuracy")):
+            accuracy[summary.statement.index] = answer
+
+    result = _render_result(report, name)
     if validations is not None:
         result = result_sections(Results(tables=validations.tables())) + result
     folded = [*map(Markup, _FOLDED.findall(result))]
@@ -103,11 +122,11 @@ def report_page(
         report=report,
         written=written,
         validations=validations,
-        calibration_plots=_calibration_by_site(validations),
+        calibration_plots=_select_calibration_plots(validations),
         svg_of=svg_of,
         card=validations and model_card(report, validations, name),
         target=target if isinstance(target, dict) else {},
-        parts=_parts(report, has_details=bool(folded)),
+        parts=_number_headings(report, has_details=bool(folded)),
         headline=headline(report),
         findings=findings(report, name),
         harm_findings=harm_findings(report, name),
@@ -116,13 +135,13 @@ def report_page(
         some_members=some_of([name(member.index) for member in report.members]),
         refusals=left_out(report, is_refusal),
         withheld=not_arrived(report),
-        unusual=_unusual(report),
+        unusual=_list_unusual_rounds(report),
         transactions={row.round: row.decided.tx_hash for row in report.updates},
         views=update_views,
         on_hidden=ON_HIDDEN,
-        accuracy={said.index: said.answers["accuracy"] for said in last if said.answers.get("accuracy")},
+        accuracy=accuracy,
         questions=questions(config),
-        risk_heading=_risk_heading(report),
+        risk_heading=_build_risk_heading(report),
         no_device=NO_DEVICE,
         intersection_sum=PROTOCOL,
         result=Markup(_FOLDED.sub("", result)),
@@ -146,7 +165,7 @@ def report_page(
     )
 
 
-def _risk_heading(report: AuditReport) -> str:
+def _build_risk_heading(report: AuditReport) -> str:
     """Return what a risk model predicts; counts and the signed event only if the audit passed."""
     if report.config is None or report.config.risk is None:
         return ""
@@ -156,7 +175,7 @@ def _risk_heading(report: AuditReport) -> str:
     return certified_heading(report.config.risk, report.manifests, proposal)
 
 
-def _result(report: AuditReport, name: Names) -> Markup:
+def _render_result(report: AuditReport, name: Names) -> Markup:
     """Return the sections on a task's result that the dashboard has too; none if the audit failed."""
     if not report.passed:
         return Markup()
@@ -167,9 +186,10 @@ def _result(report: AuditReport, name: Names) -> Markup:
     return Markup() if report.risk is None else risk_sections(report.risk, name, is_wide=True)
 
 
-def _calibration_by_site(validations: ModelValidations | None) -> list[ForestPlot]:
+def _select_calibration_plots(validations: ModelValidations | None) -> list[ForestPlot]:
     """Return the plots of named sites for page one; none if they would not fit, or favour one result."""
-    results = [shown for study in validations.measured for shown in study.results] if validations else []
+    studies = validations.measured if validations else []
+    results = [result for study in studies for result in study.results]
     if len(results) != 1:
         return []
     scales = {scale_name(results[0].analysis, measure) for measure in ("intercept", "slope")}
@@ -177,7 +197,7 @@ def _calibration_by_site(validations: ModelValidations | None) -> list[ForestPlo
     return [plot for plot in plots if len(plot.estimates) <= _MOST_PLOTTED]
 
 
-def _parts(report: AuditReport, *, has_details: bool) -> dict[str, str]:
+def _number_headings(report: AuditReport, *, has_details: bool) -> dict[str, str]:
     """Return the numbered headings by their templates; `audit.findings` cites the first four by number."""
     has_rounds = report.config is not None and report.config.task_name != CONSORTIUM
     body = (
@@ -197,17 +217,19 @@ def _parts(report: AuditReport, *, has_details: bool) -> dict[str, str]:
         ("settings", "Approved settings", report.passed and report.charter),
         ("terms", "Terms", report.passed),
     )
-    numbered = enumerate((part for part in body if part[2] and report.passed), 1)
-    lettered = zip(ascii_uppercase, (part for part in appendices if part[2]), strict=False)
-    headings = {key: f"{number}. {title}" for number, (key, title, _) in numbered}
-    return headings | {key: f"Appendix {letter}. {title}" for letter, (key, title, _) in lettered}
+    sections = [(key, title) for key, title, is_shown in body if is_shown and report.passed]
+    shown_appendices = [(key, title) for key, title, is_shown in appendices if is_shown]
+    headings = {key: f"{number}. {title}" for number, (key, title) in enumerate(sections, 1)}
+    for letter, (key, title) in zip(ascii_uppercase, shown_appendices, strict=False):
+        headings[key] = f"Appendix {letter}. {title}"
+    return headings
 
 
-def _unusual(report: AuditReport) -> dict[str, list[int]]:
+def _list_unusual_rounds(report: AuditReport) -> dict[str, list[int]]:
     """Return the rounds of each unusual result, by its words."""
     results = words_of(report.config).results if report.config else "results"
-    found: dict[str, list[int]] = {}
-    for one in report.rounds:
-        for words in one.findings_on(results):
-            found.setdefault(words, []).append(one.number)
-    return found
+    rounds: dict[str, list[int]] = {}
+    for summary in report.rounds:
+        for words in summary.findings_on(results):
+            rounds.setdefault(words, []).append(summary.number)
+    return rounds

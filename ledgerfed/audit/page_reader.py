@@ -18,8 +18,9 @@ class PageReader:
 
     Attributes:
         labels: what the plan and the site's codebook call its columns.
-        has_terminal: False for the people of a site with a `site.toml`.
-        can_ask_it: whether it is such a site's custodian, who gets the details of a fault to pass on.
+        has_terminal: whether the reader runs commands; False for the people of a site with a `site.toml`.
+        can_ask_it: whether it is such a site's custodian, who gets the details of a fault to pass on to
+            the site's IT staff.
     """
 
     labels: Labels = field(default_factory=dict)

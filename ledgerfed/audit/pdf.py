@@ -1,6 +1,9 @@
 """Renders the report's page (`audit.page`) as a PDF; the same page and fonts give the same bytes.
 
 The PDF has the page's text and no other, so the two agree. The page's `header` becomes page one.
+Each element becomes a *flowable*, ReportLab's block of layout, and their list is the *story*. Two attributes
+are ours: a flowable that `leads` stays on one page with the next, and one with a `bookmark` begins a part.
+`letters` chooses an installed font for each run of text. Lengths are points.
 """
 
 from __future__ import annotations
@@ -36,30 +39,31 @@ _SHORT, _BEGINNING = 210, 90
 _FULLEST: Final = 1.4 * HEIGHT
 """A summary of up to this height is set smaller to fit page one; a longer one goes on to page two."""
 _IN_A_BOX: Final = WIDTH - 16
+"""The width of the text in a shaded box."""
 
 
 def pdf_of(page: str) -> bytes:
     """Return the PDF of the report's page, with page numbers; warns of letters that no font has."""
     head, body = ElementTree.fromstring(visible(page, WHITESPACE))
     texts = [*body.itertext(), *(meta.get("content") for meta in head)]
-    commands = (line for block in body.iter("pre") for line in _lines(block))
+    commands = (line for block in body.iter("pre") for line in _split_lines(block))
     letters = lettering_for([*map(collapsed, texts), *commands])
     if letters.fonts.missing:
         ElementTree.SubElement(body, "p").text = _CODE_POINTS.format(escaped(letters.fonts.missing[0]))
-    return paged(_with_breaks([*_flowing(body, letters)]), head, letters)
+    return paged(_add_page_breaks([*_convert_children(body, letters)]), head, letters)
 
 
-def _flowing(parent: Element, letters: Lettering) -> Iterator[Any]:
+def _convert_children(parent: Element, letters: Lettering) -> Iterator[Any]:
     """Yield the flowables of an element's children, in order."""
     for number, element in enumerate(parent, 1):
         kinds = classes(element)
         match element.tag:
             case "header":
-                yield from _page_one(element, letters)
+                yield from _fit_page_one(element, letters)
             case "nav":
-                yield from (_heading(element[0], letters), contents_of(element, letters))
+                yield from (_set_heading(element[0], letters), contents_of(element, letters))
             case "h1" | "h2" | "h3" | "h4" | "summary":
-                yield _heading(element, letters)
+                yield _set_heading(element, letters)
             case "p":
                 text = paragraph(element, letters, "note" if "note" in kinds else "p")
                 text.leads = "leads" in kinds
@@ -72,32 +76,37 @@ def _flowing(parent: Element, letters: Lettering) -> Iterator[Any]:
             case "dl":
                 yield facts_of(element, letters)
             case "pre":
-                yield from _preformatted(element, letters)
+                yield from _set_preformatted(element, letters)
             case "table" if "grid" in kinds:
                 yield grid_of(element, letters)
             case "table":
                 yield table_of(element, letters, of_figures="figures" in classes(parent))
             case "div" if "verdict" in kinds:
-                yield _verdict(element, letters)
+                yield _set_verdict(element, letters)
             case "div" if "plots" in kinds:
-                yield _figures([*element], letters, WIDTH / 2)
+                yield _set_figures([*element], letters, WIDTH / 2)
             case "figure":
-                yield _figures([element], letters, WIDTH)
+                yield _set_figures([element], letters, WIDTH)
             case _:
-                yield from _flowing(element, letters)
+                yield from _convert_children(element, letters)
 
 
-def _page_one(summary: Element, letters: Lettering) -> list[Any]:
+def _fit_page_one(summary: Element, letters: Lettering) -> list[Any]:
     from reportlab.platypus import KeepInFrame, PageBreak
 
-    parts = [*_flowing(summary, letters)]
+    parts = [*_convert_children(summary, letters)]
     if sum(part.wrap(WIDTH, HEIGHT)[1] + part.getSpaceAfter() for part in parts) > _FULLEST:
         return parts
     return [KeepInFrame(WIDTH, HEIGHT, parts, mode="shrink"), PageBreak()]
 
 
-def _heading(element: Element, letters: Lettering) -> Any:
-    kind = "h3" if "minor" in classes(element) else "h4" if element.tag == "summary" else element.tag
+def _set_heading(element: Element, letters: Lettering) -> Any:
+    if "minor" in classes(element):
+        kind = "h3"
+    elif element.tag == "summary":
+        kind = "h4"
+    else:
+        kind = element.tag
     heading = paragraph(element, letters, kind)
     heading.leads = True
     if kind == "h2" and "id" in element.attrib:
@@ -105,10 +114,11 @@ def _heading(element: Element, letters: Lettering) -> Any:
     return heading
 
 
-def _with_breaks(story: list[Any]) -> list[Any]:
+def _add_page_breaks(story: list[Any]) -> list[Any]:
     """Add page breaks that keep a short table whole, and a heading or a legend with what it `leads` to."""
     from reportlab.platypus import CondPageBreak, LongTable, Paragraph, Table
 
+    # Going backwards, `room` is what the next part needs on its page; a part that leads to it adds that.
     backwards, room = [], 0.0
     for part in reversed(story):
         backwards.append(part)
@@ -121,18 +131,19 @@ def _with_breaks(story: list[Any]) -> list[Any]:
     return backwards[::-1]
 
 
-def _verdict(box: Element, letters: Lettering) -> Any:
-    (ink, background), (opinion, headline, *rest) = TONES[classes(box)[-1]], box
+def _set_verdict(box: Element, letters: Lettering) -> Any:
+    ink, background = TONES[classes(box)[-1]]
+    opinion, headline, *rest = box
     lines = [paragraph(opinion, letters, "opinion", textColor=ink), paragraph(headline, letters, "headline")]
     return box_of([*lines, *(paragraph(line, letters, "p") for line in rest)], ink, background)
 
 
-def _preformatted(block: Element, letters: Lettering) -> list[Any]:
+def _set_preformatted(block: Element, letters: Lettering) -> list[Any]:
     """Return a block line by line. A command's lines never wrap, since a shell would end it there."""
     from reportlab.pdfbase.pdfmetrics import stringWidth
     from reportlab.platypus import Paragraph, XPreformatted
 
-    lines = _lines(block)
+    lines = _split_lines(block)
     if "command" not in classes(block):
         return [Paragraph(letters.markup(line) or "&nbsp;", style("pre", fontSize=7.5)) for line in lines]
     widest = max(
@@ -142,11 +153,11 @@ def _preformatted(block: Element, letters: Lettering) -> list[Any]:
     return [box_of([XPreformatted("\n".join(map(letters.markup, lines)), look)], RULE, SHADE)]
 
 
-def _lines(block: Element) -> list[str]:
+def _split_lines(block: Element) -> list[str]:
     return "".join(block.itertext()).expandtabs().splitlines()
 
 
-def _figures(figures: list[Element], letters: Lettering, room: float) -> Any:
+def _set_figures(figures: list[Element], letters: Lettering, room: float) -> Any:
     """Return figures side by side, each above its caption."""
     from reportlab.platypus import Table
 

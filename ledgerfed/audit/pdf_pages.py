@@ -50,7 +50,7 @@ def paged(story: list[Any], head: Element, letters: Lettering) -> bytes:
 
     file, parts = BytesIO(), dict[str, int]()
     frame = Frame(_LEFT, _BOTTOM, WIDTH, HEIGHT, 0, 0, 0, 0)
-    pages = PageTemplate(frames=[frame], onPage=lambda canvas, _: _margins(canvas, head, letters))
+    pages = PageTemplate(frames=[frame], onPage=lambda canvas, _: _draw_margins(canvas, head, letters))
     about = {"title": head.findtext("title"), "author": "ledgerfed", "lang": "en"}
     document = BaseDocTemplate(file, pagesize=A4, pageTemplates=[pages], invariant=1, **about)
 
@@ -67,7 +67,7 @@ def paged(story: list[Any], head: Element, letters: Lettering) -> bytes:
     return file.getvalue()
 
 
-def _margins(canvas: Any, head: Element, letters: Lettering) -> None:
+def _draw_margins(canvas: Any, head: Element, letters: Lettering) -> None:
     """Draw what identifies a loose page: the page's meta elements `header`, `verdict` and `footer`."""
     from reportlab.lib.enums import TA_LEFT, TA_RIGHT
     from reportlab.platypus import Paragraph
@@ -89,6 +89,7 @@ def _margins(canvas: Any, head: Element, letters: Lettering) -> None:
 
 
 def _define_numbers(canvas: Any, parts: dict[str, int]) -> None:
+    """Define the forms that pages have referred to: each "Page n of N", and each part's page number."""
     count = canvas.getPageNumber()
     forms = [(f"page-{n}", _LEFT + WIDTH, 34.0, 6.5, f"Page {n} of {count}") for n in range(1, count + 1)]
     forms += [(f"part-{key}", _NUMBER, 2.5, 7.5, str(number)) for key, number in parts.items()]

@@ -1,4 +1,7 @@
-"""Draws the plots of `audit.plot` for the report's PDF.
+"""Draws the report's SVG plots in its PDF, as ReportLab's shapes.
+
+It reads only the SVG that `audit.plot` writes: a title, and then polylines, polygons, circles and texts.
+`letters` chooses an installed font for each run of text.
 
 Internal: it may change in any release.
 """
@@ -26,36 +29,43 @@ def drawing_of(chart: Element, letters: Lettering | None = None, room: float = W
     letters = letters or lettering_for(map(text_of, chart))
     width, height = (float(size) for size in chart.attrib["viewBox"].split()[2:])
     scale = min(_SCALE, room / width, _HIGHEST / height)
-    drawing = Drawing(width * scale, height * scale, *(_shape(part, height, letters) for part in chart[1:]))
+    drawing = Drawing(
+        width * scale, height * scale, *(_convert_shape(part, height, letters) for part in chart[1:])
+    )
     drawing.scale(scale, scale)
     return drawing
 
 
-def _shape(part: Element, height: float, letters: Lettering) -> Any:
+def _convert_shape(part: Element, height: float, letters: Lettering) -> Any:
     """Return a line, area, dot or text of a plot; in a PDF, heights count from below."""
     from reportlab.graphics.shapes import Circle, Polygon, PolyLine
 
-    given = part.attrib
+    attributes = part.attrib
     if part.tag == "text":
-        label = _label(part, letters)
-        label.translate(float(given["x"]), height - float(given["y"]))
-        label.rotate(90 if "transform" in given else 0)
+        label = _convert_label(part, letters)
+        label.translate(float(attributes["x"]), height - float(attributes["y"]))
+        label.rotate(90 if "transform" in attributes else 0)
         return label
-    points = [
-        (float(x), height - float(y)) for x, y in (p.split(",") for p in part.get("points", "").split())
-    ]
+    pairs = (pair.split(",") for pair in part.get("points", "").split())
+    points = [(float(x), height - float(y)) for x, y in pairs]
     if part.tag == "polygon":
-        shade = {"fillColor": _colour(given["fill"]), "fillOpacity": float(given["fill-opacity"])}
+        shade = {
+            "fillColor": _convert_colour(attributes["fill"]),
+            "fillOpacity": float(attributes["fill-opacity"]),
+        }
         return Polygon([value for point in points for value in point], strokeColor=None, **shade)
-    stroke = {"strokeColor": _colour(given["stroke"]), "strokeWidth": float(given.get("stroke-width", 1))}
+    stroke = {
+        "strokeColor": _convert_colour(attributes["stroke"]),
+        "strokeWidth": float(attributes.get("stroke-width", 1)),
+    }
     if part.tag == "circle":
-        x, y, radius = (float(given[name]) for name in ("cx", "cy", "r"))
-        return Circle(x, height - y, radius, fillColor=_colour(given["fill"]), **stroke)
-    dashes = [float(length) for length in given.get("stroke-dasharray", "").split()]
+        x, y, radius = (float(attributes[name]) for name in ("cx", "cy", "r"))
+        return Circle(x, height - y, radius, fillColor=_convert_colour(attributes["fill"]), **stroke)
+    dashes = [float(length) for length in attributes.get("stroke-dasharray", "").split()]
     return PolyLine(points, strokeDashArray=dashes or None, **stroke)
 
 
-def _label(text: Element, letters: Lettering) -> Any:
+def _convert_label(text: Element, letters: Lettering) -> Any:
     """Return a text of a plot, which may need several fonts, with its anchor at the origin."""
     from reportlab.graphics.shapes import Group, String
     from reportlab.pdfbase.pdfmetrics import stringWidth
@@ -70,7 +80,7 @@ def _label(text: Element, letters: Lettering) -> Any:
     return Group(label)
 
 
-def _colour(name: str) -> Any:
+def _convert_colour(name: str) -> Any:
     from reportlab.lib import colors
 
     named = {"none": None, INK: colors.black, GRID: colors.lightgrey}

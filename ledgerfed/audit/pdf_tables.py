@@ -1,5 +1,8 @@
 """Sets the tables of the report's page for its PDF; a long one repeats its header on each page.
 
+A `look` is a list of ReportLab's table commands: a name, the first and the last cell as (column, row), and
+values. `letters` chooses an installed font for each run of text. Lengths are points.
+
 Internal: it may change in any release.
 """
 
@@ -38,26 +41,27 @@ def table_of(table: Element, letters: Lettering, *, of_figures: bool = False) ->
 
     def cell_of(cell: Element, column: int) -> Any:
         is_number = "number" in classes(cell) or (of_figures and column > 0)
-        return paragraph(cell, letters, _kind(cell), alignment=TA_RIGHT if is_number else TA_LEFT)
+        return paragraph(cell, letters, _choose_style(cell), alignment=TA_RIGHT if is_number else TA_LEFT)
 
     rows = [[cell_of(cell, column) for column, cell in enumerate(row)] for row in table]
     look = [_LINES, ("BACKGROUND", (0, 0), (-1, 0), SHADE), ("LINEBELOW", (0, 0), (-1, 0), 0.7, ACCENT)]
     marked = (at for at, row in enumerate(table) if "bad" in classes(row))
     look += [("BACKGROUND", (0, at), (-1, at), TONES["bad"][1]) for at in marked]
-    return _table(rows, column_widths(table), look, header=1)
+    return _build_table(rows, column_widths(table), look, header=1)
 
 
 def grid_of(table: Element, letters: Lettering) -> Any:
     """Return the grid of verdicts, which has a name and then a mark for each round in a row."""
-    rows = [[paragraph(row[0], letters, _kind(row[0])), *map(text_of, row[1:])] for row in table]
+    rows = [[paragraph(row[0], letters, _choose_style(row[0])), *map(text_of, row[1:])] for row in table]
     look: list[Any] = [("ALIGN", (1, 0), (-1, -1), "CENTER"), ("GRID", (1, 1), (-1, -1), 1, "#ffffff")]
     look.append(("VALIGN", (0, 0), (-1, -1), "MIDDLE"))
     for y, row in enumerate(table):
         for x, cell in enumerate(row):
             if mark := _MARKS.get(cell.get("class", "")):
                 look += [("TEXTCOLOR", (x, y), (x, y), mark[0]), ("BACKGROUND", (x, y), (x, y), mark[1])]
-    count = len(table[0]) - 1
-    return _table(rows, [_NAMES, *[min(_WIDEST_MARK, (WIDTH - _NAMES) / count)] * count], look, header=1)
+    mark_columns = len(table[0]) - 1
+    mark_width = min(_WIDEST_MARK, (WIDTH - _NAMES) / mark_columns)
+    return _build_table(rows, [_NAMES, *[mark_width] * mark_columns], look, header=1)
 
 
 def facts_of(facts: Element, letters: Lettering) -> Any:
@@ -66,7 +70,7 @@ def facts_of(facts: Element, letters: Lettering) -> Any:
     rows = [[paragraph(term, letters, "dt"), paragraph(value, letters, "p")] for term, value in pairs]
     look = [_LINES, ("LINEABOVE", (0, 0), (-1, 0), 0.3, RULE), ("LEFTPADDING", (0, 0), (0, -1), 0)]
     terms = _LABELS if "hashes" in classes(facts) else _TERMS
-    return _table(rows, [terms, WIDTH - terms], look)
+    return _build_table(rows, [terms, WIDTH - terms], look)
 
 
 def box_of(content: list[Any], ink: str, background: str) -> Any:
@@ -74,20 +78,20 @@ def box_of(content: list[Any], ink: str, background: str) -> Any:
     cell = (0, 0), (-1, -1)
     look: list[Any] = [("BACKGROUND", *cell, background), ("LINEBEFORE", *cell, 3, ink, "butt")]
     look += [("LEFTPADDING", *cell, 11), ("TOPPADDING", *cell, 6), ("BOTTOMPADDING", *cell, 7)]
-    return _table([[content]], [WIDTH], look)
+    return _build_table([[content]], [WIDTH], look)
 
 
 def column_widths(table: Element) -> list[float]:
     """Give each column room for its longest word; the rest goes first to those that then need no wrapping."""
     usual_letters()
-    needs = [[*map(_needs, column)] for column in zip(*table, strict=True)]
+    needs = [[*map(_measure_cell, column)] for column in zip(*table, strict=True)]
     widths = [max(least for least, _ in column) for column in needs]
     if sum(widths) > WIDTH:  # so many columns that words must break
-        return _filled([0.0] * len(widths), widths)
-    return _filled(widths, [max(most for _, most in column) for column in needs])
+        return _share_width([0.0] * len(widths), widths)
+    return _share_width(widths, [max(most for _, most in column) for column in needs])
 
 
-def _filled(least: Sequence[float], most: Sequence[float]) -> list[float]:
+def _share_width(least: Sequence[float], most: Sequence[float]) -> list[float]:
     """Return widths that fill the page, by max-min fair shares of what the least ones leave."""
     widths = [*least]
     for done, at in enumerate(sorted(range(len(least)), key=lambda at: most[at] - least[at])):
@@ -95,11 +99,11 @@ def _filled(least: Sequence[float], most: Sequence[float]) -> list[float]:
     return [width * WIDTH / sum(widths) for width in widths]
 
 
-def _needs(cell: Element) -> tuple[float, float]:
+def _measure_cell(cell: Element) -> tuple[float, float]:
     """Return a cell's width with as many lines as it has words, and with one."""
     from reportlab.pdfbase.pdfmetrics import stringWidth
 
-    kind, text = _kind(cell), text_of(cell)
+    kind, text = _choose_style(cell), text_of(cell)
     look, room = style(kind), 2 * _PADDING + 0.5
     whole, *words = (stringWidth(part, look.fontName, look.fontSize) for part in (text, *text.split(" ")))
     if cell.find("br") is not None:
@@ -110,13 +114,13 @@ def _needs(cell: Element) -> tuple[float, float]:
     return room + least, room + (least if "halved" in classes(cell) else whole)
 
 
-def _kind(cell: Element) -> str:
+def _choose_style(cell: Element) -> str:
     if "long" in classes(cell):
         return "long"
     return "td" if cell.get("scope") == "row" else cell.tag
 
 
-def _table(rows: list[list[Any]], widths: Sequence[float], look: list[Any], header: int = 0) -> Any:
+def _build_table(rows: list[list[Any]], widths: Sequence[float], look: list[Any], header: int = 0) -> Any:
     from reportlab.platypus import LongTable
 
     spaces = {"spaceBefore": 2, "spaceAfter": 8}

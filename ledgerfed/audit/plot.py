@@ -14,6 +14,7 @@ from ledgerfed.display.text import visible, without_middle
 INK, GRID, MAIN, OTHER = "currentColor", "#9999994d", "#1f78c1", "#c77700"
 """Colours that show on a light and on a dark page."""
 _RIGHT, _TOP, _BOTTOM = 20, 12, 42
+"""The margins around the area within the axes. All lengths are pixels."""
 _ROW, _KEY, _LEAST_AXIS = 20, 28, 260
 """The height of a row, the length of a line in the legend, and that of an axis beside long labels."""
 _NARROW, _CAPTIONED_ROW = 380, 36
@@ -24,7 +25,15 @@ Point = tuple[float, float]
 
 @dataclass(frozen=True, slots=True)
 class Axis:
-    """The values from `low` to `high`, with `ticks` of value and label."""
+    """One axis of a plot.
+
+    Attributes:
+        title: what it measures.
+        low: the value at its left or lower end.
+        high: the value at its other end.
+        ticks: the value and the label of each grid line.
+        logarithmic: whether equal ratios are equally long.
+    """
 
     title: str
     low: float
@@ -41,11 +50,13 @@ class Axis:
 
 def linear_axis(title: str, low: float, high: float, spelled: str = "g") -> Axis:
     """Return an axis with round ends that holds both values; `spelled` is the format of its labels."""
-    rough = max(high - low, 0.04) / 5
-    unit = 10.0 ** floor(log10(rough))
-    step = next(unit * k for k in (1, 2, 5, 10) if unit * k >= rough * (1 - 1e-9))
+    # About five steps of 1, 2 or 5 times a power of ten. The 1e-9 keep a rounding error from adding a step.
+    rough_step = max(high - low, 0.04) / 5
+    power = 10.0 ** floor(log10(rough_step))
+    step = next(power * digit for digit in (1, 2, 5, 10) if power * digit >= rough_step * (1 - 1e-9))
     first = floor(low / step + 1e-9)
-    values = [k * step for k in range(first, max(ceil(high / step - 1e-9), first + 1) + 1)]
+    last = max(ceil(high / step - 1e-9), first + 1)
+    values = [multiple * step for multiple in range(first, last + 1)]
     return Axis(title, values[0], values[-1], [(value, format(value, spelled)) for value in values])
 
 
@@ -63,7 +74,16 @@ def rows_axis(labels: Sequence[str]) -> Axis:
 
 @dataclass(slots=True)
 class Plot:
-    """Collects shapes; `left` is the room for the labels of the vertical axis."""
+    """Collects shapes, whose points are in the axes' values, and renders them.
+
+    Attributes:
+        title: the SVG's title, for screen readers.
+        x: the horizontal axis.
+        y: the vertical axis.
+        width: the whole width.
+        height: the height without the legend, which adds a row below for each `curve`.
+        left: the room for the labels of the vertical axis.
+    """
 
     title: str
     x: Axis
@@ -72,11 +92,11 @@ class Plot:
     height: int = 320
     left: int = 58
     _shapes: list[str] = field(default_factory=list)
-    _keys: int = 0
+    _legend_rows: int = 0
 
     def line(self, points: Sequence[Point], colour: str = MAIN, *, dashed: bool = False) -> None:
         """Draw a line through the points; a dashed one is thin, for reference."""
-        through = self._through(points)
+        through = self._format_points(points)
         look = 'stroke-dasharray="5 4"' if dashed else f'stroke-width="{1 if colour == GRID else 2}"'
         self._shapes.append(f'<polyline points="{through}" fill="none" stroke="{colour}" {look} />')
 
@@ -85,30 +105,30 @@ class Plot:
         look = f'fill="none" stroke="{colour}" stroke-width="2"'
         if dashes:
             look += f' stroke-dasharray="{dashes}"'
-        y, start = self.height + _ROW * self._keys + 10, self.left + _KEY + 6
+        y, start = self.height + _ROW * self._legend_rows + 10, self.left + _KEY + 6
         key = f"{self.left},{y} {self.left + _KEY},{y}"
         self._shapes += [
-            f'<polyline points="{through}" {look} />' for through in (self._through(points), key)
+            f'<polyline points="{through}" {look} />' for through in (self._format_points(points), key)
         ]
-        self._shapes.append(_text(start, y + 4, fitted(label, self.width - start), "start"))
-        self._keys += 1
+        self._shapes.append(_svg_text(start, y + 4, fitted(label, self.width - start), "start"))
+        self._legend_rows += 1
 
     def band(self, lower: Sequence[Point], upper: Sequence[Point], colour: str = MAIN) -> None:
         """Shade the area between two lines."""
-        around = self._through([*lower, *upper[::-1]])
+        around = self._format_points([*lower, *upper[::-1]])
         self._shapes.append(f'<polygon points="{around}" fill="{colour}" fill-opacity="0.15" />')
 
     def dot(self, point: Point, colour: str = MAIN, *, hollow: bool = False) -> None:
         """Mark a point."""
-        (x, y), fill = self._at(point), "none" if hollow else colour
+        (x, y), fill = self._to_pixels(point), "none" if hollow else colour
         self._shapes.append(
             f'<circle cx="{x}" cy="{y}" r="3.5" fill="{fill}" stroke="{colour}" stroke-width="1.5" />'
         )
 
     def caption(self, value: float, label: str) -> None:
         """Write a label above the row with this value."""
-        x, y = self._at((self.x.low, value))
-        self._shapes.append(_text(x + 3, y - 9, fitted(label, self.width - x - 3), "start"))
+        x, y = self._to_pixels((self.x.low, value))
+        self._shapes.append(_svg_text(x + 3, y - 9, fitted(label, self.width - x - 3), "start"))
 
     def svg(self) -> Markup:
         """Return the plot over its grid, with all text escaped."""
@@ -116,20 +136,22 @@ class Plot:
         floor_at, texts = self.height - _BOTTOM, []
         for value, label in self.x.ticks:
             grid.line([(value, self.y.low), (value, self.y.high)], GRID)
-            texts.append(_text(self._at((value, self.y.low))[0], floor_at + 16, label, "middle"))
+            texts.append(_svg_text(self._to_pixels((value, self.y.low))[0], floor_at + 16, label, "middle"))
         for value, label in self.y.ticks:
             grid.line([(self.x.low, value), (self.x.high, value)], GRID)
-            texts.append(_text(self.left - 6, self._at((self.x.low, value))[1] + 4, label, "end"))
-        texts.append(_text((self.left + self.width - _RIGHT) / 2, self.height - 6, self.x.title, "middle"))
-        texts.append(_text(14, (_TOP + floor_at) / 2, self.y.title, "middle", upright=True))
-        size = f'viewBox="0 0 {self.width} {self.height + _ROW * self._keys}" width="{self.width}"'
+            texts.append(_svg_text(self.left - 6, self._to_pixels((self.x.low, value))[1] + 4, label, "end"))
+        texts.append(
+            _svg_text((self.left + self.width - _RIGHT) / 2, self.height - 6, self.x.title, "middle")
+        )
+        texts.append(_svg_text(14, (_TOP + floor_at) / 2, self.y.title, "middle", upright=True))
+        size = f'viewBox="0 0 {self.width} {self.height + _ROW * self._legend_rows}" width="{self.width}"'
         opening = f'<svg class="plot" {size} role="img"><title>{escape(visible(self.title))}</title>'
         return Markup("".join([opening, *grid._shapes, *self._shapes, *texts, "</svg>"]))
 
-    def _through(self, points: Sequence[Point]) -> str:
-        return " ".join("{},{}".format(*self._at(point)) for point in points)
+    def _format_points(self, points: Sequence[Point]) -> str:
+        return " ".join("{},{}".format(*self._to_pixels(point)) for point in points)
 
-    def _at(self, point: Point) -> Point:
+    def _to_pixels(self, point: Point) -> Point:
         across, up = self.width - self.left - _RIGHT, self.height - _TOP - _BOTTOM
         x, y = self.left + across * self.x.share(point[0]), _TOP + up * (1 - self.y.share(point[1]))
         return round(x, 1), round(y, 1)
@@ -140,7 +162,7 @@ def plot_with_rows(
 ) -> Plot:
     """Return a plot with a row for each label; a long one loses its middle, and a table has it whole."""
     short = [without_middle(text, longest) for text in labels]
-    left = round(16 + max(map(_width, short)))
+    left = round(16 + max(map(_estimate_width, short)))
     return Plot(title, x, rows_axis(short), max(width, left + _LEAST_AXIS), 58 + _ROW * len(labels), left)
 
 
@@ -163,17 +185,22 @@ def fitted(text: str, room: float) -> str:
     """Return a user's text as it is shown, without as much of its middle as it needs to fit the room."""
     shown = visible(text)
     shorter = (without_middle(shown, letters) for letters in range(min(len(shown), int(room)), 3, -1))
-    return next((one for one in shorter if _width(one) <= room), without_middle(shown, 4))
+    return next((label for label in shorter if _estimate_width(label) <= room), without_middle(shown, 4))
 
 
-def _width(text: str) -> float:
+def _estimate_width(text: str) -> float:
     """Return about how wide a label is, in a wide font."""
-    return sum(
-        12 if east_asian_width(c) in "WF" or c in "MW@%…mw" else 9 if c.isupper() or c in "<=>+~#&" else 6.8
-        for c in text
-    )
+    return sum(map(_estimate_letter_width, text))
 
 
-def _text(x: float, y: float, words: str, anchor: str, *, upright: bool = False) -> str:
+def _estimate_letter_width(letter: str) -> float:
+    if east_asian_width(letter) in "WF" or letter in "MW@%…mw":
+        return 12
+    if letter.isupper() or letter in "<=>+~#&":
+        return 9
+    return 6.8
+
+
+def _svg_text(x: float, y: float, words: str, anchor: str, *, upright: bool = False) -> str:
     turned = f' transform="rotate(-90 {x:g} {y:g})"' if upright else ""
     return f'<text x="{x:g}" y="{y:g}" text-anchor="{anchor}"{turned}>{escape(words)}</text>' if words else ""

@@ -11,16 +11,21 @@ from typing import Final
 from markupsafe import Markup
 
 _CODE: Final = re.compile(r"(?<!\w)`([a-z-][^`\n]*)`(?!\w)|(?<![\w-])(--[a-z][a-z-]+|0x[0-9a-f]{40,}\b)")
+"""Group 1 is what stands in backticks, and group 2 an option or a hash."""
 _BEFORE_A_HASH: Final = re.compile(r" (?=(?:--[a-z-]+ 0x[0-9a-f]+ ?)+$|--validation )")
+"""The space before `--validation`, or before one of the options with hashes that end a command."""
 _HEADING: Final = re.compile(r"(</?h)([23])\b")
 
 
 def prose(text: str) -> Markup:
     """Return ledgerfed's own words escaped, with options, hashes and what stands in backticks as code."""
-    parts = enumerate(_CODE.split(text))
-    return Markup().join(
-        Markup("<code>{}</code>").format(part) if at % 3 else part for at, part in parts if part
-    )
+    pieces: list[str] = []
+    # The split gives plain text, group 1, group 2, plain text, and so on; a group that did not match is None.
+    for position, part in enumerate(_CODE.split(text)):
+        if part:
+            is_code = position % 3 != 0
+            pieces.append(Markup("<code>{}</code>").format(part) if is_code else part)
+    return Markup().join(pieces)
 
 
 def sentence(text: str) -> str:

@@ -1,4 +1,4 @@
-"""The report's sections about `Results`.
+"""Renders a task's `Results`, its tables with their figures and notes, as sections of the audit report.
 
 Internal: it may change in any release.
 """

@@ -1,5 +1,9 @@
 """The line with which every risk result begins: the event, the patients and the predictors.
 
+A risk model's *basis* describes its outcome and its columns. These come from *modalities*, sources such as
+laboratory values, and the table of outcomes is one of them. A `Wording` is a text that also has a plain form
+for a site's people, with the titles, levels and units of their codebook; `compose` and `join` keep both.
+
 Internal: it may change in any release.
 """
 
@@ -46,14 +50,14 @@ def risk_heading(
     if events is None or cases is None:
         counts = ""
     elif units is None:
-        counts = f" ({_count(events, 'event')}) in {_count(cases, 'case')}, as the members declare,"
+        counts = f" ({_pluralize(events, 'event')}) in {_pluralize(cases, 'case')}, as the members declare,"
     elif units == cases:
-        counts = f" ({_count(events, 'event')}) in {units:,} patients or machines"
+        counts = f" ({_pluralize(events, 'event')}) in {units:,} patients or machines"
     elif basis.horizon:
         counts = f" ({events:,} of {cases:,} cases, over all follow-up) in {units:,} patients or machines"
     else:
         counts = f" ({events:,} of {cases:,} cases) in {units:,} patients or machines"
-    return compose("Predicting {}{} from {}.", event, counts, _predictors(basis))
+    return compose("Predicting {}{} from {}.", event, counts, _describe_predictors(basis))
 
 
 def certified_heading(
@@ -76,7 +80,7 @@ def horizon_in_words(basis: RiskBasis) -> str:
     return Wording(f"{basis.horizon} time units", basis.horizon, UnitOf("ds", otherwise="time units"))
 
 
-def _predictors(basis: RiskBasis) -> Wording:
+def _describe_predictors(basis: RiskBasis) -> Wording:
     """Return the columns of the table of outcomes that the model reads, and its other modalities."""
     own = {encoding.name for encoding in basis.encodings if encoding.encoder == _OWN_COLUMNS}
     features = [column for column in basis.columns if column.shape is Shape.LINEAR]
@@ -88,19 +92,19 @@ def _predictors(basis: RiskBasis) -> Wording:
     modalities = dict.fromkeys(column.modality for column in features if column.modality not in own)
     parts = []
     if variables:
-        named = _some_of([column_name(variable) for variable in variables])
-        parts.append(compose("{}: {}", _count(len(variables), "predictor"), named))
+        named = _join_names([column_name(variable) for variable in variables])
+        parts.append(compose("{}: {}", _pluralize(len(variables), "predictor"), named))
     if modalities:
         noun = "modality" if len(modalities) == 1 else "modalities"
-        parts.append(compose("{} {}: {}", len(modalities), noun, _some_of([*modalities])))
+        parts.append(compose("{} {}: {}", len(modalities), noun, _join_names([*modalities])))
     return join("; and ", parts)
 
 
-def _some_of(names: Sequence[str]) -> Wording:
+def _join_names(names: Sequence[str]) -> Wording:
     if len(names) <= MOST_NAMED + 1:
         return join(", ", names)
     return join(", ", [*names[:MOST_NAMED], f"and {len(names) - MOST_NAMED:,} more"])
 
 
-def _count(number: int, noun: str) -> str:
+def _pluralize(number: int, noun: str) -> str:
     return f"{number:,} {noun}{'' if number == 1 else 's'}"

@@ -1,4 +1,9 @@
-"""The plots of a risk model: ROC, calibration, odds ratios, gain by member, and convergence."""
+"""The plots of a risk model as SVG: ROC, calibration, odds ratios, gain by member, and convergence.
+
+ROC, calibration and losses are what the members have `said` of their held-out patients, pooled; no audit can
+check them. A member's *local* model is fitted on its own data alone, and its *personal* one is the global
+model, adapted to those data. A term's `modality` is the source of its feature; an intercept has none.
+"""
 
 from __future__ import annotations
 
@@ -28,9 +33,12 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 
 STRONGEST: Final = 15
+"""The most features in the forest plot."""
 MOST_MEMBERS: Final = 40
+"""The most members for whom a page plots the gain."""
 _CLOSE_RATIOS: Final = (0.33, 0.5, 0.67, 0.8, 1, 1.25, 1.5, 2, 3)
 _RATIOS: Final = (0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100)
+"""The ticks of odds ratios; the first set serves if all of them lie within it."""
 
 
 def roc_plot(said: PooledValidation) -> Markup:
@@ -74,7 +82,10 @@ def forest_plot(
 
     Any `words` are the rows' labels, by modality and feature.
     """
-    ends = [1.0, *(end for t in terms for end in (t.lower, t.odds_ratio, t.upper) if not isnan(end))]
+    ends = [
+        1.0,
+        *(end for term in terms for end in (term.lower, term.odds_ratio, term.upper) if not isnan(end)),
+    ]
     ticks = _CLOSE_RATIOS if _CLOSE_RATIOS[0] < min(ends) and max(ends) < _CLOSE_RATIOS[-1] else _RATIOS
     x = log_axis("odds ratio: below 1 lower risk, above 1 higher risk", ends, ticks)
     with_labels = plot_with_rows if is_wide else plot_with_captions
@@ -105,34 +116,37 @@ def gain_plot(members: Sequence[MemberGain], name: Callable[[int], str]) -> Mark
 
 def step_plot(rounds: Sequence[RiskRound], basis: RiskBasis) -> Markup:
     """Return how far the coefficients moved in each round, beside the limit of convergence, if any."""
-    points = [(float(one.number), one.step) for one in rounds]
+    points = [(float(risk_round.number), risk_round.step) for risk_round in rounds]
+    # The protocol's limits are on the mean square of the coefficients' moves, in fixed point.
     limit = sqrt((CONVERGED if basis.is_penalised else CONVERGED_WITHOUT_RIDGE) / ONE)
     decades = [10.0**power for power in range(-3, 5)]
     y = log_axis("step, in standard errors", [limit, *(step for _, step in points)], decades)
     plot = Plot("Newton step by round", _rounds_axis(rounds), y, height=240)
-    if not rounds[-1].hidden:
+    if not rounds[-1].hidden:  # by secure aggregation
         plot.line([(plot.x.low, limit), (plot.x.high, limit)], INK, dashed=True)
-    _curve(plot, points)
+    _draw_dotted_line(plot, points)
     return plot.svg()
 
 
 def loss_plot(rounds: Sequence[RiskRound]) -> Markup:
     """Return the log loss that members report in each round, beside their local models'; empty if none."""
-    said = [(float(one.number), found) for one in rounds if (found := one.validation)]
-    if not said:
+    reports = [
+        (float(risk_round.number), risk_round.validation) for risk_round in rounds if risk_round.validation
+    ]
+    if not reports:
         return Markup()
-    losses = [loss for _, found in said for loss in (found.log_loss, found.local_log_loss)]
+    losses = [loss for _, report in reports for loss in (report.log_loss, report.local_log_loss)]
     y = linear_axis("held-out log loss", min(losses), max(losses))
     plot = Plot("Held-out log loss by round", _rounds_axis(rounds), y, height=240)
-    local = [(number, found.local_log_loss) for number, found in said]
+    local = [(number, report.local_log_loss) for number, report in reports]
     plot.line(local, OTHER, dashed=True)
     for point in local:
         plot.dot(point, OTHER, hollow=True)
-    _curve(plot, [(number, found.log_loss) for number, found in said])
+    _draw_dotted_line(plot, [(number, report.log_loss) for number, report in reports])
     return plot.svg()
 
 
-def _curve(plot: Plot, points: Sequence[Point]) -> None:
+def _draw_dotted_line(plot: Plot, points: Sequence[Point]) -> None:
     plot.line(points)
     for point in points:
         plot.dot(point)

@@ -1,4 +1,9 @@
-"""The sections about a risk model, secure sums and a network, the same in the report and on the dashboard."""
+"""Renders the sections about a risk model, secure sums and a network, for the report and the dashboard alike.
+
+Each function hands its figures to a Jinja template in `templates/`. A risk model's *basis* describes its
+outcome and its columns. Each column comes from a *modality*, a source such as laboratory values, through an
+*encoder*; the encoder "window" sums up the values before a prediction in a few statistics.
+"""
 
 from __future__ import annotations
 
@@ -39,6 +44,7 @@ _OF_WINDOWS: Final = {
 }
 """The statistics of the encoder "window" whose names do not say it."""
 _MOST_TENSORS: Final = 100
+"""So many of a network's tensors are listed."""
 
 
 def risk_sections(
@@ -54,7 +60,9 @@ def risk_sections(
     `reader`, features are in words, the odds ratios come first, and the method is folded away.
     """
     basis, last = figures.basis, figures.rounds[-1]
+    # Under secure aggregation (`hidden`), only a fit by descent has counts of each member to show.
     has_counts = last.is_by_descent or not last.hidden
+    # `defences` say which safeguards changed the result.
     notes = notes_on(figures.defences, name) if figures.defences else []
     columns = {(column.modality, column.label): column for column in basis.columns}
     words = None
@@ -74,7 +82,7 @@ def risk_sections(
             members=figures.defences.members if figures.defences and has_counts else (),
             modalities=modality_use(basis, last.summaries),
             changes={key: change_words(basis, column) for key, column in columns.items()},
-            meanings=_meanings(basis, is_in_words=reader is not None),
+            meanings=_explain_names(basis, is_in_words=reader is not None),
             unreported=UNREPORTED,
             noisy=NOISY,
             is_wide=is_wide,
@@ -137,26 +145,26 @@ def questions(config: FederationConfig | None) -> Mapping[str, str]:
     return {key: question.replace("forecasts", results) for key, question in ANSWERS.items()}
 
 
-def _statistic(basis: RiskBasis, column: Column) -> str:
+def _read_statistic(basis: RiskBasis, column: Column) -> str:
     """Return which statistic of a window a column holds; empty if it is of another encoder, or a flag."""
     encoder = basis.encodings[basis.modalities.index(column.modality)].encoder
     return column.feature.rpartition(".")[2] if encoder == "window" and not column.flag else ""
 
 
-def _meanings(basis: RiskBasis, *, is_in_words: bool) -> dict[str, str]:
+def _explain_names(basis: RiskBasis, *, is_in_words: bool) -> dict[str, str]:
     """Return what the parts of the features' names mean; a statistic that `is_in_words` needs no meaning."""
-    used = set() if is_in_words else {_statistic(basis, column) for column in basis.columns}
-    found = {f".{name}": meaning for name, meaning in _OF_WINDOWS.items() if name in used}
+    used = set() if is_in_words else {_read_statistic(basis, column) for column in basis.columns}
+    meanings = {f".{name}": meaning for name, meaning in _OF_WINDOWS.items() if name in used}
     if any(column.shape is Shape.DEVIATION for column in basis.columns):
-        found["either side of the usual" if is_in_words else "deviation of"] = (
+        meanings["either side of the usual" if is_in_words else "deviation of"] = (
             "the distance from the usual value, up or down, whose odds ratio multiplies that of the feature"
         )
     if basis.rules:
-        found["above, not above"] = (
+        meanings["above, not above"] = (
             "a rule; its odds ratio is for cases that meet all its conditions. A missing value is not above"
         )
     if basis.points:
-        found[f"at {basis.points[0].variable}"] = (
+        meanings[f"at {basis.points[0].variable}"] = (
             "an operating point; the odds ratio holds for the cases there"
         )
-    return found
+    return meanings

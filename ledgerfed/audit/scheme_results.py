@@ -1,4 +1,8 @@
-"""The `Results` of the schemes that train a model, from certified documents alone; `audit.study` has `sum`.
+"""Builds the `Results` of a federation that trains a model: tables, figures and notes that any face renders.
+
+They come from certified documents alone, so members and auditors get the same. `audit.study` builds those of
+a study with a fixed plan. `compose` and `Wording` make texts that also have a plain wording for a site's
+people.
 
 Internal: it may change in any release.
 """
@@ -32,8 +36,9 @@ if TYPE_CHECKING:
 
 NO_ROUND: Final = "No round is certified yet."
 MOST_ESTIMATES: Final = 20
+"""The most rows of a forest plot."""
 ROUNDS_TABLE: Final = "rounds"
-_OF_ROUNDS: Final = ("round", "admitted", "rejected", "model")
+_ROUNDS_HEADER: Final = ("round", "admitted", "rejected", "model")
 
 
 def audited_results(report: AuditReport, name: Names) -> Results:
@@ -52,26 +57,44 @@ def model_results(
     risk: RiskFigures | None = None,
     proposal: StudyProposal | None = None,
 ) -> Results:
-    """Return what the certified rounds with these manifests, oldest first, show to every member."""
+    """Return what the certified rounds show to every member.
+
+    Args:
+        config: the federation's configuration.
+        manifests: the outcome of each certified round, oldest first, with a verdict on each member.
+        name: gives a member's name for its index.
+        risk: the figures of a risk model; None for another task, and before there is a model.
+        proposal: the signed proposal of a consortium's study, which may name the event that is predicted.
+    """
     model = to_hex(manifests[-1].model if manifests else config.genesis_model().hash())
-    said = f"The newest certified round is {manifests[-1].round}." if manifests else NO_ROUND
-    tables = [*_of_risk(risk, name), *_of_network(config), *([_rounds(manifests, name)] if manifests else [])]
+    state = f"The newest certified round is {manifests[-1].round}." if manifests else NO_ROUND
+    tables = [*_tabulate_risk_model(risk, name), *_tabulate_tensors(config)]
+    if manifests:
+        tables.append(_tabulate_rounds(manifests, name))
+    # A study with a plan has the same keys.
     details = {"state": "running", "sums": 0, "model": model, "members": []}
+
+    # Of a network: members whose updates raised the others' loss, and what that check may have missed.
     warnings = [compose("Warning: {}.", warning.text) for warning in warnings_of(config, manifests, name)]
     gaps = [compose("Caution: {}.", gap) for gap in gaps_in_checks(config, manifests, name)]
     heading = certified_heading(config.risk, manifests, proposal) if config.risk else ""
     return Results(
         heading=heading,
         tables=tables,
-        notes=(said, *warnings, *gaps, *cautions(manifests, name)),
+        notes=(state, *warnings, *gaps, *cautions(manifests, name)),
         details=details,
     )
 
 
 def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterable[str]) -> Table:
-    """Return a risk model's terms, with a forest plot of the clearest that have intervals."""
-    known = [one for one in terms if one.modality and not isnan(one.lower) and one.std_error]
-    clearest = sorted(known, key=lambda one: -abs(one.coefficient / one.std_error))[:MOST_ESTIMATES]
+    """Return a risk model's terms, with a forest plot of those that are most standard errors from zero.
+
+    The `basis` describes the model's columns. A term's `modality` is the source of its feature, such as
+    laboratory values; an intercept has none. Of the `notes`, all but the grave ones are marked as routine.
+    """
+    with_intervals = [term for term in terms if term.modality and not isnan(term.lower) and term.std_error]
+    with_intervals.sort(key=lambda term: -abs(term.coefficient / term.std_error))
+    clearest = with_intervals[:MOST_ESTIMATES]
     words = {(column.modality, column.label): term_words(basis, column) for column in basis.columns}
     estimates = [
         Estimate(words[term.modality, term.feature], term.odds_ratio, term.lower, term.upper)
@@ -85,7 +108,7 @@ def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterab
         of_ratios=True,
     )
     return Table.of_records(
-        (one.document() for one in terms),
+        (term.document() for term in terms),
         name="odds-ratios",
         heading="Odds ratios",
         title=compose(
@@ -99,11 +122,11 @@ def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterab
             NO_DEVICE,
         ),
         figures=[figure] if clearest else [],
-        page_grid=_odds_ratio_grid(terms, words),
+        page_grid=_build_odds_ratio_grid(terms, words),
     )
 
 
-def _odds_ratio_grid(terms: Sequence[OddsRatio], words: Mapping[tuple[str, str], str]) -> Grid:
+def _build_odds_ratio_grid(terms: Sequence[OddsRatio], words: Mapping[tuple[str, str], str]) -> Grid:
     """Return the features' odds ratios as journals print them; intercepts and coefficients are in the CSV."""
     features = [term for term in terms if term.modality]
     has_modalities = len({term.modality for term in features}) > 1
@@ -113,30 +136,31 @@ def _odds_ratio_grid(terms: Sequence[OddsRatio], words: Mapping[tuple[str, str],
         header.append("From")
     rows = []
     for term in features:
-        ratio = _ratio(term.odds_ratio)
+        ratio = _format_ratio(term.odds_ratio)
         if term.withheld:
             ratio = f"none: {term.withheld}"
         elif not isnan(term.lower):
-            ratio += f" ({_ratio(term.lower)} to {_ratio(term.upper)})"
+            ratio += f" ({_format_ratio(term.lower)} to {_format_ratio(term.upper)})"
         rows.append((words[term.modality, term.feature], ratio, term.modality)[: len(header)])
     return Grid(tuple(header), tuple(rows))
 
 
-def _ratio(value: float) -> str:
+def _format_ratio(value: float) -> str:
     return format(value, ".2f" if 0.1 <= value < 100 else ".2g")
 
 
-def _of_risk(risk: RiskFigures | None, name: Names) -> Iterator[Table]:
+def _tabulate_risk_model(risk: RiskFigures | None, name: Names) -> Iterator[Table]:
     if risk is not None:
         defence_notes = notes_on(risk.defences, name) if risk.defences else []
         noise_notes = [NOISY] if risk.is_noisy else []
         yield odds_ratio_table(risk.basis, risk.terms, [*defence_notes, *noise_notes])
 
 
-def _of_network(config: FederationConfig) -> Iterator[Table]:
+def _tabulate_tensors(config: FederationConfig) -> Iterator[Table]:
     if config.network is not None:
         rows = [
-            (one.name, " × ".join(map(str, one.shape)), prod(one.shape)) for one in config.network.tensors
+            (tensor.name, " × ".join(map(str, tensor.shape)), prod(tensor.shape))
+            for tensor in config.network.tensors
         ]
         yield Table(
             name="tensors",
@@ -148,17 +172,17 @@ def _of_network(config: FederationConfig) -> Iterator[Table]:
         )
 
 
-def _rounds(manifests: Sequence[Manifest], name: Names) -> Table:
-    rows = [
-        (
-            one.round,
-            sum(verdict.admitted for verdict in one.verdicts),
-            "; ".join(f"{name(v.index)} {v.reason.words}" for v in one.verdicts if v.is_left_out),
-            to_hex(one.model),
-        )
-        for one in manifests[-ROUNDS:]
-    ]
+def _tabulate_rounds(manifests: Sequence[Manifest], name: Names) -> Table:
+    rows = []
+    for manifest in manifests[-ROUNDS:]:
+        admitted = sum(verdict.admitted for verdict in manifest.verdicts)
+        left_out = (verdict for verdict in manifest.verdicts if verdict.is_left_out)
+        reasons = "; ".join(f"{name(verdict.index)} {verdict.reason.words}" for verdict in left_out)
+        rows.append((manifest.round, admitted, reasons, to_hex(manifest.model)))
+    # The grid is the table as people see it, with only the beginning of each hash.
     short = tuple((str(number), str(count), who, f"{model[:10]}…") for number, count, who, model in rows)
     title = f"The newest certified rounds, at most {ROUNDS}"
-    grid = Grid(_OF_ROUNDS, short)
-    return Table(name=ROUNDS_TABLE, heading="Rounds", title=title, header=_OF_ROUNDS, rows=rows, grid=grid)
+    grid = Grid(_ROUNDS_HEADER, short)
+    return Table(
+        name=ROUNDS_TABLE, heading="Rounds", title=title, header=_ROUNDS_HEADER, rows=rows, grid=grid
+    )
