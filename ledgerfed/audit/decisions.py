@@ -99,10 +99,11 @@ class Decision:
         """Return the input from which the validators decided; InvalidValueError: the evidence is invalid."""
         config, trace, documents = self.certificate
         past_evidence = []
-        copiers_by_round = {}
+        copied_authors = {}
         for past_config, past_trace, past_documents in self.before:
             past_evidence.append((past_config, past_documents.evidence))
-            copiers_by_round[past_trace.number] = authors_of_copies(past_documents.manifest.verdicts)
+            # For each member whose update that round rejected as a copy, the author of the original.
+            copied_authors[past_trace.number] = authors_of_copies(past_documents.manifest.verdicts)
         # Members that have joined since the last certified round start with a newcomer's reputation.
         newcomers = [NEWCOMER for _ in trace.epoch.members[len(self.reputations) :]]
         opened = {opening.update_hash for opening in documents.evidence.openings}
@@ -112,8 +113,8 @@ class Decision:
             reputations=(*self.reputations, *newcomers),
             evidence=documents.evidence,
             payloads={digest: payload for digest, payload in self.blobs.items() if digest in opened},
-            history=past_updates(config, past_evidence, self.blobs, trace.number, copiers_by_round),
-            faulted=trace.faulted,
+            history=past_updates(config, past_evidence, self.blobs, trace.number, copied_authors),
+            faulted=trace.faulted,  # the members with a fault that was proved to the contract
             earlier=self.earlier,
             contract=self.contract,
             batch=self.batch,
@@ -135,7 +136,7 @@ def _compare_totals(replayed: GlobalModel, certified: GlobalModel) -> str | None
         return "the model is false: its sizes are not the roster's"
     if ours.sums != theirs.sums:
         return "the model is false: its totals are not those that were summed"
-    if ours.asks != theirs.asks:
+    if ours.asks != theirs.asks:  # the questions of the next sum
         return "the model is false: its next step does not follow from the totals"
     if ours.tables != theirs.tables:
         return "the model is false: its tables do not follow from the totals"

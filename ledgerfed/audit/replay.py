@@ -47,7 +47,8 @@ def replay_events(state: FederationState, events: Sequence[LedgerEvent]) -> Repl
             # The last certificate is void. Its round is under way again, and is collected when it ends.
             rounds.pop()
         elif isinstance(event, Certified | Aborted):
-            # The state has a `last` round only after a certificate, which can still be disputed.
+            # The state has a `last` round only after a certificate, which can still be disputed. An
+            # aborted round is taken from the state before, with the members that had a proven fault.
             rounds.append(state.last or replace(before.current, ended=event, faulted=before.faulted))
     if not state.complete:
         raise VerificationError("the history ends within a transaction: its last event demands another")

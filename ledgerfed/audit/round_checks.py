@@ -181,7 +181,9 @@ def check_signatures(
     """Check every signature of leaves and score commitments; return how many there are."""
     evidence = documents.evidence
     sealed, _ = _require_root_events(trace)
-    # Validators with a proven fault, whose scores the evidence must not hold.
+    # Validators with a proven fault, whose scores the evidence must not hold: those that a dispute has
+    # `removed` from the committee, and from version 2 of the protocol's rules also those that have
+    # `faulted` without an outcome having charged them yet.
     convicted = trace.removed
     if rules_of(config, contract).voids_scores:
         convicted |= trace.faulted

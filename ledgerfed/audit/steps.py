@@ -18,6 +18,8 @@ Rules of a check:
 - it raises VerificationError or InvalidValueError, with round and value, if something is wrong, or if a
   *trust input*, a fact that the auditor gave from outside the bundle, differs or cannot be checked;
 - it raises UnprovableError, which skips the step, if the bundle lacks proofs that nobody asked for.
+
+`same(what, actual, expected)` raises unless the values are equal; `in_round` adds a round's number to errors.
 """
 
 from __future__ import annotations
@@ -168,7 +170,7 @@ class Case:
         return model
 
     def certified(self) -> Iterator[tuple[FederationConfig, RoundTrace, RoundDocuments]]:
-        """Yield the validly certified rounds in order, each with its configuration and documents."""
+        """Yield the validly certified rounds in order, each as its configuration, events and documents."""
         for trace in self.replay.rounds:
             if isinstance(trace.ended, Certified):
                 yield self.configs[trace.epoch.config_hash], trace, self.documents[trace.number]
@@ -272,6 +274,8 @@ def _select_epochs(history: FederationHistory, certificates: Sequence[Certified]
 def contract(case: Case) -> str:
     """Step 3: check that the contract runs a released code, and was deployed with this configuration."""
     config, event, trust = case.config, case.genesis, case.trust
+    # The contract enforces these values by itself: who signs, the depth of its Merkle trees, the blocks that
+    # each phase may last, the fewest updates of a round, and whether it gets every leaf or only their root.
     same("the configuration hash of Genesis", event.config_hash, config.hash())
     same("the committee of Genesis", event.committee, config.committee)
     same("the depth of Genesis", event.depth, config.depth)
@@ -354,6 +358,7 @@ def _check_predecessor(case: Case) -> str:
 
     predecessor = open_archive(path).history()
     blobs = {keccak(predecessor.config): predecessor.config, **predecessor.blobs}
+    # The predecessor's events are replayed, to compare what it had at the move with what this one began with.
     succession = Succession(case.config, case.founded.members, case.founded.owner)
     move_block = case.genesis.at.block_number
     if predecessor.federation == link.federation and predecessor.head.number < move_block:
@@ -463,7 +468,10 @@ def openings(case: Case) -> str:
 
 
 def _check_message_parts(case: Case) -> set[bytes]:
-    """Check that the bundle has the parts of messages that it must; return the hashes of all that it has."""
+    """Check that the bundle has the parts of messages that it must; return the hashes of all that it has.
+
+    Some studies exchange messages in place of updates, and cut a long one into parts. Others have none.
+    """
     blobs = case.history.blobs
     messages_by_round = [
         read_messages(config, round_documents.evidence, blobs.__getitem__)
@@ -529,6 +537,7 @@ def decisions(case: Case) -> str:
     """Step 11: check that every decision, replayed, gives the same manifest, model and reputations."""
     _require_replay(case, _REPLAY_STEP)
     versions = sorted({rules_of(config, case.contract).version for config in case.configs.values()})
+    # "Rules 10" is version 10 of the logic that decides rounds; an epoch may bring a newer one.
     summary = f"{len(case.documents)} decisions under rules {' and '.join(map(str, versions))}"
     if scheme_of(case.config).has_shards:
         summary += " with every shard of their models"
@@ -696,7 +705,7 @@ def charter(case: Case) -> str:
         f"{to_hex(agreement.charter.hash())}, signed by all {len(agreement.charter.members)} founding "
         "members; the contract began as its own owner"
     )
-    if agreement.later:
+    if agreement.later:  # such as a member's leaving
         summary += f"; {len(agreement.later)} later answers"
     if agreement.unsigned:
         summary += f"; {len(agreement.unsigned)} later keys have not signed it"

@@ -196,13 +196,13 @@ def verify_bundle(
 def _select_further_steps(config: FederationConfig) -> list[Step]:
     """Return those of steps 14 to 20 that apply. No epoch changes the scheme or the privacy mode."""
     further: list[Step] = []
-    if config.privacy is not None:
+    if config.privacy is not None:  # secure aggregation
         further += STEPS_OF_SUMS  # 14 to 16
         if config.privacy.noise is not None:
             further.append(STEP_OF_NOISE)  # 18
     elif config.risk is not None:
         further.append(STEP_OF_RISK)  # 17
-    if config.charter is not None:
+    if config.charter is not None:  # the hash of a study's signed proposal and approvals
         further.append(STEP_OF_STUDY)  # 19
     if config.message_plan is not None:
         further.append(STEP_OF_MESSAGES)  # 20
@@ -300,6 +300,7 @@ def _summarize_rounds(case: Case) -> tuple[RoundSummary, ...]:
     """Return a summary of each round; one that is not certified keeps the model of the round before."""
     summaries = []
     model_hash = case.genesis.model
+    # Drift is members' word that their data have changed; only some schemes' open updates carry it.
     has_drift = scheme_of(case.config).has_drift and case.config.privacy is None
     # The round whose certificate the block after the bundle's last could still have challenged.
     contestable = case.replay.state.contestable(case.history.head.number + 1)
@@ -415,6 +416,7 @@ def _summarize_risk_model(case: Case) -> RiskFigures | None:
     read_blob = case.history.blobs.__getitem__
     rounds = [risk_round(documents.manifest, documents.evidence, read_blob) for documents in fitted]
     last = fitted[-1]
+    # The basis describes the model's columns; the defences say which safeguards have changed the result.
     basis = basis_in_force(case.config, last.manifest)
     defences = Defences.published(case.config, basis, last.manifest, last.model, read_blob)
     return RiskFigures.after(defences, rounds)
