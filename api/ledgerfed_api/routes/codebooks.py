@@ -1,5 +1,8 @@
 """A custodian reads and confirms a data set's codebook.
 
+The *custodian* answers for a site's data. A *codebook* has the site's own name, label, unit and codes of each
+column.
+
 Internal: it may change in any release.
 """
 
@@ -62,19 +65,19 @@ def confirm_codebook(
     return _present(codebook.entries, codebook, (), top_of(request.scope) + page)
 
 
-def _read_entry(given: OwnEntry) -> Entry:
+def _read_entry(entry: OwnEntry) -> Entry:
     from ledgerfed.sdk.codebook.entries import ColumnKind, Entry
 
     return Entry(
-        table=given.table,
-        column=given.column,
-        name=given.name.strip(),
-        kind=ColumnKind(given.kind),
-        label=given.label.strip(),
-        unit=given.unit.strip(),
-        codes={code: level.strip() for code, level in given.codes.items()},
-        missing=tuple(dict.fromkeys(given.missing)),
-        is_listed=given.listed,
+        table=entry.table,
+        column=entry.column,
+        name=entry.name.strip(),
+        kind=ColumnKind(entry.kind),
+        label=entry.label.strip(),
+        unit=entry.unit.strip(),
+        codes={code: level.strip() for code, level in entry.codes.items()},
+        missing=tuple(dict.fromkeys(entry.missing)),
+        is_listed=entry.listed,
     )
 
 

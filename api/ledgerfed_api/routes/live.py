@@ -1,4 +1,9 @@
-"""What happens on the ledger, as it happens (server-sent events)."""
+"""The REST route that streams the contract's events as they happen (server-sent events).
+
+Each listener reads the server's *index* of the chain's events, from its *place* on: the block number, block
+hash and log index of the last event that it was sent. It then sleeps until the `Bell` rings or a short time
+has passed. The route's docstring is its description in the OpenAPI document.
+"""
 
 from __future__ import annotations
 
@@ -92,18 +97,18 @@ async def _stream(
     state = request.app.state
     state.listeners = getattr(state, "listeners", 0) + 1
     reached: Checkpoint | None = None
-    spoke = time.monotonic()
+    last_sent = time.monotonic()
     try:
         while not getattr(state, "closing", False) and not await request.is_disconnected():
-            now, after, lines = await run_in_threadpool(_look, desk, federation, after)
-            if now != reached and now is not None:
-                reached = now
-                block = {"number": now.number, "head": now.head, "finalized": now.finalized}
+            indexed, after, lines = await run_in_threadpool(_look, desk, federation, after)
+            if indexed != reached and indexed is not None:
+                reached = indexed
+                block = {"number": indexed.number, "head": indexed.head, "finalized": indexed.finalized}
                 lines.append(f"event: block\ndata: {json.dumps(block)}\n\n")
-            if not lines and time.monotonic() - spoke >= SILENCE_SECONDS:
+            if not lines and time.monotonic() - last_sent >= SILENCE_SECONDS:
                 lines = [": still here\n\n"]
             if lines:
-                spoke = time.monotonic()
+                last_sent = time.monotonic()
                 yield "".join(lines)
             await state.bell.sleep(LOOK_SECONDS)
     finally:
@@ -118,10 +123,10 @@ def _look(
         reached = view.reached
         if after is None:
             start = -1 if reached is None else reached.number
-            return reached, (start, b"\xff" * 32, 1 << 30), []
-        found = read_trail(view.connection, view.id, after=after, limit=200)
+            return reached, (start, b"\xff" * 32, 1 << 30), []  # it sorts after every event of that block
+        events = read_trail(view.connection, view.id, after=after, limit=200)
         lines = []
-        for event in found:
+        for event in events:
             after = (event.block_number, event.block_hash, event.log_index)
             entry = present.trail_entry(view, event).model_dump_json()
             lines.append(f"id: {event_name(event)}\nevent: ledger\ndata: {entry}\n\n")

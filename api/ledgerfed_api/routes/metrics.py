@@ -82,7 +82,11 @@ class _Concerns(Collector):
     """What holds the federation up, and when its chain last answered; names are for those who may be told."""
 
     def __init__(self, desk: Desk, concerns: Sequence[Concern], *, is_told: bool) -> None:
-        self._desk, self._kinds, self._is_told = desk, {one.kind: one for one in concerns}, is_told
+        self._desk, self._kinds, self._is_told = (
+            desk,
+            {concern.kind: concern for concern in concerns},
+            is_told,
+        )
 
     def collect(self) -> Iterator[Metric]:
         """Yield 1 or 0 for each kind of concern, and the times of the chain."""

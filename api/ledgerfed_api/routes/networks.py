@@ -1,4 +1,11 @@
-"""What a network federation trains, and its certified weights."""
+"""REST routes for a federation that trains a neural network: what it trains, and its certified weights.
+
+A network's model is a small document that names its *shards*, the pieces of its weights, by their hashes. A
+node keeps only some rounds' shards. A member's *harm* is by how much its updates raise the others' loss.
+
+`desk.look` opens a `view`, one snapshot of the index that this server keeps of the chain's events. The
+routes' docstrings are their descriptions in the OpenAPI document.
+"""
 
 from __future__ import annotations
 
@@ -26,8 +33,9 @@ _BYTES: Final = "application/octet-stream"
 def get_network(desk: DeskOf, federation: FederationId) -> Response:
     """Tensors and settings in force, warnings of harm, what an audit covers, and whether it is finished."""
     with desk.look(federation) as view:
-        design = design_of(view, len(view.state.epochs) - 1)
-        pinned = design.basis.pinned and to_hex(design.basis.pinned)
+        newest_epoch = len(view.state.epochs) - 1  # an epoch is a run of rounds with the same configuration
+        design = design_of(view, newest_epoch)
+        pinned = design.basis.pinned and to_hex(design.basis.pinned)  # the hash of frozen weights, if any
         network = Network(**design.document() | {"pinned": pinned})
         finish = None
         if (ended := training_finish(view)) is not None:
@@ -56,19 +64,19 @@ def get_weights(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Re
     from ledgerfed.tasks.network.clients.export import safetensors_pieces
 
     with desk.look(federation) as view:
-        basis, found = require_network(view), view.round(round_id)
-        if found.model is None:
-            raise NotFoundError(f"round {found.number} left no model; see rounds/latest/weights")
-        model = decode_model(view.store.blobs.get(found.model))
+        basis, record = require_network(view), view.round(round_id)
+        if record.model is None:
+            raise NotFoundError(f"round {record.number} left no model; see rounds/latest/weights")
+        model = decode_model(view.store.blobs.get(record.model))
         if not has_weights(view, model):
             raise NotFoundError(
-                f"the shards of round {found.number} are not here; `ledgerfed audit verify BUNDLE --weights "
-                f"model.safetensors --round {found.number}` computes them from an audit bundle"
+                f"the shards of round {record.number} are not here; `ledgerfed audit verify BUNDLE --weights "
+                f"model.safetensors --round {record.number}` computes them from an audit bundle"
             )
     headers = {
-        "Content-Disposition": f'attachment; filename="round-{found.number}.safetensors"',
-        "ETag": f'"{to_hex(found.model)}.{found.number}"',
+        "Content-Disposition": f'attachment; filename="round-{record.number}.safetensors"',
+        "ETag": f'"{to_hex(record.model)}.{record.number}"',
         "Cache-Control": "no-cache",
     }
-    pieces = safetensors_pieces(basis, model, desk.store.blobs.get, round_number=found.number)
+    pieces = safetensors_pieces(basis, model, desk.store.blobs.get, round_number=record.number)
     return StreamingResponse(pieces, 200, headers, _BYTES)

@@ -1,4 +1,10 @@
-"""Whether the server lives, is ready, and has caught up; and what its problem codes mean."""
+"""Routes that say whether the server lives, is ready and has caught up, and what its problem codes mean.
+
+The server keeps an *index* of the chain's events, which may be behind the chain. A *concern* is something
+that an operator should know about the federation, such as a missing quorum; it fails a check only if it
+`stops` rounds. Everybody is told the kind of a concern, and only those who may read the federation its
+details. The routes' docstrings are their descriptions in the OpenAPI document.
+"""
 
 from __future__ import annotations
 
@@ -86,21 +92,21 @@ def _checks(request: Request, desk: Desk) -> tuple[list[Check], list[Check], boo
             indexes = [_index_check(view, desk.trouble()) for view in views]
             syncing = any(view.syncing() for view in views) or desk.pending() is not None
         concerns = concerns_of(desk, at_home=person_of(request).sees_own)
-        is_told = may_read(request, desk.settings.workspace)
+        sees_details = may_read(request, desk.settings.workspace)
     except StoreError as error:
         return [Check(name="database", ok=False, detail=str(error))], [], False
-    found = [
-        Check(name=one.kind, ok=not one.stops, detail=one.what, remedy=one.remedy)
-        if is_told
+    concern_checks = [
+        Check(name=concern.kind, ok=not concern.stops, detail=concern.what, remedy=concern.remedy)
+        if sees_details
         else Check(
-            name=one.kind,
-            ok=not one.stops,
-            detail=TITLES[one.kind],
+            name=concern.kind,
+            ok=not concern.stops,
+            detail=TITLES[concern.kind],
             remedy="See `ledgerfed status`.",
         )
-        for one in concerns
+        for concern in concerns
     ]
-    return [Check(name="database", ok=True, detail="reachable"), *indexes], found, syncing
+    return [Check(name="database", ok=True, detail="reachable"), *indexes], concern_checks, syncing
 
 
 def _study_checks(request: Request, studies: StudyDirectory) -> list[Check]:
@@ -108,13 +114,13 @@ def _study_checks(request: Request, studies: StudyDirectory) -> list[Check]:
     if not studies.are_listed():
         return []
     try:
-        found = studies.everything(request)
+        listed = studies.everything(request)
     except StoreError as error:
         return [Check(name="studies", ok=False, detail=str(error))]
-    held = sum(study.is_held_up for study, _ in found)
-    remedy = "See `ledgerfed status`." if held else None
-    count = Check(name="studies", ok=not held, detail=f"{held} held up", remedy=remedy)
-    return [count, *(_study_check(study) for study, is_told in found if is_told)]
+    held_up = sum(study.is_held_up for study, _ in listed)
+    remedy = "See `ledgerfed status`." if held_up else None
+    count = Check(name="studies", ok=not held_up, detail=f"{held_up} held up", remedy=remedy)
+    return [count, *(_study_check(study) for study, is_readable in listed if is_readable)]
 
 
 def _study_check(study: ListedStudy) -> Check:
@@ -135,10 +141,10 @@ def _index_check(view: View, trouble: str | None) -> Check:
 
 
 def _health(status: int, word: str, checks: list[Check], studies: list[Check] | None = None) -> Response:
-    said = {"status": word, "checks": checks}
+    fields = {"status": word, "checks": checks}
     health = (
-        Health.model_validate(said)
+        Health.model_validate(fields)
         if studies is None
-        else NodeHealth.model_validate(said | {"studies": studies})
+        else NodeHealth.model_validate(fields | {"studies": studies})
     )
     return Response(health.model_dump_json(), status, {"Cache-Control": "no-store"}, JSON)

@@ -1,4 +1,9 @@
-"""The results of a federation, whatever its task.
+"""REST routes for the results of a federation, whatever its task: all tables, or one as JSON or CSV.
+
+`desk.look` opens a `view`, one snapshot of the index that this server keeps of the chain's events.
+`results_of` gives the newest certified round, its tables as the caller may see them, and for statistics the
+`study`, the state of its plan of analyses. The routes' docstrings are their descriptions in the OpenAPI
+document.
 
 Internal: it may change in any release.
 """
@@ -34,16 +39,16 @@ def list_results(desk: DeskOf, federation: FederationId, asked: WholeAsked, requ
     member's machine, a request without a key also gets the tables that only the member knows.
     """
     with desk.look(federation) as view:
-        found, results, study = results_of(view, request)
+        record, results, study = results_of(view, request)
         document = results.document()
-        if backlog := backlog_concern(desk.settings.workspace):
+        if backlog := backlog_concern(desk.settings.workspace):  # this site's results are out of date
             document["notes"] = [backlog.what, *document["notes"]]
-        page = cut_in_order(view, desk.cursors, asked, document.pop("results"), str(found.number))
+        page = cut_in_order(view, desk.cursors, asked, document.pop("results"), str(record.number))
         return reply_live(
             ResultList(
-                round=found.number,
-                awaited=(lacking := awaited(view, study)),
-                awaited_members=None if lacking is None else [*map(view.name, lacking)],
+                round=record.number,
+                awaited=(awaited_nodes := awaited(view, study)),
+                awaited_members=None if awaited_nodes is None else [*map(view.name, awaited_nodes)],
                 items=[*page.items],
                 next_cursor=page.next_cursor,
                 next=page.next,
@@ -64,22 +69,23 @@ def get_result_table(
 ) -> Response:
     """UTF-8, with all digits. An apostrophe stands before text that would start a formula."""
     with desk.look(federation) as view:
-        stem, shown = results_of(view, request)[1].named(result_id)
-    if not shown.rows:
-        raise NotFoundError(shown.why_empty)
+        _, results, _ = results_of(view, request)
+        stem, table = results.named(result_id)
+    if not table.rows:
+        raise NotFoundError(table.why_empty)
     headers = {
         "Cache-Control": "no-cache",
         "Content-Disposition": f"attachment; filename*=UTF-8''{quote(stem)}.csv",
         "X-Content-Type-Options": "nosniff",
     }
-    return Response(csv_of(shown), 200, headers, "text/csv")
+    return Response(csv_of(table), 200, headers, "text/csv")
 
 
 @router.get("/{result_id}", response_model=ResultAnswer, summary="One table")
 def get_result(desk: DeskOf, federation: FederationId, result_id: ResultId, request: Request) -> Response:
     """Its rows and notes; while it runs or if it failed, its status and no rows."""
     with desk.look(federation) as view:
-        found, results, _ = results_of(view, request)
-        stem, shown = results.named(result_id)
-        result = Result(id=stem, **shown.document())
-        return reply_live(ResultAnswer(round=found.number, result=result, meta=view.meta()))
+        record, results, _ = results_of(view, request)
+        stem, table = results.named(result_id)
+        result = Result(id=stem, **table.document())
+        return reply_live(ResultAnswer(round=record.number, result=result, meta=view.meta()))

@@ -1,4 +1,15 @@
-"""What anybody may see of a risk model: odds ratios, validation, modalities and convergence."""
+"""REST routes for what anybody may see of a risk model: odds ratios, validation, modalities and convergence.
+
+A risk model is a logistic regression that members fit by Newton steps, one a round. Its *basis* names the
+outcome and the features, which come from *modalities*, sources such as laboratory values. With each open
+update, a member sends a *summary* of how the round's base model did on its held-out cases. Under secure
+aggregation (`view.is_hidden`) there are no summaries.
+
+`desk.look` opens a `view`, one snapshot of the index that this server keeps of the chain's events, and
+`require_risk` answers 404 for another task. A `cut` function takes the page that was `asked` for. `reply`
+stores the bytes of an answer about a round that can no longer change, and calls `build` only if it has none;
+`reply_live` stores nothing. The routes' docstrings are their descriptions in the OpenAPI document.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +25,8 @@ from ledgerfed.audit.results.figures import NO_DEVICE, NOISY, SELF_REPORTED, UNR
 from ledgerfed.audit.results.odds_ratios import OddsRatio as Term
 from ledgerfed.audit.results.reported import LEVEL
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed_api.paging import PageAsked, WholeAsked, cut, cut_in_order
+from ledgerfed.store.records import RoundRecord
+from ledgerfed_api.paging import Key, PageAsked, WholeAsked, cut, cut_in_order
 from ledgerfed_api.replies import reply, reply_live
 from ledgerfed_api.risk_figures import (
     certified_rounds,
@@ -51,31 +63,31 @@ def list_coefficients(
     """Of the risk model that the round left, with confidence intervals, in the order of its columns."""
     with desk.look(federation) as view:
         require_risk(view)
-        found = view.round(round_id)
+        record = view.round(round_id)
 
         def build() -> OddsRatioList:
-            done = defences_of(view, found)
-            terms = done.terms(level)
-            items = [_ratio(t.document()) for t in terms if not isnan(t.std_error)]
-            page = cut_in_order(view, desk.cursors, asked, items, found.transcript.hex())
+            certified = defences_of(view, record)  # the model, with what is known of members and columns
+            terms = certified.terms(level)  # one for each feature; a withheld one has no standard error
+            items = [_present_ratio(term.document()) for term in terms if not isnan(term.std_error)]
+            page = cut_in_order(view, desk.cursors, asked, items, record.transcript.hex())
             return OddsRatioList(
-                round=found.number,
-                model=to_hex(done.model.hash()),
-                outcome=done.basis.outcome,
-                horizon=done.basis.horizon,
+                round=record.number,
+                model=to_hex(certified.model.hash()),
+                outcome=certified.basis.outcome,
+                horizon=certified.basis.horizon,
                 level=level,
                 items=[*page.items],
                 next_cursor=page.next_cursor,
                 next=page.next,
-                withheld=[_withheld(t) for t in terms if isnan(t.std_error)],
-                notes=notes_on(done),
-                members=[MemberCases(**view.named(row)) for row in member_rows(done)],
+                withheld=[_present_withheld(term) for term in terms if isnan(term.std_error)],
+                notes=notes_on(certified),
+                members=[MemberCases(**view.named(row)) for row in member_rows(certified)],
                 notice=f"{NOISY} {NO_DEVICE}" if is_noisy(view) else NO_DEVICE,
-                meta=view.meta(found),
+                meta=view.meta(record),
             )
 
         is_plain = level == LEVEL and asked.is_whole
-        return reply(view, found, round_id, "coefficients", build) if is_plain else reply_live(build())
+        return reply(view, record, round_id, "coefficients", build) if is_plain else reply_live(build())
 
 
 @router.get(
@@ -87,19 +99,20 @@ def get_validation(desk: DeskOf, federation: FederationId, round_id: RoundId) ->
     """Self-reported, binned, held out by unit, and about the round's base model as each member uses it."""
     with desk.look(federation) as view:
         require_risk(view)
-        found = view.round(round_id)
+        record = view.round(round_id)
 
         def build() -> ValidationAnswer:
-            said = whole_round(view, fitting_round(view, found)).validation
+            # During a refit, a round leaves the model of an earlier one, whose summaries then count.
+            reported = whole_round(view, fitting_round(view, record)).validation
             return ValidationAnswer(
-                round=found.number,
-                base_model=to_hex(found.base_model),
-                validation=None if said is None else _validation(view, asdict(said)),
+                round=record.number,
+                base_model=to_hex(record.base_model),
+                validation=None if reported is None else _present_validation(view, asdict(reported)),
                 notice=f"{UNREPORTED if view.is_hidden else SELF_REPORTED} {NO_DEVICE}",
-                meta=view.meta(found),
+                meta=view.meta(record),
             )
 
-        return reply(view, found, round_id, "validation", build)
+        return reply(view, record, round_id, "validation", build)
 
 
 @router.get("/rounds/{round_id}/modalities", response_model=ModalityList, summary="Modalities and encoders")
@@ -108,22 +121,22 @@ def list_modalities(desk: DeskOf, federation: FederationId, round_id: RoundId, a
     from ledgerfed.tasks.risk.model.needed_history import history_in_words
 
     with desk.look(federation) as view:
-        basis, found = require_risk(view), view.round(round_id)
+        basis, record = require_risk(view), view.round(round_id)
 
         def build() -> ModalityList:
-            summaries = whole_round(view, found).summaries if found.number and not view.is_hidden else {}
+            summaries = whole_round(view, record).summaries if record.number and not view.is_hidden else {}
             needs, uses = history_in_words(basis), modality_use(basis, summaries)
             items = [Modality(**use.document(), history=needs.get(use.encoding.name, "")) for use in uses]
-            page = cut_in_order(view, desk.cursors, asked, items, found.transcript.hex())
+            page = cut_in_order(view, desk.cursors, asked, items, record.transcript.hex())
             return ModalityList(
-                round=found.number,
+                round=record.number,
                 items=[*page.items],
                 next_cursor=page.next_cursor,
                 next=page.next,
-                meta=view.meta(found),
+                meta=view.meta(record),
             )
 
-        return reply(view, found, round_id, "modalities", build) if asked.is_whole else reply_live(build())
+        return reply(view, record, round_id, "modalities", build) if asked.is_whole else reply_live(build())
 
 
 @router.get("/convergence", response_model=Convergence, summary="Newton steps by round, newest first")
@@ -131,25 +144,25 @@ def list_newton_steps(desk: DeskOf, federation: FederationId, asked: PageAsked) 
     """How far the coefficients moved, and the held-out log loss that the members report."""
     with desk.look(federation) as view:
         require_risk(view)
-        page = cut(
-            view,
-            desk.cursors,
-            asked,
-            lambda after, limit: certified_rounds(view, int(after[0]) if after else None, limit),
-            lambda found: (found.number,),
-        )
-        known = filter(None, (round_as_known(view, found) for found in page.items))
-        items = [NewtonStep(**one.document()) for one in known]
+
+        def read_page(after: Key | None, limit: int) -> list[RoundRecord]:
+            last_shown = int(after[0]) if after else None
+            return certified_rounds(view, last_shown, limit)
+
+        page = cut(view, desk.cursors, asked, read_page, key_of=lambda record: (record.number,))
+        # A round whose fit is not known here is None, and is left out.
+        risk_rounds = filter(None, (round_as_known(view, record) for record in page.items))
+        items = [NewtonStep(**risk_round.document()) for risk_round in risk_rounds]
         return reply_live(
             Convergence(items=items, next_cursor=page.next_cursor, next=page.next, meta=view.meta())
         )
 
 
-def _ratio(term: dict[str, Any]) -> OddsRatio:
+def _present_ratio(term: dict[str, Any]) -> OddsRatio:
     return OddsRatio(**{name: term[name] for name in OddsRatio.model_fields})
 
 
-def _withheld(term: Term) -> WithheldTerm:
+def _present_withheld(term: Term) -> WithheldTerm:
     """Return a term without a standard error; if nothing else is wrong with it, it keeps its odds ratio."""
     return WithheldTerm(
         modality=term.modality,
@@ -161,5 +174,5 @@ def _withheld(term: Term) -> WithheldTerm:
     )
 
 
-def _validation(view: View, said: dict[str, Any]) -> Validation:
-    return Validation(**said | {"members": [*map(view.named, said["members"])]})
+def _present_validation(view: View, reported: dict[str, Any]) -> Validation:
+    return Validation(**reported | {"members": [*map(view.named, reported["members"])]})
