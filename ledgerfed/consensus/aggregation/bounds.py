@@ -24,11 +24,15 @@ from ledgerfed.consensus.aggregation.integers import Integers, factor
 from ledgerfed.protocol.fixedpoint import FixedVector, dot
 
 UNIT_BITS = 26
+"""A direction has a norm of 2^26, so the product of two is below 2^53, and exact as a float."""
 SHORT_BITS, HALF_BITS = 40, 20
+"""`unit` first scales a vector to 40 bits, and squares it in halves of 20, which int64 can multiply."""
 SLACK_BITS = 10
+"""A lower bound gives up 2^-10 of itself, and 2^10 times the squared rounding error, to be certain."""
 LARGEST = 1 << 40
-"""Distances are bounded up to this, in Q16."""
+"""Lower bounds of distances are cut off here, so that they stay within int64. In Q16, 65536 stands for 1."""
 STRETCH_BITS = 8
+"""The fractional bits of the squared length by which a direction of coefficients is stretched back."""
 BLOCK = 1 << 21
 """The number of products computed at once: 16 MiB."""
 
@@ -37,17 +41,21 @@ Flags = npt.NDArray[np.bool_]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Directions:
-    """The directions of integer vectors of one length: `units` int64 [n, d] with norms of about 2^26."""
+    """The directions of n integer vectors with d components each.
+
+    Attributes:
+        units: int64 [n, d]; each row has a norm of about 2^26.
+    """
 
     units: Integers
 
     def chords(self, theirs: Directions) -> Iterator[Integers]:
         """Yield for each of our directions its squared distance from all of `theirs`, int64 [m]."""
-        ends, squares = factor(theirs.units), (theirs.units * theirs.units).sum(axis=1)
-        size = max(1, BLOCK // len(squares))
-        for start in range(0, len(self.units), size):
-            ours = self.units[start : start + size]
-            for unit, products in zip(ours, ends.products(ours), strict=True):
+        their_rows, squares = factor(theirs.units), (theirs.units * theirs.units).sum(axis=1)
+        rows_at_once = max(1, BLOCK // len(squares))
+        for start in range(0, len(self.units), rows_at_once):
+            ours = self.units[start : start + rows_at_once]
+            for unit, products in zip(ours, their_rows.products(ours), strict=True):
                 yield squares + (unit * unit).sum() - 2 * products
 
     def reach(self, numerator: int, denominator: int) -> int:
@@ -72,7 +80,9 @@ def unit(vector: Sequence[int]) -> Integers:
     if not longest:
         return np.zeros(len(vector), np.int64)
     excess = longest - SHORT_BITS
-    value = np.array([v >> excess if excess > 0 else v << -excess for v in vector], np.int64)
+    value = np.array(
+        [component >> excess if excess > 0 else component << -excess for component in vector], np.int64
+    )
     high, low = value >> HALF_BITS, value & (1 << HALF_BITS) - 1
     square = (int((high * high).sum()) << HALF_BITS) + 2 * int((high * low).sum()) << HALF_BITS
     norm = isqrt(square + int((low * low).sum()))
@@ -90,18 +100,19 @@ def least_distances(
 
     Args:
         rows: `rows[k][i]` is R_k[i, i:], upper triangular, at scale 2^-row_scale.
-        z: the right sides on the same grid.
-        thetas: at least one.
-        row_scale: binary scale of R and z.
+        z: the right sides, at the same scale.
+        thetas: the m vectors of coefficients; at least one.
+        row_scale: the fractional bits of R and z.
     """
     d = len(z[0])
-    ends = [_compute_direction(theta) for theta in thetas]
-    theta_directions = factor(np.stack([end for end, _ in ends]))
-    lengths = np.array([length for _, length in ends], np.int64)
+    # R theta - z is [R, -z] times (theta, 1). So shorten both, multiply them, and scale the square back.
+    directions_and_lengths = [_compute_direction(theta) for theta in thetas]
+    theta_directions = factor(np.stack([direction for direction, _ in directions_and_lengths]))
+    lengths = np.array([length for _, length in directions_and_lengths], np.int64)
     rounding_error = d * (2 * (isqrt(d + 1) + 1) + 2) ** 2 << SLACK_BITS
-    size = max(1, BLOCK // (d * len(thetas)))
-    for start in range(0, len(rows), size):
-        block = slice(start, start + size)
+    updates_at_once = max(1, BLOCK // (d * len(thetas)))
+    for start in range(0, len(rows), updates_at_once):
+        block = slice(start, start + updates_at_once)
         shortened = [_shorten(R, right) for R, right in zip(rows[block], z[block], strict=True)]
         errors = theta_directions.products(np.concatenate([matrix for matrix, _ in shortened])) >> UNIT_BITS
         squares = (errors * errors).reshape(len(shortened), d, len(thetas)).sum(axis=1)
@@ -116,8 +127,8 @@ def _compute_direction(theta: FixedVector) -> tuple[Integers, int]:
 
     Cached, as later rounds that remember the update need it again.
     """
-    end = (*theta.values, 1 << theta.scale)
-    return unit(end), min(1 << 20, dot(end, end) << STRETCH_BITS >> 2 * theta.scale)
+    extended = (*theta.values, 1 << theta.scale)
+    return unit(extended), min(1 << 20, dot(extended, extended) << STRETCH_BITS >> 2 * theta.scale)
 
 
 def _shorten(rows: Sequence[Sequence[int]], z: Sequence[int]) -> tuple[Integers, int]:

@@ -1,8 +1,13 @@
-"""A shard of a network's update: differences on the model's grid, in block floating point.
+"""Encodes and decodes a shard of a neural network's update, in block floating point.
 
-Each BLOCK positions share a shift, and a value is `mantissa << shift`. A shard is:
-1. the number of values that are not zero, in four little-endian bytes, and the width of a mantissa, 1 or 2;
-2. if at most half of the values are not zero, their positions (`aggregation.positions`) and their mantissas;
+An update is the difference between a member's trained weights and the global model's, as one vector of
+integers in the model's fixed point (its *grid*). It travels in parts, *shards*, which are named by their
+hashes. Within a shard, each BLOCK positions share a shift, and a value is `mantissa << shift`.
+
+A shard's bytes are:
+1. the number of values that are not zero, in four little-endian bytes, and the *width* of a mantissa in
+   bytes, 1 or 2;
+2. if at most half of the values are not zero, their positions (in the Elias-Fano code) and their mantissas;
    else all mantissas. They are little-endian, in two's complement;
 3. one byte for each block that is not all zeros: its shift.
 
@@ -27,8 +32,11 @@ from ledgerfed.consensus.aggregation.shards import width_of
 from ledgerfed.errors import InvalidValueError
 
 BLOCK: Final = 256
+"""The number of neighbouring values that share a shift."""
 DIFFERENCE_BITS: Final = 40
+"""The size of a value: the aggregation multiplies it exactly as two halves of 20 bits."""
 _HEADER: Final = struct.Struct("<IB")
+"""The number of values that are not zero, and the width of a mantissa."""
 
 Mantissas = npt.NDArray[Any]
 """int8 or int16."""
@@ -36,18 +44,24 @@ Mantissas = npt.NDArray[Any]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Blocks:
-    """`mantissas` [blocks, BLOCK], zeros after the shard's end, and their `shifts`, int64 [blocks]."""
+    """A decoded shard.
+
+    Attributes:
+        mantissas: [blocks, BLOCK], with zeros after the shard's end.
+        shifts: int64 [blocks].
+    """
 
     mantissas: Mantissas
     shifts: Integers
 
     def values(self) -> Integers:
         """Return the values on the model's grid, int64 [blocks * BLOCK]."""
-        found: Integers = self.mantissas << self.shifts[:, None]
-        return found.reshape(-1)
+        shifted: Integers = self.mantissas << self.shifts[:, None]
+        return shifted.reshape(-1)
 
     def square(self) -> int:
         """Return the sum of the squared values."""
+        # Blocks with the same shift are added in int64, and only those few sums are shifted, exactly.
         wide: Mantissas = self.mantissas.astype(np.int32 if self.mantissas.itemsize == 1 else np.int64)
         by_shift = np.zeros(DIFFERENCE_BITS + 1, np.int64)
         np.add.at(by_shift, self.shifts, np.einsum("ij,ij->i", wide, wide).astype(np.int64))
@@ -55,12 +69,12 @@ class Blocks:
 
     def exceeds(self, bits: int) -> bool:
         """Return whether a value is beyond +-2^bits."""
-        harmless = bits + 1 - 8 * self.mantissas.itemsize
-        if self.shifts.max() <= harmless:
+        safe_shift = bits + 1 - 8 * self.mantissas.itemsize  # up to it, even the largest mantissa fits
+        if self.shifts.max() <= safe_shift:
             return False
-        doubtful = self.shifts > harmless
-        mantissas, most = self.mantissas[doubtful], (1 << bits) >> self.shifts[doubtful]
-        return bool((mantissas.max(axis=1) > most).any() or (mantissas.min(axis=1) < -most).any())
+        doubtful = self.shifts > safe_shift
+        mantissas, limits = self.mantissas[doubtful], (1 << bits) >> self.shifts[doubtful]
+        return bool((mantissas.max(axis=1) > limits).any() or (mantissas.min(axis=1) < -limits).any())
 
 
 def in_blocks(values: npt.NDArray[Any]) -> npt.NDArray[Any]:
@@ -74,19 +88,22 @@ def encode_difference(values: Integers) -> bytes:
     Raises:
         InvalidValueError: a value is out of range, or the mantissas of a block need more than 16 bits.
     """
-    width_of(values, DIFFERENCE_BITS)
+    width_of(values, DIFFERENCE_BITS)  # raises if a value is out of range
     size, blocks = len(values), in_blocks(values)
-    seen = np.bitwise_or.reduce(blocks, axis=1)
-    shifts = np.where(seen, np.bitwise_count((seen & -seen) - 1), 0)
+
+    # A block's shift is the number of low bits that are zero in all its values.
+    set_bits = np.bitwise_or.reduce(blocks, axis=1)
+    shifts = np.where(set_bits, np.bitwise_count((set_bits & -set_bits) - 1), 0)
     mantissas: Integers = (blocks >> shifts[:, None]).astype(np.int64, copy=False).reshape(-1)[:size]
     if (width := width_of(mantissas, DIFFERENCE_BITS)) > 2:
         raise InvalidValueError(f"a difference has mantissas of 1 or 2 bytes, these need {width}; round them")
-    count, index = int(np.count_nonzero(mantissas)), b""
+
+    count, position_code = int(np.count_nonzero(mantissas)), b""
     if _is_sparse(count, size):
         positions = np.flatnonzero(mantissas != 0)
-        index, mantissas = encode_positions(positions, size), mantissas[positions]
-    body: bytes = mantissas.astype(f"<i{width}").tobytes() + shifts[seen != 0].astype(np.uint8).tobytes()
-    return _HEADER.pack(count, width) + index + body
+        position_code, mantissas = encode_positions(positions, size), mantissas[positions]
+    body: bytes = mantissas.astype(f"<i{width}").tobytes() + shifts[set_bits != 0].astype(np.uint8).tobytes()
+    return _HEADER.pack(count, width) + position_code + body
 
 
 def decode_difference(data: bytes, size: int) -> Integers:
@@ -96,22 +113,22 @@ def decode_difference(data: bytes, size: int) -> Integers:
 
 def decode_blocks(data: bytes, size: int) -> Blocks:
     """Return a shard of `size` values; InvalidValueError: `encode_difference` does not write it."""
-    mantissas, end = _mantissas(data, size)
+    mantissas, end = _decode_mantissas(data, size)
     words = np.bitwise_or.reduce(mantissas.view(np.int64), axis=1)  # several mantissas at a time
-    used = words != 0
-    odd = (words.view(mantissas.dtype) & 1).view(np.int64) != 0
-    given = np.frombuffer(data, np.uint8, offset=end)
-    if len(given) != np.count_nonzero(used) or (used != odd).any():
+    has_values = words != 0
+    has_odd_mantissa = (words.view(mantissas.dtype) & 1).view(np.int64) != 0
+    stored_shifts = np.frombuffer(data, np.uint8, offset=end)
+    if len(stored_shifts) != np.count_nonzero(has_values) or (has_values != has_odd_mantissa).any():
         raise InvalidValueError("each block of a difference that is not zero has a shift and an odd mantissa")
     shifts = np.zeros(len(mantissas), np.int64)
-    shifts[used] = given
+    shifts[has_values] = stored_shifts
     blocks = Blocks(mantissas, shifts)
-    if given.max(initial=0) > DIFFERENCE_BITS or blocks.exceeds(DIFFERENCE_BITS):
+    if stored_shifts.max(initial=0) > DIFFERENCE_BITS or blocks.exceeds(DIFFERENCE_BITS):
         raise InvalidValueError(f"a difference holds values up to 2^{DIFFERENCE_BITS}, and one is larger")
     return blocks
 
 
-def _mantissas(data: bytes, size: int) -> tuple[Mantissas, int]:
+def _decode_mantissas(data: bytes, size: int) -> tuple[Mantissas, int]:
     """Return the mantissas of a shard in blocks, and the offset of its shifts."""
     count, width = _HEADER.unpack_from(data) if len(data) >= _HEADER.size else (0, 0)
     sparse = _is_sparse(count, size)
@@ -121,15 +138,16 @@ def _mantissas(data: bytes, size: int) -> tuple[Mantissas, int]:
         raise InvalidValueError(
             f"{len(data)} bytes are no shard of a difference of {size} values (count {count}, width {width})"
         )
-    given = np.frombuffer(memoryview(data)[start:end], f"<i{width}")
-    if np.count_nonzero(given) != count or (width > 1 and width_of(given, DIFFERENCE_BITS) != width):
+    stored = np.frombuffer(memoryview(data)[start:end], f"<i{width}")
+    if np.count_nonzero(stored) != count or (width > 1 and width_of(stored, DIFFERENCE_BITS) != width):
         raise InvalidValueError(f"a shard claims {count} values that need {width} bytes, and holds others")
     if not sparse:
-        return in_blocks(given), end
-    mantissas = np.zeros((-(-size // BLOCK), BLOCK), given.dtype)
-    mantissas.reshape(-1)[decode_positions(data[_HEADER.size : start], count, size)] = given
+        return in_blocks(stored), end
+    mantissas = np.zeros((-(-size // BLOCK), BLOCK), stored.dtype)
+    mantissas.reshape(-1)[decode_positions(data[_HEADER.size : start], count, size)] = stored
     return mantissas, end
 
 
 def _is_sparse(count: int, size: int) -> bool:
+    """Return whether a shard with `count` values that are not zero lists their positions."""
     return 2 * count <= size

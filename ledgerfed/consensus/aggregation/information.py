@@ -34,12 +34,14 @@ from ledgerfed.protocol.payload import EXPONENT_MAX, Update
 ROW_SCALE = EXPONENT_MAX
 """The fractional bits of R and z: with 40, no row of any update needs rounding."""
 PRODUCT_SCALE = 2 * ROW_SCALE
+"""The fractional bits of RᵀR and Rᵀz."""
 WEIGHT_SCALE = 16
+"""The fractional bits of a weight."""
 GRAM_BITS = 51
-"""Inner products for the robust rules are cut to so many bits; rounded up, they still fit their 2^52."""
+"""Inner products are cut to so many bits, so that after rounding they are at most 2^52, as the rules need."""
 SPAN = 7
-"""Rows whose exponents differ by less than this are multiplied together: a mantissa of 16 bits moved by 6 has
-22, and 1,024 products of two such sum below 2^53."""
+"""Rows whose exponents differ by less than this are multiplied together. A mantissa of 16 bits moved by 6 has
+22, and 1,024 products of two such sum below 2^53, up to which a product of float matrices is exact."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -62,12 +64,17 @@ class ExactInformation:
     @cached_property
     def rows(self) -> tuple[tuple[int, ...], ...]:
         """R by rows, R[i, i:] at scale 2^-40."""
-        return tuple(tuple(m << zeros for m in self.update.row(i)) for i, zeros in enumerate(self._zeros))
+        return tuple(
+            tuple(mantissa << shift for mantissa in self.update.row(i))
+            for i, shift in enumerate(self._row_shifts)
+        )
 
     @cached_property
     def z(self) -> tuple[int, ...]:
         """z at scale 2^-40."""
-        return tuple(m << zeros for m, zeros in zip(self.update.z, self._zeros, strict=True))
+        return tuple(
+            mantissa << shift for mantissa, shift in zip(self.update.z, self._row_shifts, strict=True)
+        )
 
     @cached_property
     def flat(self) -> tuple[int, ...]:
@@ -76,12 +83,12 @@ class ExactInformation:
 
     @cached_property
     def direction(self) -> Integers:
-        """The direction of R, one row after the other, for a quick comparison of angles."""
+        """R as one vector, scaled to a fixed norm in short integers, for a quick comparison of angles."""
         return unit(self.flat)
 
     @cached_property
     def turn(self) -> Integers:
-        """The direction of z, likewise."""
+        """z, scaled to a fixed norm in the same way."""
         return unit(self.z)
 
     @cached_property
@@ -101,12 +108,13 @@ class ExactInformation:
         # together, so each such group is one matrix product, which is shifted into its place afterwards.
         d = self.width
         parts_by_shift: dict[int, Integers] = {}
-        for start in sorted({zeros // SPAN * SPAN for zeros in self._zeros}):
-            group = [i for i, zeros in enumerate(self._zeros) if start <= zeros < start + SPAN]
+        for start in sorted({shift // SPAN * SPAN for shift in self._row_shifts}):
+            group = [i for i, shift in enumerate(self._row_shifts) if start <= shift < start + SPAN]
             transposed = np.zeros((d + 1, len(group)), np.int64)
             for k, i in enumerate(group):
                 transposed[i:, k] = (*self.update.row(i), self.update.z[i])
-                transposed[i:, k] <<= self._zeros[i] - start
+                transposed[i:, k] <<= self._row_shifts[i] - start
+            # `factor(a).products(b)` is b @ a.T. Each side lacks a shift by `start`, so it lacks two.
             parts_by_shift[2 * start] = factor(transposed).products(transposed[:d])
         return Wide.of(parts_by_shift)
 
@@ -121,8 +129,8 @@ class ExactInformation:
         return tuple(row[0] for row in self.products.columns(self.width, self.width + 1).integers())
 
     @cached_property
-    def _zeros(self) -> list[int]:
-        """The number of zero bits at the end of row i of R and of z_i on the common grid."""
+    def _row_shifts(self) -> list[int]:
+        """For each row, by how many bits its mantissas move left to reach the scale 2^-40."""
         return [ROW_SCALE - exponent for exponent in self.update.exponents]
 
 
@@ -151,7 +159,7 @@ def pool(updates: Iterable[tuple[ExactInformation, int]], prior: int, width: int
 
     Args:
         updates: pairs of information and its Q16 weight.
-        prior: precision of the zero model, at scale 2^-96.
+        prior: the ridge penalty, at scale 2^-96.
         width: d.
     """
     products = ((information.products, weight) for information, weight in updates)
@@ -164,16 +172,16 @@ def penalised(pooled: Pooled, ridge: Sequence[int]) -> Pooled:
     """Return the sum with a Q16 ridge penalty added to each entry of its diagonal."""
     diagonal = np.zeros((len(ridge), len(ridge)), np.int64)
     np.fill_diagonal(diagonal, ridge)
-    penalty = Wide.of({PRODUCT_SCALE: diagonal})
+    penalty = Wide.of({PRODUCT_SCALE: diagonal})  # shifted from 2^-16 to 2^-96
     matrix = weighted_sum(((pooled.matrix, 1), (penalty, 1)), 0, (len(ridge), len(ridge)))
     return Pooled(matrix, pooled.moment, pooled.prior)
 
 
 def solve(pooled: Pooled, theta_scale: int) -> FixedVector:
-    """Return the coefficients of pooled information, exactly solved and rounded half to even.
+    """Return the coefficients of the sum, solved exactly and rounded half to even to 2^-theta_scale.
 
     Raises:
-        InvalidValueError: the information is singular, or a coefficient does not fit int64 on the grid.
+        InvalidValueError: the information is singular, or a coefficient does not fit int64 at that scale.
     """
     return FixedVector(solve_half_even(pooled.matrix, pooled.moment, theta_scale, pooled.prior), theta_scale)
 
@@ -182,10 +190,13 @@ def alone(information: ExactInformation, weight: int, prior: int, theta_scale: i
     """Return the coefficients of a single update with a Q16 weight, rounded half to even.
 
     Cached in the update, as several steps of a decision and later rounds need the same.
+
     Args:
-        prior: precision of the zero model, at scale 2^-96; with 0, these are the coefficients R^-1 z.
+        prior: the ridge penalty, at scale 2^-96; with 0, these are the coefficients R^-1 z.
+        theta_scale: the fractional bits of the result.
+
     Raises:
-        InvalidValueError: a coefficient does not fit int64 on the grid.
+        InvalidValueError: a coefficient does not fit int64 at that scale.
     """
     solutions, key = information.solutions, (weight, prior, theta_scale)
     if key not in solutions:
@@ -202,7 +213,7 @@ def precision_triangle(pooled: Pooled, scale: int) -> FixedVector:
     """Return the upper triangle of the pooled precision by rows, rounded half to even to 2^-scale."""
     shift = PRODUCT_SCALE + WEIGHT_SCALE - scale
     values = [
-        divide_half_even(row[b], 1 << shift) for a, row in enumerate(pooled.gram) for b in range(a, len(row))
+        divide_half_even(row[j], 1 << shift) for i, row in enumerate(pooled.gram) for j in range(i, len(row))
     ]
     return FixedVector(tuple(values), scale)
 
@@ -219,7 +230,9 @@ def distance(information: ExactInformation, theta: FixedVector) -> int:
 
 def least_distances(updates: Sequence[ExactInformation], thetas: Sequence[FixedVector]) -> Iterator[Integers]:
     """Yield for each update a lower bound of its `distance` to every theta, int64 [m]."""
-    return bounds.least_distances([u.rows for u in updates], [u.z for u in updates], thetas, ROW_SCALE)
+    return bounds.least_distances(
+        [update.rows for update in updates], [update.z for update in updates], thetas, ROW_SCALE
+    )
 
 
 def gram_about(

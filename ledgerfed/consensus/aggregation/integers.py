@@ -18,7 +18,11 @@ Integers = npt.NDArray[np.int64]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Factor:
-    """Integer rows [n, d] as floats, to be multiplied with many other rows."""
+    """One side of many exact matrix products, converted to floats only once.
+
+    Attributes:
+        rows: integers [n, d], held as float64.
+    """
 
     rows: npt.NDArray[np.float64]
 
@@ -48,7 +52,11 @@ def factor(rows: Integers) -> Factor:
 
 
 def shifted_factor(mantissas: npt.NDArray[Any], shifts: Integers) -> Factor:
-    """Return the rows [n, k * b] of short integers [n, k, b] << shifts [n, k], which stay below 2^53."""
+    """Return n rows in block floating point as a `Factor` [n, k * b].
+
+    Each row has k blocks of b short `mantissas` [n, k, b]. A value is its mantissa shifted left by its
+    block's entry of `shifts` [n, k], and must stay below 2^53.
+    """
     rows = mantissas.astype(np.float64)
     rows *= (1 << shifts).astype(np.float64)[:, :, None]
     return Factor(rows.reshape(len(rows), -1))

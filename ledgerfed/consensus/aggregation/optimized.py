@@ -1,10 +1,16 @@
-"""Moves a network's model by its server optimiser, one shard at a time.
+"""Moves a neural network's global model by its server optimiser, such as FedAdam, one shard at a time.
+
+The aggregation has made one *step* of the round's updates. The optimiser turns that into the model's move,
+with the help of its *moments*, which hold one number for each weight. Weights and moments are long vectors of
+integers, cut into *shards* that the model names by hash. The `basis` describes the network: its tensors, and
+the positions that each shard holds, its *span*.
 
 Rules:
-- the state has, for each moment in turn, as many shards as the weights. A model without them has zeros;
-- running statistics are no parameters: they move by the plain step, and their moments stay zero. So do those
-  of the tensors that rounds do not change, whose step is zero;
-- weights saturate as they do without an optimiser, and the state does not depend on that.
+1. A model has the shards of the weights, and then as many for each moment in turn. Without those, as at the
+   start, the moments are zero.
+2. Running statistics, such as batch normalisation's, are no parameters: they move by the plain step, and
+   their moments stay zero. So do those of the tensors that rounds do not change, whose step is zero.
+3. Weights are cut to what their types can hold, as without an optimiser. The moments do not depend on that.
 
 Internal: it may change in any release.
 """
@@ -36,25 +42,38 @@ def optimized(
     *,
     round_number: int,
 ) -> tuple[bytes, ...]:
-    """Return the shards of the weights and the state after the rule's `steps`, one for each shard.
+    """Return the bytes of the new model's shards, in the order of rule 1.
 
-    `training` has an optimiser. Raises as `aggregation.sharded` does.
+    Args:
+        training: the agreed settings, which must have an optimiser.
+        base: the current global model.
+        steps: the aggregated step, with one array for each shard.
+        read: returns a shard by its hash.
+
+    Raises:
+        InvalidValueError: a shard does not fit the basis.
+        NotFoundError: `read` lacks a shard.
     """
     assert training.optimizer is not None
     optimizer = RoundOptimizer.of(training.optimizer, round_number)
-    state, spans = ModelParts.of(basis, training, base).moments, basis.spans
-    ends = np.array([0, *accumulate(tensor.size for tensor in basis.tensors)], np.int64)
+    moment_hashes, spans = ModelParts.of(basis, training, base).moments, basis.spans
+    tensor_bounds = np.array([0, *accumulate(tensor.size for tensor in basis.tensors)], np.int64)
     are_statistics = np.array([tensor.is_statistic for tensor in basis.tensors], np.bool_)
-    rows = []
-    for at, (span, values, step) in enumerate(
+
+    shards_by_span = []
+    for place, (span, old_weights, step) in enumerate(
         zip(spans, model_values(basis, base, read), steps, strict=True)
     ):
-        within = ends.clip(span.start, span.stop)
-        counts = within[1:] - within[:-1]
-        is_plain = are_statistics.repeat(counts)
-        kept = [decode_shard(read(digest), len(span)) for digest in state[at :: len(spans)]]
-        before = kept or [np.zeros(len(span), np.int64)] * training.moments
-        move, *moments = optimizer.moved(np.where(is_plain, 0, step), before, basis.scale)
-        weights = saturated(basis, span, values + np.where(is_plain, step, move), values)
-        rows.append([encode_shard(part) for part in (weights, *moments)])
-    return tuple(shard for part in zip(*rows, strict=True) for shard in part)
+        # Repeat each tensor's flag for as many of its values as lie in this span.
+        bounds_in_span = tensor_bounds.clip(span.start, span.stop)
+        is_statistic = are_statistics.repeat(bounds_in_span[1:] - bounds_in_span[:-1])
+
+        old_moments = [decode_shard(read(digest), len(span)) for digest in moment_hashes[place :: len(spans)]]
+        if not old_moments:
+            old_moments = [np.zeros(len(span), np.int64)] * training.moments
+
+        move, *moments = optimizer.moved(np.where(is_statistic, 0, step), old_moments, basis.scale)
+        moved_weights = old_weights + np.where(is_statistic, step, move)  # rule 2
+        weights = saturated(basis, span, moved_weights, old_weights)  # rule 3
+        shards_by_span.append([encode_shard(part) for part in (weights, *moments)])
+    return tuple(shard for part in zip(*shards_by_span, strict=True) for shard in part)

@@ -1,8 +1,12 @@
-"""Exact sums and distances of predictions, in Python integers.
+"""Sums and compares the updates of the retired scheme `predictions` exactly, so that audits can replay it.
 
-A predictions update is information `precision * I` in the space of the probe, so the rules are those of
-`aggregation.information`, on the same grids: predictions at scale 2^-40, precision at 2^-80, weights in Q16.
-The pool is a weighted mean, rounded once; no system of equations is solved.
+Such an update holds a member's predictions for m agreed inputs, the *probe*, and one precision (an inverse
+variance) that it claims for all of them. The global model is the mean of the predictions, weighted by
+precision and rounded once; no system of equations is solved. The functions mirror those that
+`aggregation.information` has for regressions.
+
+All numbers are integers with a binary *scale*: at 2^-40, the integer k stands for k / 2^40. Predictions are
+at 2^-40 (ROW_SCALE), precisions at 2^-80 (PRODUCT_SCALE), weights and distances at 2^-16 (Q16).
 """
 
 from __future__ import annotations
@@ -22,7 +26,11 @@ from ledgerfed.protocol.predictions import PRECISION_SCALE, PredictionsUpdate
 
 @dataclass(frozen=True, eq=False)
 class ExactPredictions:
-    """An update in integers on the common grid."""
+    """An update with its numbers at the common scales.
+
+    Attributes:
+        update: the update as it was sent: short values, with one exponent for all.
+    """
 
     update: PredictionsUpdate
 
@@ -49,7 +57,12 @@ class ExactPredictions:
 
 @dataclass(frozen=True, slots=True)
 class PooledPredictions:
-    """A weighted sum: `moments` at scale 2^-136, their common `precision` at 2^-96."""
+    """A weighted sum of updates.
+
+    Attributes:
+        moments: for each input, the sum of weight * precision * prediction, at scale 2^-136.
+        precision: the sum of weight * precision, and the prior, at scale 2^-96.
+    """
 
     moments: tuple[int, ...]
     precision: int
@@ -60,14 +73,14 @@ def pool(updates: Iterable[tuple[ExactPredictions, int]], prior: int, width: int
 
     Args:
         updates: pairs of predictions and their Q16 weight.
-        prior: precision of the zero model, at scale 2^-96.
+        prior: the precision of a further update that predicts zeros, at scale 2^-96.
         width: m.
     """
     moments, precision = [0] * width, prior
     for predictions, weight in updates:
         factor = weight * predictions.precision
         precision += factor
-        moments = [m + factor * value for m, value in zip(moments, predictions.values, strict=True)]
+        moments = [moment + factor * value for moment, value in zip(moments, predictions.values, strict=True)]
     return PooledPredictions(tuple(moments), precision)
 
 
@@ -79,8 +92,10 @@ def solve(pooled: PooledPredictions, theta_scale: int) -> FixedVector:
     """
     if pooled.precision <= 0:
         raise InvalidValueError("predictions without precision have no mean")
-    below = pooled.precision << ROW_SCALE
-    return FixedVector(tuple(divide_half_even(m << theta_scale, below) for m in pooled.moments), theta_scale)
+    denominator = pooled.precision << ROW_SCALE
+    return FixedVector(
+        tuple(divide_half_even(moment << theta_scale, denominator) for moment in pooled.moments), theta_scale
+    )
 
 
 def alone(predictions: ExactPredictions, weight: int, prior: int, theta_scale: int) -> FixedVector:
@@ -111,24 +126,24 @@ def gram_about(updates: Sequence[ExactPredictions], base: FixedVector) -> Intege
 
     Predictions have one metric for everybody, whatever precision they claim.
     """
-    beyond = [_differences(update, base) for update in updates]
-    return on_common_grid([[sum(a * b for a, b in zip(x, y, strict=True)) for y in beyond] for x in beyond])
+    moves = [_differences(update, base) for update in updates]
+    return on_common_grid([[sum(a * b for a, b in zip(x, y, strict=True)) for y in moves] for x in moves])
 
 
 def aligned(left: ExactPredictions, right: ExactPredictions, base: FixedVector, bits: int) -> bool:
     """Return whether both differ from the base in the same direction: squared cosine above 1 - 2^-bits.
 
-    Who says exactly what the base says is aligned with the others who do.
+    An update that equals the base has no direction; it is aligned only with others that equal the base.
     """
     ours, theirs = _differences(left, base), _differences(right, base)
-    mine, other = sum(a * a for a in ours), sum(b * b for b in theirs)
-    if mine == 0 or other == 0:
-        return mine == other
+    our_square, their_square = sum(a * a for a in ours), sum(b * b for b in theirs)
+    if our_square == 0 or their_square == 0:
+        return our_square == their_square
     product = sum(a * b for a, b in zip(ours, theirs, strict=True))
-    return product > 0 and (product * product) << bits > ((1 << bits) - 1) * mine * other
+    return product > 0 and (product * product) << bits > ((1 << bits) - 1) * our_square * their_square
 
 
 def _differences(predictions: ExactPredictions, theta: FixedVector) -> list[int]:
     """Return prediction - theta, at scale 2^-(40 + theta.scale)."""
     pairs = zip(predictions.values, theta.values, strict=True)
-    return [(value << theta.scale) - (t << ROW_SCALE) for value, t in pairs]
+    return [(value << theta.scale) - (of_model << ROW_SCALE) for value, of_model in pairs]

@@ -1,7 +1,8 @@
 """Proposes the next digits of a solution in floats; `aggregation.solving` proves or discards them.
 
-This is the only file of the exact packages in which a float may be rounded. Its results are always checked:
-other floats, from another machine, cost time and never change a result.
+The global model is the solution of a linear system, and all validators must get the same bits. This is the
+only file of `consensus` and `protocol` in which a float may be rounded. Its results are always checked in
+integers: other floats, from another machine, cost time and never change a result.
 """
 
 from __future__ import annotations
@@ -19,7 +20,12 @@ _Floats = npt.NDArray[np.float64]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Inverse:
-    """An approximate inverse; `scaled` inverts the matrix with row and column i divided by 2^powers[i]."""
+    """An approximate inverse of a matrix whose diagonal was first scaled to about 1.
+
+    Attributes:
+        scaled: the inverse of the matrix with row and column i divided by 2^powers[i].
+        powers: half the bit length of each diagonal entry.
+    """
 
     scaled: _Floats
     powers: npt.NDArray[np.int64]
@@ -38,7 +44,7 @@ def invert(matrix: Wide) -> Inverse | None:
     """Return the approximate inverse of a matrix with a positive diagonal, None where floats fail."""
     powers = np.array([value.bit_length() >> 1 for value in matrix.diagonal()], np.int64)
     scaled = np.zeros((len(powers), len(powers)), np.float64)
-    for place, limb in matrix.limbs.items():
+    for place, limb in matrix.limbs.items():  # the matrix is the sum of limb * 2^(LIMB_BITS * place)
         scaled += np.ldexp(limb.astype(np.float64), LIMB_BITS * place - powers[:, None] - powers[None, :])
     try:
         return Inverse(np.asarray(np.linalg.inv(scaled), np.float64), powers)

@@ -1,8 +1,12 @@
-"""Reads a network's models and updates at chosen positions, and compares their directions exactly.
+"""Reads a neural network's models and updates at chosen positions, and compares their directions exactly.
 
-The **sample** is at most SAMPLES positions, and no more than a shard has. They are evenly spaced among the
-values that members descend on: those of floating-point tensors that are no running statistics.
-What reads shards raises as `aggregation.sharded` does.
+A model or an update is one long vector of fixed-point integers, cut into *shards*, which `read` returns by
+their hashes. The `basis` describes the network's tensors. The checks of a round compare directions on a
+*sample* of the vector: at most SAMPLES positions, and no more than a shard has. They are evenly spaced among
+the trained parameters: the floating-point tensors that are no running statistics (as of batch normalisation).
+
+A *Gram matrix* holds the inner products of all pairs of some vectors. What reads shards raises
+InvalidValueError for one that does not fit the basis, and NotFoundError for one that is missing.
 
 Internal: it may change in any release.
 """
@@ -27,6 +31,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.vector import ReadShard, VectorUpdate
 
 SAMPLES: Final = 1 << 15
+"""The most positions in the sample."""
 _BITS: Final = 23
 """Products of SAMPLES values of so many bits add up within int64."""
 
@@ -38,59 +43,72 @@ def sample_of(basis: NetworkBasis) -> Integers:
     ends = np.array([*accumulate(map(len, ranges))], np.int64)
     total = sum(map(len, ranges))
     count = min(total, SAMPLES, basis.shard_size)
+    # Space them evenly among the parameters, then add the values of other tensors that lie before each.
     ordinals = np.arange(count, dtype=np.int64) * total // max(1, count)
-    offsets = np.array([held.stop for held in ranges], np.int64) - ends
+    offsets = np.array([positions_of_tensor.stop for positions_of_tensor in ranges], np.int64) - ends
     positions: Integers = ordinals + offsets[ends.searchsorted(ordinals, side="right")]
     return positions
 
 
 def model_at(basis: NetworkBasis, model: GlobalModel, positions: Integers, read: ReadShard) -> Integers:
     """Return a model's weights at these ascending positions."""
-    pairs = zip(model_values(basis, model, read), _by_shard(basis, positions), strict=True)
-    return np.concatenate([values[at] for values, at in pairs])
+    pairs = zip(model_values(basis, model, read), _split_by_shard(basis, positions), strict=True)
+    return np.concatenate([values[offsets] for values, offsets in pairs])
 
 
 def update_at(basis: NetworkBasis, update: VectorUpdate, positions: Integers, read: ReadShard) -> Integers:
-    """Return an update's values at these ascending positions, on the model's grid."""
-    pairs = zip(update_blocks(basis, update, read), _by_shard(basis, positions), strict=True)
-    return np.concatenate([one.mantissas.reshape(-1)[at] << one.shifts[at // BLOCK] for one, at in pairs])
+    """Return an update's values at these ascending positions, in the fixed point of the model's weights."""
+    pairs = zip(update_blocks(basis, update, read), _split_by_shard(basis, positions), strict=True)
+    # An update's value is its mantissa, shifted by the amount that its BLOCK of positions shares.
+    return np.concatenate(
+        [
+            blocks.mantissas.reshape(-1)[offsets] << blocks.shifts[offsets // BLOCK]
+            for blocks, offsets in pairs
+        ]
+    )
 
 
 def statistics_products(basis: NetworkBasis, updates: Sequence[VectorUpdate], read: ReadShard) -> Exact:
-    """Return the products [n][n] of the updates' running statistics; the basis has some."""
-    positions = np.concatenate([np.arange(held.start, held.stop) for held in basis.statistics])
+    """Return the Gram matrix [n, n] of the updates' running statistics; the basis must have some."""
+    positions = np.concatenate(
+        [np.arange(tensor_positions.start, tensor_positions.stop) for tensor_positions in basis.statistics]
+    )
     rows = exact(np.stack([update_at(basis, update, positions, read) for update in updates]))
     products: Exact = rows.dot(rows.T)
     return products
 
 
 def directions_gram(rows: Sequence[Integers]) -> Exact:
-    """Return the products of samples [n][n], after each is shifted right until it has _BITS bits."""
+    """Return the Gram matrix [n, n] of samples, each shifted right until it has at most _BITS bits."""
     short = np.stack([row >> max(0, int(abs(row).max(initial=0)).bit_length() - _BITS) for row in rows])
     return exact(np.einsum("ik,jk->ij", short, short))
 
 
 def cosine(products: Exact, first: int, second: int) -> int:
-    """Return the Q16 cosine between two rows of a Gram matrix, rounded down; 0 if one is zero."""
+    """Return the cosine of two vectors of a Gram matrix, rounded down; ONE stands for 1. 0 if one is zero."""
     lengths = isqrt(products[first, first] * products[second, second])
     return int(products[first, second]) * ONE // lengths if lengths else 0
 
 
 def without_span(products: Exact, count: int) -> Exact:
-    """Return the Gram matrix of what the first `count` rows do not explain of the others, times a factor.
+    """Return the Gram matrix of the other vectors after projecting out the first `count`, times a factor.
 
     This is Bareiss's elimination, whose divisions are exact (Math. Comp. 22, 1968).
     """
-    before = 1
+    previous_pivot = 1
     for _ in range(count):
         pivot, rest = products[0, 0], products[1:, 1:]
         if pivot:  # else the earlier rows explain this one
-            rest, before = (pivot * rest - products[1:, :1] * products[:1, 1:]) // before, pivot
+            rest, previous_pivot = (
+                (pivot * rest - products[1:, :1] * products[:1, 1:]) // previous_pivot,
+                pivot,
+            )
         products = rest
     return products
 
 
-def _by_shard(basis: NetworkBasis, positions: Integers) -> Iterator[Integers]:
+def _split_by_shard(basis: NetworkBasis, positions: Integers) -> Iterator[Integers]:
+    """Yield for each shard those of the ascending positions that lie in it, counted from its start."""
     for span in basis.spans:
         start, stop = positions.searchsorted((span.start, span.stop))
         yield positions[start:stop] - span.start

@@ -1,7 +1,11 @@
-"""Reads the shards that a network's model or update names, one at a time, and checks them against the basis.
+"""Reads a neural network's model or update one shard at a time, and checks it against the agreed network.
+
+Models and updates are long vectors of integers, cut into *shards* that they name by hash. `read` returns a
+shard's bytes by that hash, and ensures that they have it. The `basis` describes the agreed network: its
+tensors, and the positions of the vector that each shard holds, its *span*.
 
 Every function raises InvalidValueError for a vector that does not fit the basis, and lets the NotFoundError
-of `read` through. That the bytes have their hash is for `read` to ensure.
+of `read` through.
 """
 
 from __future__ import annotations
@@ -21,11 +25,16 @@ from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.vector import ReadShard, VectorUpdate
 
 HEAD_BYTES: Final = 5
+"""The head of a shard has its width, the bytes per value: byte 0 in a model's, byte 4 in an update's."""
 _Decoded = TypeVar("_Decoded", npt.NDArray[Any], Blocks)
 
 
 class KeptShard(bytes):
-    """A shard that `read` returns many times; it is decoded once, into arrays that nobody can change."""
+    """A shard that `read` returns many times; it is decoded once, into arrays that nobody can change.
+
+    Attributes:
+        decoded: the results so far, by the decoding function and the number of values.
+    """
 
     decoded: dict[tuple[object, int], Any]
 
@@ -47,39 +56,47 @@ def model_values(basis: NetworkBasis, model: GlobalModel, read: ReadShard) -> It
 
 def model_words(basis: NetworkBasis, model: GlobalModel, read: ReadShard) -> Iterator[npt.NDArray[Any]]:
     """Yield what `model_values` does, as int32 where that holds a shard: only to compare or convert."""
-    for span, digest in _spans(basis, model.width, model.shards[: len(basis.initial)], "model"):
-        yield _decoded(decode_words, read(digest), len(span))
+    # The weights have as many shards as the first model; any further ones hold an optimiser's state.
+    weight_shards = model.shards[: len(basis.initial)]
+    for span, digest in _pair_spans_with_hashes(basis, model.width, weight_shards, "model"):
+        yield _decode_once(decode_words, read(digest), len(span))
 
 
 def update_blocks(basis: NetworkBasis, update: VectorUpdate, read: ReadShard) -> Iterator[Blocks]:
-    """Yield each shard of an update; it must be zero in the tensors that are not trained."""
+    """Yield each shard of an update, as blocks of mantissas that share a shift.
+
+    The update must be zero in the *frozen* tensors, those that are not floating-point and so not trained.
+    """
     frozen = basis.frozen
-    for span, digest in _spans(basis, update.width, update.shards, "update"):
-        blocks = _decoded(decode_blocks, read(digest), len(span))
-        for held in frozen:
-            start, stop = max(held.start, span.start), min(held.stop, span.stop)
+    for span, digest in _pair_spans_with_hashes(basis, update.width, update.shards, "update"):
+        blocks = _decode_once(decode_blocks, read(digest), len(span))
+        for tensor_positions in frozen:
+            start, stop = max(tensor_positions.start, span.start), min(tensor_positions.stop, span.stop)
             if start < stop and blocks.mantissas.reshape(-1)[start - span.start : stop - span.start].any():
                 raise InvalidValueError(
-                    f"the update changes a tensor that is not floating-point, at {held.start} of the vector"
+                    f"the update changes a tensor that is not floating-point, at {tensor_positions.start} of "
+                    "the vector"
                 )
         yield blocks
 
 
-def _decoded(decode: Callable[[bytes, int], _Decoded], shard: bytes, size: int) -> _Decoded:
+def _decode_once(decode: Callable[[bytes, int], _Decoded], shard: bytes, size: int) -> _Decoded:
+    """Return the decoded shard; that of a `KeptShard` is remembered."""
     if not isinstance(shard, KeptShard):
         return decode(shard, size)
     if (decode, size) not in shard.decoded:
-        made = decode(shard, size)
-        for array in (made.mantissas, made.shifts) if isinstance(made, Blocks) else (made,):
+        result = decode(shard, size)
+        for array in (result.mantissas, result.shifts) if isinstance(result, Blocks) else (result,):
             array.setflags(write=False)
-        shard.decoded[decode, size] = made
-    found: _Decoded = shard.decoded[decode, size]
-    return found
+        shard.decoded[decode, size] = result
+    remembered: _Decoded = shard.decoded[decode, size]
+    return remembered
 
 
-def _spans(
+def _pair_spans_with_hashes(
     basis: NetworkBasis, width: int, shards: tuple[bytes, ...], what: str
 ) -> Iterator[tuple[range, bytes]]:
+    """Return each shard's span with its hash, after a check of the vector's `width` and number of shards."""
     spans = basis.spans
     if (width, len(shards)) != (spans[-1].stop, len(spans)):
         raise InvalidValueError(

@@ -1,6 +1,10 @@
-"""A shard of a network's model: fixed-point integers in the fewest bytes that hold them all.
+"""Encodes and decodes a shard of a neural network's model: integers in the fewest bytes that hold them all.
 
-A shard is one byte, the width w, and then each value in w little-endian bytes, in two's complement. Rules:
+A model's weights are one vector of fixed-point integers. It is stored and sent in parts, *shards*, which the
+model names by their hashes. A shard is one byte, the *width* w, and then each value in w little-endian bytes,
+in two's complement.
+
+Rules:
 - no value is beyond +-2^MODEL_BITS;
 - the width is the smallest that holds all values, so the same values have the same bytes and the same hash.
 """
@@ -16,12 +20,14 @@ from ledgerfed.consensus.aggregation.integers import Integers
 from ledgerfed.errors import InvalidValueError
 
 MODEL_BITS: Final = 44
+"""The size of a weight; the aggregation cuts a larger one down to it."""
 MAX_WIDTH: Final = 6
+"""The bytes that a value of MODEL_BITS and a sign need."""
 
 
 def max_shard_bytes(size: int) -> int:
-    """Return a length that no shard of `size` values exceeds, of a model or of a difference."""
-    return 5 + MAX_WIDTH * size
+    """Return a length that no shard of `size` values exceeds, of a model or of an update."""
+    return 5 + MAX_WIDTH * size  # an update's shard has the longer header, of 5 bytes
 
 
 def width_of(values: npt.NDArray[Any], bits: int) -> int:
@@ -29,7 +35,7 @@ def width_of(values: npt.NDArray[Any], bits: int) -> int:
     low, high = int(values.min(initial=0)), int(values.max(initial=0))
     if max(-low, high) > 1 << bits:
         raise InvalidValueError(f"a shard holds values up to 2^{bits}, got {max(low, high, key=abs)}")
-    return max(~low, high).bit_length() // 8 + 1
+    return max(~low, high).bit_length() // 8 + 1  # with a bit for the sign; -128 needs as many as 127
 
 
 def encode_shard(values: Integers) -> bytes:
@@ -56,7 +62,8 @@ def decode_words(data: bytes, size: int) -> npt.NDArray[Any]:
             f"a model's shard has its width and {size} values of 1 to {MAX_WIDTH} bytes, got the width "
             f"{width} and {len(data)} bytes"
         )
-    # Each word ends with a value, and begins with bytes before it, which the shift drops.
+    # numpy has no integers of 3, 5 or 6 bytes. So read overlapping words of 4 or 8, `width` bytes apart. Each
+    # ends with a value, and begins with bytes before it, which the shift drops; zeros pad the first one.
     word = 4 if width <= 4 else 8
     words = np.ndarray((size,), f"<i{word}", bytes(word - width + 1) + data, 2, (width,))
     values: npt.NDArray[Any] = words.copy()  # aligned words are shifted several at a time

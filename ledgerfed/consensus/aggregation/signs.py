@@ -3,9 +3,13 @@
 Members with unlike data disagree in a few large values, which decide every distance and cosine. They agree in
 most of the small ones, and signs count those alike (Bernstein et al., ICLR 2019). Each value of an update
 that is not zero is compared with two directions:
-- the **progress** of the model: the sign of the base model less the genesis model;
-- the **lead**: the sign of the progress's sign plus the sign of the other updates' weighted vote.
+- the *progress*: the sign of the current global model's weight (`base`), less the first model's (`genesis`);
+- the *lead*: the progress and the other updates' weighted majority of signs together. It is zero where they
+  contradict each other, and follows one where the other is zero.
 A value where the direction is zero is not compared.
+
+Models and updates are long vectors of integers, cut into *shards*, which `read` returns by their hashes. The
+`basis` describes the network.
 """
 
 from __future__ import annotations
@@ -27,14 +31,19 @@ from ledgerfed.protocol.vector import ReadShard, VectorUpdate
 
 @dataclass(frozen=True, slots=True)
 class Tally:
-    """Of so many `compared` values, `net` more agree with a direction than oppose it."""
+    """How an update's signs compare with a direction.
+
+    Attributes:
+        net: how many more values agree with the direction than oppose it.
+        compared: how many values were compared.
+    """
 
     net: int = 0
     compared: int = 0
 
     @property
     def share(self) -> int:
-        """Q16, rounded down: 1 if all agree, -1 if all oppose, and 0 if none was compared."""
+        """`net` over `compared`, rounded down: ONE if all agree, -ONE if all oppose, 0 without any."""
         return self.net * ONE // max(1, self.compared)
 
 
@@ -51,29 +60,42 @@ def tallies(
     `votes` are the updates' weights in the vote; they add up to less than 2^31.
     """
     progress, lead = [Tally()] * len(updates), [Tally()] * len(updates)
-    kind = "i1" if sum(votes) < 1 << 7 else "i2" if sum(votes) < 1 << 15 else "i4"
-    weights = np.array(votes, kind)
-    models = model_words(basis, genesis, read), model_words(basis, base, read)
-    for first, now, *shards in zip(*models, *(update_blocks(basis, u, read) for u in updates), strict=True):
-        moved = _signs(now, first)
-        signs = [_signs(shard.mantissas.reshape(-1)[: len(moved)]) for shard in shards]
-        total = np.zeros(len(moved), kind)
-        for own, vote in zip(signs, weights, strict=True):
-            total += own * vote
-        for place, (own, vote) in enumerate(zip(signs, weights, strict=True)):
-            led = _signs(moved + _signs(total, own * vote))
-            progress[place], lead[place] = (
-                _added(progress[place], own * moved),
-                _added(lead[place], own * led),
-            )
+    vote_type = _choose_integer_type(sum(votes))
+    weights = np.array(votes, vote_type)
+    model_readers = model_words(basis, genesis, read), model_words(basis, base, read)
+    update_readers = [update_blocks(basis, update, read) for update in updates]
+
+    for first_weights, current_weights, *shards in zip(*model_readers, *update_readers, strict=True):
+        progress_signs = _sign_of_difference(current_weights, first_weights)
+        size = len(progress_signs)
+        # An update's value has the sign of its mantissa. Its last block is padded beyond the shard's size.
+        signs = [_sign_of_difference(shard.mantissas.reshape(-1)[:size]) for shard in shards]
+        all_votes = np.zeros(size, vote_type)
+        for own_signs, weight in zip(signs, weights, strict=True):
+            all_votes += own_signs * weight
+
+        for place, (own_signs, weight) in enumerate(zip(signs, weights, strict=True)):
+            majority_of_others = _sign_of_difference(all_votes, own_signs * weight)
+            lead_signs = _sign_of_difference(progress_signs + majority_of_others)
+            progress[place] = _add_to_tally(progress[place], own_signs * progress_signs)
+            lead[place] = _add_to_tally(lead[place], own_signs * lead_signs)
     return progress, lead
 
 
-def _signs(values: npt.NDArray[Any], less: npt.NDArray[Any] | int = 0) -> Mantissas:
+def _choose_integer_type(largest: int) -> str:
+    """Return numpy's name of the shortest signed integer that holds `largest`; short ones add up sooner."""
+    if largest < 1 << 7:
+        return "i1"
+    return "i2" if largest < 1 << 15 else "i4"
+
+
+def _sign_of_difference(values: npt.NDArray[Any], less: npt.NDArray[Any] | int = 0) -> Mantissas:
+    """Return the signs of `values - less` as int8, without a subtraction that could overflow."""
     signs: Mantissas = (values > less).view("i1") - (values < less).view("i1")
     return signs
 
 
-def _added(tally: Tally, products: Mantissas) -> Tally:
+def _add_to_tally(tally: Tally, products: Mantissas) -> Tally:
+    """Return the tally with these `products` of signs added: 1 agrees, -1 opposes, and 0 is not compared."""
     agree, oppose = int(np.count_nonzero(products > 0)), int(np.count_nonzero(products < 0))
     return Tally(tally.net + agree - oppose, tally.compared + agree + oppose)

@@ -9,8 +9,8 @@ integers. With 128 columns this one is some 400 times as fast as rational elimin
   within that distance round to the same integer, the rounding is proven, whatever the floats were;
 - a component may lie exactly half-way between two integers. It is a fraction whose denominator is at most the
   determinant, so a value that is closer to the middle than such fractions allow is the middle;
-- where floats make no progress, triangles in integers do: they always make some. Without them, the author of
-  an ill-conditioned update would make every validator wait.
+- where floats make no progress, a triangular factorisation in integers proposes the bits: it always makes
+  some. Without it, the author of an ill-conditioned update would make every validator wait.
 """
 
 from __future__ import annotations
@@ -48,6 +48,7 @@ class Factors:
 
     def digits(self, right: Sequence[int], bits: int) -> list[int]:
         """Return approximately 2^bits * matrix^-1 right."""
+        # Forward substitution, and then back substitution.
         remainder = [value << bits + self.spare for value in right]
         for i, row in enumerate(self.rows):
             pivot_value = remainder[i]
@@ -79,9 +80,9 @@ def solve_half_even(matrix: Wide, right: Sequence[int], scale: int, least: int) 
     """Return round_half_even(2^scale * matrix^-1 right), the components as integers.
 
     Args:
-        matrix: d by d, symmetric positive definite.
-        right: d integers on the same grid as the matrix.
-        scale: binary scale of the result.
+        matrix: d by d, symmetric positive definite, in integers of any length.
+        right: d integers with as many fractional bits as the matrix.
+        scale: the fractional bits of the result.
         least: above 0; no eigenvalue of the matrix is smaller.
     """
     determinant_bits = sum(value.bit_length() for value in matrix.diagonal())  # Hadamard's inequality
@@ -90,13 +91,13 @@ def solve_half_even(matrix: Wide, right: Sequence[int], scale: int, least: int) 
     solution, fraction_bits = [0] * len(right), 0
     remainder = list(right)
     error = isqrt(dot(remainder, remainder)) // least + 1
-    floats, factors = invert(matrix), None
+    float_inverse, factors = invert(matrix), None  # the inverse is None if floats cannot find one
     while True:
         # Propose the next bits: by floats while they serve, else by integer factors.
         bits = FLOAT_DIGITS
-        digits = None if floats is None else floats.digits(remainder, bits)
+        digits = None if float_inverse is None else float_inverse.digits(remainder, bits)
         if digits is None:
-            floats = None
+            float_inverse = None
             factors = factors or factorise(matrix.integers(), least)
             bits = FACTOR_DIGITS
             digits = factors.digits(remainder, bits)
@@ -112,17 +113,21 @@ def solve_half_even(matrix: Wide, right: Sequence[int], scale: int, least: int) 
             return rounded
         has_progressed = error >> (bits - PROGRESS) <= previous_error
         if not has_progressed:
-            floats = None
+            float_inverse = None
 
 
 def round_within(values: Sequence[int], off: int, bits: int, largest: int) -> tuple[int, ...] | None:
-    """Return x * 2^-bits rounded half to even, if all x less than `off` away from the values round alike.
+    """Return the exact x * 2^-bits, rounded half to even, from an approximation; None if that is too coarse.
 
-    Else None. All x * 2^-bits are fractions with denominators < 2^largest.
+    Args:
+        values: the approximation of each x.
+        off: each x is less than this away from its value.
+        bits: how many bits are rounded off.
+        largest: each x * 2^-bits is a fraction with a denominator below 2^largest.
     """
     if bits <= 0:
         return None
-    if bits > largest + off.bit_length() + 2:
+    if bits > largest + off.bit_length() + 2:  # so precise that even a tie can be recognised
         return tuple(_round_fraction(value, off, bits) for value in values)
     low = tuple(shift_half_even(value - off, bits) for value in values)
     return low if low == tuple(shift_half_even(value + off, bits) for value in values) else None
@@ -140,12 +145,13 @@ def back_substitute(rows: Sequence[Sequence[int]], right: Sequence[int], scale: 
 
     Args:
         rows: `rows[i]` is R[i, i:] of an upper triangular matrix with a positive diagonal.
-        right: d integers; b_i stands on the same grid as row i.
-        scale: binary scale of the result.
+        right: d integers; each has as many fractional bits as its row.
+        scale: the fractional bits of the result.
     """
+    # The solution times the determinant is whole (Cramer's rule), so only the last step rounds.
     determinant = prod(row[0] for row in rows)
     numerators: deque[int] = deque()
     for row, b in zip(reversed(rows), reversed(right), strict=True):
         rest = dot(islice(row, 1, None), numerators)
-        numerators.appendleft((determinant * b - rest) // row[0])  # Cramer's rule: nothing remains
+        numerators.appendleft((determinant * b - rest) // row[0])  # nothing remains
     return tuple(divide_half_even(value << scale, determinant) for value in numerators)

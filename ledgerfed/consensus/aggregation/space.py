@@ -21,7 +21,7 @@ from ledgerfed.protocol.update import AnyUpdate, Exchange
 from ledgerfed.protocol.vector import VectorUpdate
 
 Contribution = information.ExactInformation | predictions.ExactPredictions
-"""An update expanded to integers."""
+"""An update whose short mantissas are expanded to integers at one common scale, so that they can be added."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,10 +73,15 @@ SPACES: Final[Mapping[str, Space]] = {
     Exchange.PREDICTIONS: PROBE,
     Exchange.NEWTON: COEFFICIENTS,
 }
+"""By a configuration's `exchange`, its kind of update: forecasts, the retired predictions, risk models."""
 
 
 def expand(update: AnyUpdate) -> Contribution:
-    """Return an update in integers; InvalidValueError: it is a network's, which only names its shards."""
+    """Return an update as a `Contribution`.
+
+    Raises:
+        InvalidValueError: it is a neural network's, which holds only the hashes of its parts.
+    """
     if isinstance(update, VectorUpdate):
         raise InvalidValueError("the update of a network holds no information; read its shards")
     if isinstance(update, PredictionsUpdate):

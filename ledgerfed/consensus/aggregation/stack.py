@@ -1,10 +1,15 @@
-"""The same shard of all updates, and exact sums, products and order statistics over it.
+"""Holds the same shard of all n updates of a neural network, for exact sums, products and trimmed means.
+
+A *shard* is a part of an update's long vector of integers. It is in block floating point: a value is a short
+*mantissa*, shifted left by an amount that its *block* of 256 positions shares. Sums of products are computed
+by float matrices, which is quick, and exact as long as everything stays below 2^53. A *factor* is an update's
+weight in Q24: FACTOR_ONE, 2^24, stands for 1.
 
 Rules:
-- mantissas stay short in memory, and only a window of blocks is widened at a time;
-- an update with a value beyond 2^LIMB_BITS is split into a low and a high limb, and the others are their own
-  low limb. So every product is exact (`aggregation.integers`), and huge values cost time but no precision;
-- neither the order of the updates nor the window changes a bit of a result.
+1. Mantissas stay short in memory, and only a *window* of blocks is widened at a time.
+2. An update with a value beyond 2^LIMB_BITS is *large*. It is split into its low and its high bits, two
+   *limbs*; the other updates are their own low limb. So huge values cost time, but no precision.
+3. Neither the order of the updates nor the window changes a bit of a result.
 """
 
 from __future__ import annotations
@@ -22,18 +27,25 @@ from ledgerfed.consensus.aggregation.integers import Factor, Integers, block_sum
 from ledgerfed.consensus.aggregation.rules.distances import round_shift
 
 LIMB_BITS: Final = DIFFERENCE_BITS // 2
+"""Half of the bits that an update's value may have: 20."""
 LIMB_MASK: Final = (1 << LIMB_BITS) - 1
 WINDOW: Final = 16
-"""Blocks; their 2^12 products of two limbs add up to at most 2^52."""
+"""The blocks in a window: their 2^12 products of two limbs add up to at most 2^52."""
 CACHED_BLOCKS: Final = 256
-"""Blocks of all updates together in a wider window, where no sum of products limits it."""
+"""The blocks of all updates together in a wider window, for work that no such sum of products limits."""
 FACTOR_BITS: Final = 24
 FACTOR_ONE: Final = 1 << FACTOR_BITS
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Stack:
-    """`mantissas` [n, blocks, BLOCK], their `shifts` [n, blocks], and the rows that are `large`."""
+    """One shard of each of n updates.
+
+    Attributes:
+        mantissas: int8 or int16 [n, blocks, 256].
+        shifts: int64 [n, blocks].
+        large: the positions of the large updates (rule 2).
+    """
 
     mantissas: Mantissas
     shifts: Integers
@@ -42,51 +54,71 @@ class Stack:
     def gram(self) -> Exact:
         """Return the products of the updates with each other, Python integers [n, n]."""
         n, large = len(self.shifts), self.large
-        limbs = np.zeros((n + len(large),) * 2, np.int64)  # a shard has at most 2^20 values
-        in_bytes = self.mantissas.itemsize == 1 and not len(large)
-        for w in self._wide_windows() if in_bytes else self._windows():
-            limbs += byte_gram(self.mantissas[:, w], self.shifts[:, w]) if in_bytes else self._limbs(w).gram()
-        parts = limbs.astype(object)
-        parts[large] += parts[n:] << LIMB_BITS
-        parts[:, large] += parts[:, n:] << LIMB_BITS
-        return parts[:n, :n]
+        # The products of the n low limbs and the high ones. They fit int64: a shard has at most 2^20 values.
+        limb_products = np.zeros((n + len(large),) * 2, np.int64)
+        if self.mantissas.itemsize == 1 and not len(large):  # bytes have a quicker product
+            for window in self._wide_windows():
+                limb_products += byte_gram(self.mantissas[:, window], self.shifts[:, window])
+        else:
+            for window in self._windows():
+                limb_products += self._split_into_limbs(window).gram()
+
+        # Add each high limb's row and column to those of its update.
+        products = limb_products.astype(object)
+        products[large] += products[n:] << LIMB_BITS
+        products[:, large] += products[:, n:] << LIMB_BITS
+        return products[:n, :n]
 
     def weighted_sum(self, factors: Integers) -> Integers:
         """Return the sum of the updates times their Q24 factors, which add up to at most 2^32."""
         n, large = len(self.shifts), self.large
         if not len(large):
-            by = factors[:, None] << self.shifts
-            sums = (block_sum(self.mantissas[:, w], by[:, w]) for w in self._wide_windows())
-            return np.concatenate([_in_steps(total) for total in sums])
+            block_weights = factors[:, None] << self.shifts
+            sums = (
+                block_sum(self.mantissas[:, window], block_weights[:, window])
+                for window in self._wide_windows()
+            )
+            return np.concatenate([_remove_factor_scale(total) for total in sums])
+
+        # Two sums: the first of all low limbs, the second of the high ones.
         weights = np.zeros((2, n + len(large)), np.int64)
         weights[0, :n], weights[1, n:] = factors, factors[large]
-        return np.concatenate([_joined(*self._limbs(w).weighted(weights)) for w in self._windows()])
+        return np.concatenate(
+            [_join_limbs(*self._split_into_limbs(window).weighted(weights)) for window in self._windows()]
+        )
 
     def trimmed_mean(self, factors: Integers, trim: int) -> Integers:
         """Return for each position the mean without the `trim` smallest and largest values.
 
         Each update is first multiplied by its Q24 factor, of at most one, and rounded.
         """
-        n, scaled, means = len(self.shifts), np.flatnonzero(factors != FACTOR_ONE), []
-        kind, by = np.int64 if len(self.large) else np.int32, factors[scaled, None]
+        n = len(self.shifts)
+        scaled = np.flatnonzero(factors != FACTOR_ONE)  # the updates that their factor changes
+        their_factors = factors[scaled, None]
+        value_type = np.int64 if len(self.large) else np.int32
+        means = []
         for window in self._windows():
-            values = self.mantissas[:, window].astype(kind) << self.shifts[:, window, None].astype(kind)
+            values = self.mantissas[:, window].astype(value_type) << self.shifts[:, window, None].astype(
+                value_type
+            )
             values = values.reshape(n, -1)
-            values[scaled] = _joined((values[scaled] & LIMB_MASK) * by, (values[scaled] >> LIMB_BITS) * by)
+            low, high = values[scaled] & LIMB_MASK, values[scaled] >> LIMB_BITS
+            values[scaled] = _join_limbs(low * their_factors, high * their_factors)
             ordered = values.T.copy()  # sorting contiguous rows is quicker than selecting down the columns
             ordered.sort(axis=1)
-            means.append(
-                divide_rounded(ordered[:, trim : n - trim].sum(axis=1, dtype=np.int64), n - 2 * trim)
-            )
+            totals = ordered[:, trim : n - trim].sum(axis=1, dtype=np.int64)
+            means.append(divide_rounded(totals, n - 2 * trim))
         return np.concatenate(means)
 
     def _windows(self, blocks: int = WINDOW) -> Iterator[slice]:
+        """Return the slices of so many blocks each that cover the shard."""
         return (slice(start, start + blocks) for start in range(0, self.shifts.shape[1], blocks))
 
     def _wide_windows(self) -> Iterator[slice]:
+        """Return windows of about CACHED_BLOCKS for all updates together, and at least WINDOW each."""
         return self._windows(max(WINDOW, CACHED_BLOCKS // len(self.shifts)))
 
-    def _limbs(self, window: slice) -> Factor:
+    def _split_into_limbs(self, window: slice) -> Factor:
         """Return the low limbs of all updates, and then the high limbs of the large ones."""
         mantissas, shifts, large = self.mantissas[:, window], self.shifts[:, window], self.large
         if len(large):
@@ -110,17 +142,20 @@ def stack(shards: Iterator[Blocks], n: int) -> Stack:
     return Stack(mantissas, shifts, np.flatnonzero(large))
 
 
-def _in_steps(total: Integers) -> Integers:
+def _remove_factor_scale(total: Integers) -> Integers:
     """Divide values below 2^53 by 2^FACTOR_BITS in place, and round half to even."""
+    # Add one if the quotient is odd, and just under a half; then round down.
     total += total >> FACTOR_BITS & 1
     total += FACTOR_ONE // 2 - 1
     total >>= FACTOR_BITS
     return total
 
 
-def _joined(low: Integers, high: Integers) -> Integers:
+def _join_limbs(low: Integers, high: Integers) -> Integers:
     """Return (low + high * 2^LIMB_BITS) / 2^FACTOR_BITS, rounded half to even."""
-    bits = FACTOR_BITS - LIMB_BITS + 1  # what is set aside is even, and so cannot turn a tie
+    # The sum may not fit int64. So the upper bits of `high` are divided apart, exactly. Their quotient is
+    # even, and so cannot turn a tie in the rounding of the rest.
+    bits = FACTOR_BITS - LIMB_BITS + 1
     return (high >> bits << 1) + round_shift(low + ((high & (1 << bits) - 1) << LIMB_BITS), FACTOR_BITS)
 
 

@@ -13,7 +13,7 @@ Rules:
    Hampel 1974, Yohai 1987). Under a constant effect (Huber 1964), two of eight updates that agree on another
    model can move the centre so far that they are no outliers.
 3. Medians and sums are weighted by the *influence* that each author's reputation gives it.
-4. Claimed information is capped, because precision is self-reported.
+4. Each update is multiplied by a *cap* of at most 1, because nobody can check the precision that it claims.
 5. Ties go to the first in the given order: the caller orders by a hash, never by the members' positions.
 """
 
@@ -42,12 +42,13 @@ def robust_centre(
     """Return the robust centre of at least one update.
 
     Args:
-        updates: the information, in tie-break order.
+        updates: the regressions, in the order that breaks ties.
         caps: Q16 factors that cap the claimed information.
         influences: Q16 weights above 0, from the authors' reputations.
-        prior: precision of the zero model, at scale 2^-96.
-        theta_scale: binary scale of the coefficients.
-        space: where the updates are summed and compared.
+        prior: the ridge penalty of each sum, with 96 fractional bits.
+        theta_scale: the fractional bits of the coefficients.
+        space: the functions for this kind of update: `pool` makes a weighted sum, `solve` gives its
+            coefficients, `alone` those of one update, and `distance` is the whitened one.
     """
     weighted_caps = [cap * influence >> 16 for cap, influence in zip(caps, influences, strict=True)]
     theta = _find_medoid(updates, caps, influences, prior, theta_scale, space)

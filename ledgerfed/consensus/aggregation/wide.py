@@ -41,7 +41,7 @@ class Wide:
 
     @staticmethod
     def of(matrices: Mapping[int, Integers]) -> Wide:
-        """Return the sum of matrix * 2^shift, by shift, for int64 matrices below 2^62."""
+        """Return the sum of matrix * 2^shift, for int64 `matrices` below 2^62, given by their shifts."""
         parts = []
         for shift, matrix in matrices.items():
             place, bits = divmod(shift, LIMB_BITS)
@@ -81,6 +81,7 @@ class Wide:
 
     def times(self, vector: Sequence[int]) -> list[int]:
         """Return the product with a vector."""
+        # Long multiplication: each limb of the matrix times each of the vector, at the sum of their places.
         column = Wide.from_integers([vector]).limbs
         products = (
             (place + k, (limb @ part[0])[None])
@@ -132,6 +133,7 @@ def _carry(sums: Mapping[int, Integers]) -> Limbs:
     limbs: dict[int, Integers] = {}
     place, last = min(sums), max(sums)
     value = sums[place]
+    # Beyond the last place, go on until the rest fits the highest limb, which keeps the sign.
     while place < last or value.max() > MASK or value.min() < ~MASK:
         limbs[place] = value & MASK
         place += 1

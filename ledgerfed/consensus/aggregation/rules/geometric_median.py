@@ -1,12 +1,15 @@
-"""The geometric median: the point with the smallest sum of distances to the updates, breakdown 1/2.
+"""Weighs updates by their geometric median: the point with the smallest sum of distances to them.
 
-Weiszfeld's steps (Tohoku Math. J. 43, 1937) on weights, in Gram space: w_i = 1 / ||x_i - z||. Rules:
-- the start is the mean of the n - f updates nearest to the medoid, so that no update sends the first step
-  away;
-- a distance below one step of the grid counts as one step (a centre may fall on an update);
-- weights are floor(2^32 r_min / r_i), the largest is 2^32; their map is the same in every step, so where it
-  returns what it was given the remaining ones change nothing, and are not made;
-- at most STEPS steps.
+Of n updates x_i, f may be hostile; fewer than half cannot move that point arbitrarily far. It is found by
+Weiszfeld's iteration (Tohoku Math. J. 43, 1937): the centre z is a weighted mean of the updates, and each
+step sets the weights to w_i = 1 / ||x_i - z||. The distances follow from the updates' inner products alone.
+
+Rules:
+1. The start is the mean of the n - f updates nearest to the medoid, the most central update. So no far update
+   sends the first step away.
+2. A distance below 1, in the integers of the inner products, counts as 1: the centre may fall on an update.
+3. Weights are scaled so that the largest is WEIGHT_ONE, 2^32, and rounded down.
+4. The iteration ends when a step changes no weight, or after STEPS steps.
 """
 
 from __future__ import annotations
@@ -27,20 +30,27 @@ from ledgerfed.consensus.aggregation.rules.weights import (
 from ledgerfed.consensus.aggregation.wide import Wide
 
 STEPS = 128
+"""The most steps; it bounds a validator's time where the weights keep changing."""
 
 
 def geometric_median(gram: Integers, hostile: int, ranks: Sequence[int]) -> Weights:
-    """Return the weights of the geometric median of the updates."""
+    """Return the weights whose mean is the geometric median of the updates.
+
+    `gram` holds their inner products, int64 [n, n]. `hostile` is f, and `ranks` break ties.
+    """
     n = len(gram)
     distances = squared_distances(gram)
-    limbs = Wide.of({0: distances})
-    weights = even(n, ball(distances, n - hostile, ranks))
+    long_distances = Wide.of({0: distances})  # the same matrix, for products beyond int64
+    weights = even(n, ball(distances, n - hostile, ranks))  # rule 1
     for _ in range(STEPS):
-        radii = squared_radii(limbs, weights)
-        nearest = max(min(radii), 2 * sum(weights) ** 2)
+        # Each ||x_i - z||^2, times 2 W^2 for the total weight W.
+        to_centre = squared_radii(long_distances, weights)
+        nearest = max(min(to_centre), 2 * sum(weights) ** 2)  # rule 2
         scaled = nearest << 2 * WEIGHT_BITS
-        following = tuple(WEIGHT_ONE if r <= nearest else isqrt(scaled // r) for r in radii)
-        if following == weights:
+        next_weights = tuple(
+            WEIGHT_ONE if square <= nearest else isqrt(scaled // square) for square in to_centre
+        )
+        if next_weights == weights:
             break
-        weights = following
+        weights = next_weights
     return weights

@@ -1,4 +1,9 @@
-"""Weighs updates by a robust rule, by its name, from their Gram matrix."""
+"""The table of the Byzantine-robust rules that give each update a weight, and the function that applies one.
+
+The aggregate is the mean of the updates under these weights. A rule sees only the *Gram matrix*, the inner
+products of all pairs of updates, from which their distances follow. The median and the trimmed mean work on
+each coordinate and give no weights, so they are not here.
+"""
 
 from __future__ import annotations
 
@@ -28,20 +33,22 @@ WEIGHING: Mapping[Rule, Callable[[Integers, int, Sequence[int]], Weights]] = {
     Rule.CENTERED_CLIPPING: centered_clipping,
     Rule.COVARIANCE_FILTER: covariance_filter,
 }
+"""Each rule's function, which takes `gram`, `hostile` and `ranks` as `weigh` does."""
 
 
 def weigh(rule: Rule, gram: Integers, hostile: int, ranks: Sequence[int], *, mixing: bool = False) -> Weights:
-    """Return the weights that the rule gives the updates, integers at 2^-32 with a positive total.
+    """Return the weights that the rule gives the updates, integers with a positive total; 2^32 is 1.
 
     Args:
         rule: a rule that weighs updates, and allows this n and f (`protocol.rule.require_bound`).
         gram: int64 [n, n], |entries| <= 2^52, of any inner product of the updates.
         hostile: f, the number of updates that may be arbitrary.
         ranks: a permutation of range(n) that breaks ties.
-        mixing: whether nearest-neighbour mixing precedes the rule; the weights are of the original updates.
+        mixing: whether each update is first replaced by the mean of its n - f nearest.
     """
     if not mixing:
         return WEIGHING[rule](gram, hostile, ranks)
-    mix = nearest_neighbour_mixing(gram, hostile, ranks)
-    weights = WEIGHING[rule](mixed_gram(gram, mix), hostile, ranks)
-    return bounded((np.array(weights, np.int64) @ mix).tolist())
+    neighbours = nearest_neighbour_mixing(gram, hostile, ranks)  # row i has a 1 for each update in mean i
+    weights_of_means = WEIGHING[rule](mixed_gram(gram, neighbours), hostile, ranks)
+    # An update gets the weights of all means that hold it; `bounded` scales a large total down.
+    return bounded((np.array(weights_of_means, np.int64) @ neighbours).tolist())

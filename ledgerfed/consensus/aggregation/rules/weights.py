@@ -1,11 +1,15 @@
-"""Weights of updates, distances to their weighted centre, and the order of equal ones.
+"""What the robust rules share: weights of updates, distances to their weighted mean, and ties.
 
-A weight is an integer at 2^-32, not negative; the total is positive and need not be 1. Ties go by rank, never
-by the order of nodes: a position can be chosen, keccak(seed || node) cannot.
+A weight is an integer that is not negative, in which WEIGHT_ONE, 2^32, stands for 1. The total is positive
+and need not be 1. Ties go to the lower *rank*. The caller derives the ranks from a hash, because a member can
+choose its position in the registry, but not that hash.
 
-With z = sum_j w_j x_j / W and W = sum_j w_j,  ||x_i - z||^2 = (D w)_i / W - w'D w / (2 W^2),  where D holds
-the squared distances. Multiplied by 2 W^2 this is an exact integer, independent of any offset that all
-updates share.
+The rules know only the matrix D of the squared distances between the updates x_i. That is enough for the
+distance to a weighted mean z = sum_j w_j x_j / W, where W = sum_j w_j:
+
+    ||x_i - z||^2 = (D w)_i / W - w'D w / (2 W^2)
+
+Multiplied by 2 W^2 this is an exact integer, independent of any offset that all updates share.
 """
 
 from __future__ import annotations
@@ -22,6 +26,7 @@ from ledgerfed.protocol.fixedpoint import shift_half_even
 WEIGHT_BITS = 32
 WEIGHT_ONE = 1 << WEIGHT_BITS
 TOTAL_BITS = 44
+"""`bounded` keeps the total of the weights below 2^44."""
 
 Weights = tuple[int, ...]
 
@@ -46,7 +51,7 @@ def smallest(scores: Sequence[int], ranks: Sequence[int], count: int) -> list[in
 
 
 def squared_radii(distances: Wide, weights: Sequence[int]) -> list[int]:
-    """Return 2 W^2 ||x_i - z||^2 for every update, exact."""
+    """Return 2 W^2 ||x_i - z||^2 for every update, exact; `distances` is D, for products of any length."""
     products = distances.times(weights)
     total = sum(weights)
     spread = sum(weight * product for weight, product in zip(weights, products, strict=True))
@@ -60,17 +65,20 @@ def root_ratio(numerator: int, denominator: int) -> int:
 
 
 def medoid(distances: Integers, count: int, ranks: Sequence[int]) -> int:
-    """Return the update with the smallest ball that holds `count` updates; ties go by rank."""
-    reach = np.partition(distances, count - 1, axis=1)[:, count - 1]
-    return smallest(reach.tolist(), ranks, 1)[0]
+    """Return the position of the update about which the smallest ball holds `count` updates.
+
+    `distances` is D, int64 [n, n]. Ties go by rank.
+    """
+    radii = np.partition(distances, count - 1, axis=1)[:, count - 1]
+    return smallest(radii.tolist(), ranks, 1)[0]
 
 
 def ball(distances: Integers, count: int, ranks: Sequence[int]) -> list[int]:
     """Return the `count` updates nearest to the medoid, itself first; ties go by rank.
 
-    They lie within the smallest radius that holds `count` updates around one of them, which for count <= n -
-    f is at most the diameter of the honest ones.
+    They lie within the smallest radius that holds `count` updates around one of them. If so many updates are
+    honest, that radius is at most the largest distance between two honest ones.
     """
-    middle = medoid(distances, count, ranks)
-    others = [-1 if i == middle else d for i, d in enumerate(distances[middle].tolist())]
-    return smallest(others, ranks, count)
+    centre = medoid(distances, count, ranks)
+    to_centre = [-1 if i == centre else distance for i, distance in enumerate(distances[centre].tolist())]
+    return smallest(to_centre, ranks, count)
