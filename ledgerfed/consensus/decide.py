@@ -24,7 +24,8 @@ The steps:
    updates before V7 and V8.
 7. Judge each validator by how far its scores lie from the medians.
 8. Give each member its new reputation, as a trainer and as a validator.
-9. Assemble the outcome, and lift the penalties that a network outage may have caused (from rules 10 on).
+9. Assemble the outcome. From version 10 of the protocol's rules on, lift the penalties for absence and for a
+   single missed deadline, which a network outage may have caused.
 
 An aborted round has no outcome, and changes neither the model nor a reputation.
 """
@@ -38,7 +39,7 @@ from ledgerfed.consensus.gates import pass_gates
 from ledgerfed.consensus.history import shown_openings
 from ledgerfed.consensus.outages import excuse_outages, validators_with_other_updates
 from ledgerfed.consensus.round_input import Decision, RoundInput
-from ledgerfed.consensus.scheme import open_rules
+from ledgerfed.consensus.scheme import rules_for_open_updates
 from ledgerfed.consensus.scores import scorers, validated, weigh_scorers
 from ledgerfed.consensus.summed_round import conclude, open_sum, verified_sum
 from ledgerfed.errors import InvalidValueError, RoundAbortedError, VerificationError
@@ -83,11 +84,11 @@ def decide(given: RoundInput) -> Outcome:
         )
 
     # 2. A sum is taken whole: nobody scores the updates in it.
-    if config.privacy is not None:
+    if config.privacy is not None:  # secure aggregation
         return conclude(given, verified_sum(given))
-    if evidence.opened is not None:
+    if evidence.opened is not None:  # a total of hidden updates
         raise VerificationError(f"round {evidence.round}: the evidence holds a sum, and updates are open")
-    if config.has_sums:
+    if config.has_sums:  # the scheme `sum`, with updates that validators can read
         return conclude(given, open_sum(given))
 
     # 3. The updates that an honest validator holds.
@@ -96,8 +97,8 @@ def decide(given: RoundInput) -> Outcome:
     # 4. Gates V1 to V6.
     candidates = pass_gates(given, available_updates)
 
-    # 5. Whose scores count, and how much.
-    scheme_rules = open_rules(config)
+    # 5. Whose scores count, and how much. Agreement is collusion only among scores from private rows.
+    scheme_rules = rules_for_open_updates(config)
     scorer_weights = weigh_scorers(given, private=scheme_rules.private_scores)
 
     # 6. Gates V7 and V8, the weights, and the new global model.
@@ -106,7 +107,7 @@ def decide(given: RoundInput) -> Outcome:
     except InvalidValueError as error:
         raise RoundAbortedError(f"the updates cannot be added up; the round aborts: {error}") from error
 
-    # 7. How each validator has scored.
+    # 7. How each validator has scored. A score within the scheme's `leeway` of the median costs nothing.
     judged_scorers = scorers(given, scorer_weights, decision.verdicts, scheme_rules.leeway)
 
     # 8. The new reputations.
@@ -131,13 +132,17 @@ def decide(given: RoundInput) -> Outcome:
     )
     excused_validators: frozenset[int] = frozenset()
     if scheme_rules.scores_from_updates:
-        # Each score then depends on all updates, so an honest validator that missed one deviates too.
+        # This scheme computes each score from all updates, and from no private rows. So an honest validator
+        # that missed an update deviates too, and is not penalised for it.
         excused_validators = validators_with_other_updates(given, available_updates)
     return excuse_outages(given, outcome, excused_validators)
 
 
 def available(given: RoundInput) -> frozenset[int]:
     """Return the members, by index, whose revealed update at least f + 1 validators hold (step 3).
+
+    A validator's revealed scores say which updates it holds. An *opening* is a member's reveal, which names
+    the update's bytes, the *payload*, by their hash.
 
     Raises:
         InvalidValueError: the input lacks the payload of such an update.
@@ -150,6 +155,7 @@ def _update_reputations(
     round_input: RoundInput, decision: Decision, judged_scorers: Sequence[Scorer]
 ) -> tuple[Reputation, ...]:
     """Return all members' reputations after the round, in the order of their indices (step 8)."""
+    # As trainers: an admitted update earns its quality, from 0 to 1, and a rejected one a penalty.
     reputations = []
     for verdict, before in zip(decision.verdicts, round_input.reputations, strict=True):
         if verdict.index in decision.unjudged:
@@ -158,6 +164,8 @@ def _update_reputations(
             quality = decision.qualities.get(verdict.index, 0)
             as_trainer = reputation.train_step(before, verdict.reason, quality, round_input.evidence.round)
         reputations.append(as_trainer)
+
+    # As validators: `validated` adds what a member's scoring has earned or cost it.
     return tuple(
         validated(round_input, decision.verdicts, judged_scorers, index, as_trainer)
         for index, as_trainer in enumerate(reputations)

@@ -36,7 +36,8 @@ def make_leaf(
 ) -> Commitment:
     """Encode an update, and return the commitment to it by the member with the registry index `index`.
 
-    `salt` is 32 bytes that nobody else can guess. The same arguments always give the same leaf.
+    `federation` names the chain and the contract. `update` is a regression's or a neural network's. `salt` is
+    32 bytes that nobody else can guess. The same arguments always give the same leaf.
     """
     return commit_to_payload(
         federation,
@@ -61,7 +62,7 @@ def commit_to_payload(
     n_samples: int,
     schema: bytes,
 ) -> Commitment:
-    """Return the commitment to an update that is already encoded, as a node's journal holds it.
+    """Return the commitment to an update that is already encoded, as a node keeps it for a restart.
 
     A payload does not repeat `base_model` (the hash of the model from which it was trained), `n_samples` and
     `schema` (the hash of its features), so they are passed beside it. The other arguments are `make_leaf`'s.

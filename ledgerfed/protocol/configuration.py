@@ -1,6 +1,19 @@
 """The configuration of a federation: every number that a decision depends on, under one hash.
 
-The hash is part of the genesis transcript, so nobody can change a rule without changing the history.
+The hash is part of the contract's first *transcript*, its running hash over all state changes. So nobody can
+change a rule without changing the history. An agreed change starts a new *epoch*, a run of rounds with the
+same members and configuration.
+
+Rules:
+- an invalid configuration cannot be made. A `Record` checks each field against its type and the limits in
+  `Annotated[int, lowest, highest]`, and `__post_init__` checks the fields against each other;
+- a configuration has one spelling as JSON, and so one hash. A field that a later release has added is left
+  out while it has its default, so that earlier configurations keep their hashes;
+- "rules 7" and RULES_7 are a version of the logic that decides rounds. A configuration that uses a feature
+  must have a version that knows it.
+
+Up to f validators, fewer than a third of the committee, may be Byzantine. Fractions are Q16 integers, in
+which ONE, 65536, stands for 1.
 """
 
 from __future__ import annotations
@@ -79,29 +92,46 @@ from ledgerfed.protocol.versions import (
 )
 
 PROTOCOL = "LFR-2"
+"""The version of the documents' format, which each configuration and each round's manifest names."""
 MAX_COMMITTEE = 31
+"""The most validators that the contract allows."""
 MAX_STALE_ROUNDS = 64
 MAX_SERIES = 1000
 SAMPLES_PER_COLUMN = 3
-"""The least samples per column (gate V5): fewer reveal too much of a panel, and give a poor fit."""
+"""The fewest rows per column behind an update: fewer reveal too much of a series, and give a poor fit."""
 EXCHANGE = Exchange.INFORMATION
 """What members exchange, unless a configuration of the first release says otherwise."""
 MAX_FORCE_WINDOW = 256
-"""When a leaf is forced, today's contract looks up the hash of the seal's block; the EVM keeps so many."""
+"""For a forced commitment, today's contract looks up the hash of the seal's block; the EVM keeps so many."""
 
 _Window = Annotated[int, 2, 1_000_000]
 _Factor = Annotated[int, ONE, 1 << 40]
 _Limit = Annotated[int, 1, 1 << 32]
 _Distance = Annotated[int, 0, 1 << 32]
 _Scale = Annotated[int, 0, 62]
-_Named = Annotated[int, RULES_7.version, RULES.version]
+_RulesVersion = Annotated[int, RULES_7.version, RULES.version]
 
 
 @dataclass(frozen=True, slots=True)
 class Windows(Record):
-    """Lengths of the windows of a round, in blocks (docs/protocol.md, "State machine on chain").
+    """How long each phase of a round may last, in blocks of the chain.
 
-    Only the first contract takes a `force` window beyond MAX_FORCE_WINDOW.
+    Members commit to their updates by hashes. The *seal* writes the Merkle root of these to the chain.
+
+    Attributes
+    ----------
+    commit : int
+        For members to train and commit, up to the seal.
+    force : int
+        After the seal, for a member that was left out to put its commitment on the chain itself. At most 256,
+        except on the first version of the contract.
+    score : int
+        After that, for members to reveal their updates, and for validators to commit to their scores.
+    certify : int
+        After that, for validators to reveal their scores, decide the round, and have a quorum sign its
+        outcome.
+    challenge : int
+        After the certificate, for anybody to overturn it by proving a fault.
     """
 
     commit: _Window
@@ -113,45 +143,79 @@ class Windows(Record):
 
 @dataclass(frozen=True, slots=True)
 class Gates(Record):
-    """Thresholds of the verification gates V4-V8 and of the outcome; Q16 where they are not counts.
+    """The limits of the *gates*, the checks that an update must pass, and of the aggregation.
 
-    - max_payload_bytes: V4.
-    - stale_rounds: V4, the greatest number of certified models by which an update's base model may be older
-      than the round's (0: none). stale_discount: the factor on the update's weight for each of them.
-    - root_bound: V5, largest modulus of a root of the implied autoregression. norm_bound: V5, largest implied
-      coefficient.
-    - noise_band: V5, the claimed residual per sample lies in [1 / band, band].
-    - moment_band: V5, with n and s2 as claimed the mean square of every lag column lies in [1 / band, band],
-      that of any other column below band.
-    - lag_spread: V5, the greatest difference between the several statements of an autocovariance in R and z,
-      as a share of the variance.
-    - base_distance: V6, smallest whitened distance per coefficient from the base model.
-    - copy_alignment_bits: V6, two updates are near copies when the squared cosine of their R exceeds 1 -
-      2^-bits. copy_memory: V6, the number of earlier rounds that are compared.
-    - twin_alignment_bits and twin_distance: V6, updates are copies too if their R are aligned to so many bits
-      and their coefficients agree within this whitened distance per coefficient.
-    - ring_distance: V6, updates of one round whose coefficients agree within this whitened distance per
-      coefficient count once (0: off).
-    - outlier_factor: V7, largest whitened distance in units of the lower median.
-    - score_floor: V8, smallest lower-median score (negative: a loss). regret_limit: V8, the share by which an
-      update's hold-out error may exceed the usual one. regret_scale: the share at which it keeps a quarter of
-      its weight.
-    - trace_cap and sample_cap: claimed information and samples count up to so many times the lower median.
-    - model_root_bound: every root of the global model's autoregression has a smaller modulus (1.0 allows none
-      on the unit circle).
-    - drift_share: the share of admitted updates that must report a drift for the federation to declare one.
-    - misfit_limit: V7 and V8 refuse no update whose misfit, the base model's error on its rows over the
-      error that it states, is at most this. V5 then measures `lag_spread` against the largest variance
-      (`consensus.information.claims`), and V6 keeps the senior member of a ring (`consensus.copies`). 0,
-      which a document leaves out, turns all three off.
-    - step_memory: the number of certified steps of which a network's model keeps samples, to tell whether an
-      update brings something new. 0, which a document leaves out, keeps the gates and weights of rules 6
-      (`consensus.vector.decision`).
-    - stated_cases: the size of an ordinary member of a risk federation with open updates, from rules 9 on
-      (`consensus.newton.sizes`). 0, which a document leaves out, states none.
+    Gate V4 checks the format, V5 plausibility, V6 copies, V7 the distance from the other updates, and V8 the
+    validators' scores. Numbers that are no counts are fixed-point integers in which 65536 stands for 1. A
+    forecast's update is a regression in square-root form: R'R is its precision, and its coefficients solve
+    R theta = z. A *whitened* distance is a mean square per coefficient, in the update's own standard errors.
+    A federation that trains a neural network reads only some of these limits.
 
-    A network federation reads only those that the modules of `consensus.vector` name, and
-    `max_payload_bytes`, `stale_rounds` and `copy_memory`.
+    Attributes
+    ----------
+    max_payload_bytes : int
+        V4: the largest size of an encoded update.
+    stale_rounds : int
+        V4: by how many certified models the one from which an update was trained may be behind.
+    stale_discount : int
+        The factor on an update's weight for each model that it is behind.
+    root_bound : int
+        V5: every root of an update's autoregression must have a smaller modulus.
+    noise_band : int
+        V5: the claimed residual per row, in units of the claimed noise variance, lies in [1 / band, band].
+    norm_bound : int
+        V5: the largest size of a coefficient.
+    base_distance : int
+        V6: the least whitened distance from the global model; a nearer update shows no training.
+    copy_alignment_bits : int
+        V6: two updates are copies when the squared cosine of their R exceeds 1 - 2^-bits.
+    copy_memory : int
+        V6: the number of earlier rounds whose updates are compared.
+    moment_band : int
+        V5: the mean square that an update implies for a lag of the target lies in [1 / band, band], and that
+        of any other column below band.
+    lag_spread : int
+        V5: R and z state each autocovariance several times. This is the greatest difference between the
+        statements, as a share of the variance.
+    twin_alignment_bits : int
+        V6: updates whose R are aligned to only so many bits are copies if they are also within
+        `twin_distance`.
+    twin_distance : int
+        V6: the whitened distance between the coefficients of such updates.
+    ring_distance : int
+        V6: updates of one round whose coefficients agree within this whitened distance count once; 0 turns
+        that off.
+    outlier_factor : int
+        V7: the largest whitened distance from the updates' robust centre, in multiples of the median
+        distance.
+    score_floor : int
+        V8: the lowest median score. It is negative: an update may do a little harm.
+    regret_limit : int
+        V8: the largest *regret*, the share by which an update's hold-out error exceeds that of the median
+        update.
+    regret_scale : int
+        The regret at which an update keeps a quarter of its weight.
+    trace_cap : int
+        The trace of an update's claimed precision counts up to so many times the median.
+    sample_cap : int
+        Its claimed number of samples counts up to so many times the median.
+    model_root_bound : int
+        Every root of the global model's autoregression has a smaller modulus; 1 allows none on the unit
+        circle.
+    drift_share : int
+        The share of the updates with weight that must report a change of their data, for the round to declare
+        a drift.
+    misfit_limit : int, default 0
+        Distance and low scores reject no update whose *misfit* is at most this: the global model's error on
+        its rows, over the error that it states. V5 then measures `lag_spread` against the largest variance,
+        and of updates within `ring_distance`, V6 keeps the one whose data is known longest. 0 turns all three
+        off.
+    step_memory : int, default 0
+        The number of certified steps of which a network's model keeps samples, to tell whether an update
+        brings something new. 0 keeps the gates and weights of version 6 of the rules.
+    stated_cases : int, default 0
+        The number of cases of an ordinary member, in a risk federation without secure aggregation and from
+        version 9 of the rules on. 0 states none.
     """
 
     max_payload_bytes: Annotated[int, 1, 1 << 26]
@@ -185,40 +249,106 @@ class Gates(Record):
         require_range("twin_alignment_bits", self.twin_alignment_bits, 1, self.copy_alignment_bits)
 
     def document(self) -> dict[str, Any]:
-        """Return the JSON object; fields with the values of `_USUAL_GATES` are left out."""
-        return _without_usual(Record.document(self), _USUAL_GATES)
+        """Write the limits as a JSON object.
+
+        Returns
+        -------
+        dict
+            A key for each field, but none for `misfit_limit`, `step_memory` or `stated_cases` while it is 0.
+        """
+        return _omit_defaults(Record.document(self), _OMITTED_GATE_DEFAULTS)
 
     @classmethod
     def from_document(cls, document: object) -> Gates:
-        """Read the JSON object; InvalidValueError: it is malformed."""
-        return cls.completed(document, **_left_out(document, _USUAL_GATES))
+        """Read the limits from a JSON object.
+
+        Parameters
+        ----------
+        document : dict
+            What `document` has returned.
+
+        Returns
+        -------
+        Gates
+            The limits.
+
+        Raises
+        ------
+        InvalidValueError
+            The object is malformed.
+        """
+        # `completed` builds a record from its JSON, and takes the fields that the JSON lacks as keywords.
+        return cls.completed(document, **_restore_defaults(document, _OMITTED_GATE_DEFAULTS))
 
 
 @dataclass(frozen=True, slots=True)
 class FederationConfig(Document):
-    """All parameters of a federation.
+    """All that the members of a federation have agreed on, and that the decision of a round depends on.
 
-    `basis` is the canonical JSON of the basis document (its hash is the schema of every update), `width` its
-    number of columns, at least two because gate V6 compares directions. `prior` is the precision of the zero
-    model at scale 2^-precision_scale. `genesis_reputation` is the first reputation of founding members; later
-    members start without evidence. `committee` are the registry indices of the validators, ascending; a seat
-    is a position in it. `leaves_on_chain` says how a round is sealed.
-    `aggregation` says how updates are weighed; `min_updates` must be enough for it. `min_series` is the least
-    number of series that a member's updates are summed over (ADR 29). `anchors` is the second chain to which
-    certificates are written, None without one (ADR 46). With an `exchange` of predictions, `basis` is the
-    document of the probe and `width` the number of predictions; such rounds are replayed, but today's nodes
-    send none. With Newton steps, `basis` is a `RiskBasis`. `predecessor` is
-    the federation whose model and reputations this one begins with. With `privacy`, updates are hidden, and
-    the committee holds their shares. With an `exchange` of vectors, `basis`
-    is a `NetworkBasis`, `width` the number of its values, and `training` is set. `rules` is the version of
-    the rules, from 7 on; without it, the first one that allows the configuration decides (`least_rules`).
-    `task` is set unless the task follows from the rest (`protocol.task`). With an `exchange` of sums,
-    `basis` is a plan, and `roster` has the members' declared sizes by registry index (`protocol.totals`).
-    `charter` is set for a study of a consortium, to the hash of who has agreed to it (`protocol.charter`).
-    `sizes` are the agreed sizes of a fit by descent, by registry index (`most_cases`).
+    Members are named by their index in the contract's registry.
+
+    Attributes
+    ----------
+    name : str
+        The federation's name, of 1 to 64 characters.
+    basis : bytes
+        Canonical JSON that says what updates are about. By `exchange`, it holds the columns of a forecast's
+        regression, the features of a risk model, the tensors of a network, a plan of sums, or the inputs of
+        the retired predictions. Its hash is the `schema` of every update.
+    width : int
+        The number of the regression's columns (at least two, since the search for copies compares
+        directions), of the network's values, or of the predictions. It is 2 for a plan of sums.
+    depth : int
+        The depth of the Merkle trees, which have room for 2^depth members.
+    committee : tuple of int
+        The indices of the validators, ascending. A *seat* is a position in it.
+    min_updates : int
+        The fewest updates that a round needs; it must be enough for the `aggregation`.
+    windows : Windows
+        How many blocks each phase of a round may last.
+    gates : Gates
+        The limits of the checks that an update must pass.
+    genesis_reputation : Reputation
+        The first reputation of the founding members. Later members start without any record.
+    prior : int
+        The ridge penalty: the precision of a prior that all coefficients are zero, with `precision_scale`
+        fractional bits.
+    theta_scale : int
+        The fractional bits of the global model's coefficients.
+    precision_scale : int
+        The fractional bits of the global model's precision matrix.
+    leaves_on_chain : bool, default False
+        Whether each member's commitment is written to the chain, and not only the Merkle root of all.
+    aggregation : Aggregation, optional
+        The robust rule that weighs the updates.
+    min_series : int, default 1
+        The fewest series that must stand behind a member's update.
+    anchors : AnchorPlace, optional
+        A second chain to which certificates are written.
+    exchange : Exchange, default "information"
+        The *scheme*, the kind of update: "information" for forecasts, "newton" for risk models, "vector" for
+        neural networks, "sum" for totals. Rounds of the retired "predictions" are only replayed.
+    predecessor : Predecessor, optional
+        The federation whose model and reputations this one begins with.
+    privacy : SecureSum, optional
+        The terms of secure aggregation. With them, updates are hidden, and the committee holds their shares.
+    training : Training, optional
+        How members train a neural network; set for the scheme "vector", and only then.
+    rules : int, optional
+        The version of the logic that decides rounds, from 7 on. Without it, the first version that allows the
+        configuration applies (`least_rules`).
+    task : TaskId, optional
+        What the federation learns; set unless that follows from the other fields.
+    roster : tuple of DeclaredSize, optional
+        For the scheme "sum", the most rows that each member has, by index. One with 0 is in no sum.
+    charter : bytes, optional
+        For a study of a consortium, the hash of its signed proposal and approvals.
+    sizes : tuple of int, optional
+        The most cases that each member may declare, by index, where a risk model is fitted by gradient
+        descent on secure sums.
     """
 
-    CONSTANTS: ClassVar = {"protocol": PROTOCOL}
+    CONSTANTS: ClassVar = {"protocol": PROTOCOL}  # a further key of the JSON, with its only allowed value
     name: str
     basis: bytes
     width: Annotated[int, 1, MAX_VALUES]
@@ -239,18 +369,20 @@ class FederationConfig(Document):
     predecessor: Predecessor | None = None
     privacy: SecureSum | None = None
     training: Training | None = None
-    rules: _Named | None = None
+    rules: _RulesVersion | None = None
     task: TaskId | None = None
     roster: tuple[DeclaredSize, ...] = ()
     charter: Hash | None = None
     sizes: tuple[Annotated[int, 0, MAX_SAMPLES], ...] = ()
 
     def __post_init__(self) -> None:
-        if type(self.exchange) is str:
+        if type(self.exchange) is str:  # a caller may name the scheme by its text
             object.__setattr__(self, "exchange", read_value("exchange", Exchange, self.exchange))
         Document.__post_init__(self)
         if not 0 < len(self.name) <= 64:
             raise InvalidValueError(f"the name of a federation has 1 to 64 characters, got {self.name!r}")
+
+        # Task, scheme and basis fit each other.
         if self.task is not None and self.rules is None:
             raise InvalidValueError(f"a configuration that names its task names rules {RULES_7.version}")
         if self.task is None and self.exchange is Exchange.SUM:
@@ -260,14 +392,18 @@ class FederationConfig(Document):
         if self.training is None:
             require_range("width", self.width, 2, MAX_WIDTH)
         else:
-            self._require_rule_for(self.training)
-        _shape_of(self.basis, self.width, self.exchange)
+            self._require_network_settings(self.training)
+        _read_shape(self.basis, self.width, self.exchange)  # raises if the basis is malformed
+
+        # The version of the rules knows the features of a risk model.
         if self.least_rules < RULES_8.version and self.risk is not None and self.risk.points:
             raise InvalidValueError(f"a risk model with operating points names rules {RULES_8.version}")
         if self.least_rules < RULES_9.version and self.risk is not None and self.risk.rules:
             raise InvalidValueError(f"a risk model with interactions names rules {RULES_9.version}")
         if self.least_rules < RULES_9.version and self.gates.stated_cases:
             raise InvalidValueError(f"a configuration with stated_cases names rules {RULES_9.version}")
+
+        # Committee and members can decide a round.
         require_range("the committee size", len(self.committee), 1, MAX_COMMITTEE)
         for index in self.committee:
             require_range("an index of the committee", index, 0, self.capacity - 1)
@@ -284,6 +420,8 @@ class FederationConfig(Document):
                 f"members that start with a reputation of {self.genesis_reputation.trainer.value}/{ONE} have "
                 "no influence; let the founding members start above a quarter"
             )
+
+        # The optional parts fit the rest.
         if self.task is not None and self.task.name == STATISTICS and not isinstance(self.plan, AnalysisPlan):
             raise InvalidValueError(
                 f"the task {STATISTICS} has the scheme sum, and an analysis plan as basis"
@@ -291,13 +429,9 @@ class FederationConfig(Document):
         if self.roster or self.exchange is Exchange.SUM:
             self._require_roster()
         if self.predecessor is not None:
-            model = self.genesis_model()
-            found = model.schema, model.width, model.kind, model.theta.scale, model.precision.scale
-            scales = (0, 0) if self.training is not None else (self.theta_scale, self.precision_scale)
-            if found != (self.schema, self.width, self.model_kind, *scales):
-                raise InvalidValueError("the predecessor's model has another basis than the configuration")
+            self._require_inherited_model()
         if self.privacy is not None:
-            self._require_holders()
+            self._require_secure_aggregation()
         if self.sizes and not self.bounds_cases:
             raise InvalidValueError(
                 f"sizes are for a risk model that is fitted by descent under rules {RULES_10.version}; leave "
@@ -305,26 +439,44 @@ class FederationConfig(Document):
             )
         require_range("the number of agreed sizes", len(self.sizes), 0, self.capacity)
 
-    def _require_rule_for(self, training: Training) -> None:
+    def _require_inherited_model(self) -> None:
+        """Check that the predecessor's model has this configuration's basis and scales."""
+        model = self.genesis_model()
+        inherited = model.schema, model.width, model.kind, model.theta.scale, model.precision.scale
+        scales = (0, 0) if self.training is not None else (self.theta_scale, self.precision_scale)
+        if inherited != (self.schema, self.width, self.model_kind, *scales):
+            raise InvalidValueError("the predecessor's model has another basis than the configuration")
+
+    def _require_network_settings(self, training: Training) -> None:
+        """Check that a neural network's training, basis and aggregation rule fit each other."""
         self.aggregation.require_for_networks()
-        later = (*training.later_fields, *(["step_memory"] if self.gates.step_memory else []))
-        later += read_network_basis(self.basis).later_features
-        if later and self.rules is None:
+
+        # The first networks had version 6 of the rules, which is never named. These settings came later.
+        later_settings = list(training.later_fields)
+        if self.gates.step_memory:
+            later_settings.append("step_memory")
+        basis = read_network_basis(self.basis)
+        later_settings.extend(basis.later_features)
+        if later_settings and self.rules is None:
             raise InvalidValueError(
-                f"{later[0]} needs rules {RULES_7.version}, and {self.name!r} was founded under rules "
-                f"{RULES_6.version}; leave it out, or found a new study"
+                f"{later_settings[0]} needs rules {RULES_7.version}, and {self.name!r} was founded under "
+                f"rules {RULES_6.version}; leave it out, or found a new study"
             )
-        self._require_rules_10_for(training)
+        self._require_later_network_settings(training)
         require_range("the number of agreed sizes", len(training.sizes), 0, self.capacity)
-        require_optimizable(read_network_basis(self.basis), training, self.task_name, self.gates.step_memory)
+
+        require_optimizable(basis, training, self.task_name, self.gates.step_memory)
         if self.predecessor is not None and training.optimizer is not None:
             raise InvalidValueError("a predecessor's model has no state for this optimizer; leave it out")
-        if read_network_basis(self.basis).public and (training.top_k < ONE or training.gossip_steps):
+
+        # With a `public` data set, members distil: they exchange predictions on it, and no weights. `top_k`
+        # is the share of an update's values that is sent, and `fraction` the share of members that trains.
+        if basis.public and (training.top_k < ONE or training.gossip_steps):
             raise InvalidValueError(
                 "members that distil send their predictions whole and do not gossip; leave out top_k and "
                 "gossip_steps"
             )
-        if read_network_basis(self.basis).public and (training.fraction < ONE or training.patience):
+        if basis.public and (training.fraction < ONE or training.patience):
             raise InvalidValueError(
                 "members that distil score by the models that they train in each round, and share no loss; "
                 "leave out fraction and patience"
@@ -335,7 +487,8 @@ class FederationConfig(Document):
                 f"under top_k, so the model would hardly move; set top_k to 1, or name {NETWORK_RULES[0]}"
             )
 
-    def _require_rules_10_for(self, training: Training) -> None:
+    def _require_later_network_settings(self, training: Training) -> None:
+        """Check the settings of a network that came with version 10 of the rules."""
         basis = read_network_basis(self.basis)
         needing = [name for name in training.later_fields if name in ("scoring_loss", "exempt")]
         if basis.classes is not None:
@@ -351,6 +504,7 @@ class FederationConfig(Document):
             raise InvalidValueError("members that distil score by predictions; leave out scoring_loss")
 
     def _require_roster(self) -> None:
+        """Check the scheme `sum`: its roster, the members whose numbers each sum has, and its plan."""
         if self.exchange is not Exchange.SUM:
             raise InvalidValueError(f"only the scheme sum has a roster; leave it out for {self.exchange}")
         if self.predecessor is not None:
@@ -365,21 +519,23 @@ class FederationConfig(Document):
                 f"{len(self.committee)}"
             )
         require_range("the length of the roster", len(self.roster), 1, self.capacity)
-        for stake in self.roster:
-            require_range("a size in the roster", stake.size, 0, MAX_SIZE)
+        for declared in self.roster:
+            require_range("a size in the roster", declared.size, 0, MAX_SIZE)
         if self.min_updates != len(self.summands):
             raise InvalidValueError(
                 f"every sum has the whole roster of {len(self.summands)} members, so min_updates is that "
                 f"number; got {self.min_updates}"
             )
-        if isinstance(plan := self.plan, FixedPlan):
-            plan.require_countable(max(stake.size for stake in self.roster))
+
+        plan = self.plan
+        if isinstance(plan, FixedPlan):
+            plan.require_countable(max(declared.size for declared in self.roster))
         elif isinstance(plan, MessagePlan):
             self._require_open_messages()
         elif plan is not None and self.least_rules < (plan.rules or 0):
             raise InvalidValueError(f"a configuration with a plan of rules {plan.rules} names them too")
         names_sites = isinstance(plan, AnalysisPlan) and plan.rule_set.names_sites
-        if any(stake.is_named for stake in self.roster) and not names_sites:
+        if any(declared.is_named for declared in self.roster) and not names_sites:
             raise InvalidValueError("only a statistics plan of rules 10 or later names its sites")
         if self.least_rules < rules_for(self.basis, self.roster):
             raise InvalidValueError(
@@ -388,6 +544,7 @@ class FederationConfig(Document):
             )
 
     def _require_open_messages(self) -> None:
+        """Check a plan whose rounds record messages between members, and add nothing up."""
         if self.least_rules < RULES_10.version:
             raise InvalidValueError(f"a configuration with a plan of messages names rules {RULES_10.version}")
         if self.privacy is not None:
@@ -396,12 +553,14 @@ class FederationConfig(Document):
             raise InvalidValueError("a plan of messages never starts again; leave out allow_restart")
 
     def _require_descent(self) -> None:
+        """Check a risk model that is fitted by gradient descent on repeated secure sums."""
         if self.exchange is not Exchange.NEWTON or self.rules is None:
             raise InvalidValueError(f"steps of descent are for risk models under rules {RULES_7.version}")
         require_range("the theta_scale of a fit by descent", self.theta_scale, 0, FINEST_SCALE)
         require_range("the depth of a fit by descent", self.depth, 0, DEEPEST)
 
-    def _require_all_in_a_sum(self) -> None:
+    def _require_small_committee(self) -> None:
+        """Check secure aggregation with a committee of two or three, all of whom hold shares."""
         holders = len(self.committee)
         if not self.is_unanimous:
             raise InvalidValueError(
@@ -415,7 +574,8 @@ class FederationConfig(Document):
                 f"{self.min_updates}"
             )
 
-    def _require_holders(self) -> None:
+    def _require_secure_aggregation(self) -> None:
+        """Check that scheme and committee allow secure aggregation, in which validators hold shares."""
         if self.exchange not in (Exchange.INFORMATION, Exchange.NEWTON, Exchange.SUM):
             raise InvalidValueError(
                 f"secure aggregation is for forecasts and risk models, not for {self.exchange}"
@@ -433,7 +593,7 @@ class FederationConfig(Document):
                 f"{len(self.committee)}"
             )
         if len(self.committee) < FEWEST_TOLERANT:
-            self._require_all_in_a_sum()
+            self._require_small_committee()
         if self.min_updates <= 2 * self.faults:
             raise InvalidValueError(
                 f"with a committee of {len(self.committee)}, secure aggregation needs {2 * self.faults + 1} "
@@ -451,8 +611,8 @@ class FederationConfig(Document):
             return RULES_5.version
         if self.exchange is Exchange.NEWTON:
             return RULES_4.version
-        usual = self.aggregation.is_default and self.exchange is EXCHANGE and self.predecessor is None
-        return (RULES_2 if usual else RULES_3).version
+        has_defaults = self.aggregation.is_default and self.exchange is EXCHANGE and self.predecessor is None
+        return (RULES_2 if has_defaults else RULES_3).version
 
     @property
     def has_rounds(self) -> bool:
@@ -490,20 +650,20 @@ class FederationConfig(Document):
 
     @property
     def message_plan(self) -> MessagePlan | None:
-        """The plan, if its rounds anchor messages instead of adding entries up."""
+        """The plan, if its rounds record messages between members instead of adding numbers up."""
         plan = self.plan
         return plan if isinstance(plan, MessagePlan) else None
 
     @property
     def dispensable(self) -> tuple[int, ...]:
-        """The summands without whom a plan that has begun can still be completed."""
+        """The members of the roster without whom a plan that has begun can still be completed."""
         if self.message_plan is not None:
             return tuple(index for index in self.summands if index != PROPOSER)
         return tuple(index for index in self.summands if self.roster[index].allows_restart)
 
     @property
     def has_sums(self) -> bool:
-        """Whether a round certifies the total of entries, in batches, instead of judging single updates."""
+        """Whether a round certifies the total of the members' updates, instead of judging each one."""
         return self.privacy is not None or self.exchange is Exchange.SUM
 
     @property
@@ -517,7 +677,18 @@ class FederationConfig(Document):
         return self.has_descent and rules_of(self).approves_sizes
 
     def most_cases(self, index: int) -> int:
-        """Return the most cases that a member may declare: its agreed size, and `min_cases` at least."""
+        """Return the most cases that a member of a risk federation may declare.
+
+        Parameters
+        ----------
+        index : int
+            The member's index.
+
+        Returns
+        -------
+        int
+            Its entry in `sizes`, but at least the `min_cases` of `privacy`. Without `sizes`, 2^40 - 1.
+        """
         if self.privacy is None or not self.sizes:
             return MAX_SAMPLES
         size = self.sizes[index] if index < len(self.sizes) else 0
@@ -526,26 +697,37 @@ class FederationConfig(Document):
     @property
     def summands(self) -> tuple[int, ...]:
         """The members that are in every sum of the scheme `sum`: those with a size above 0."""
-        return tuple(index for index, stake in enumerate(self.roster) if stake.size)
+        return tuple(index for index, declared in enumerate(self.roster) if declared.size)
 
     def size_of(self, index: int) -> int:
-        """Return a member's size in the roster; 0 if it has none there."""
+        """Return a member's size in the roster.
+
+        Parameters
+        ----------
+        index : int
+            The member's index.
+
+        Returns
+        -------
+        int
+            The most rows that it has declared; 0 if it is not on the roster.
+        """
         return self.roster[index].size if index < len(self.roster) else 0
 
     @property
     def schema(self) -> bytes:
-        """The basis id: keccak-256 of the basis document."""
+        """The keccak-256 of `basis`, by which updates and models name it."""
         return keccak(self.basis)
 
     @property
     def lags(self) -> tuple[int, ...]:
         """The lags of the target, ascending; they are the first columns of the basis."""
-        return _shape_of(self.basis, self.width, self.exchange)[0]
+        return _read_shape(self.basis, self.width, self.exchange)[0]
 
     @property
     def columns(self) -> int:
         """The number of columns of the basis, whatever is exchanged."""
-        return _shape_of(self.basis, self.width, self.exchange)[1]
+        return _read_shape(self.basis, self.width, self.exchange)[1]
 
     @property
     def model_kind(self) -> int:
@@ -567,19 +749,19 @@ class FederationConfig(Document):
 
     @property
     def faults(self) -> int:
-        """f: the number of validators that may be faulty, floor((C - 1) / 3)."""
+        """The number f of validators that may be faulty: floor((C - 1) / 3) of a committee of C."""
         return faults_among(len(self.committee))
 
     @property
     def quorum(self) -> int:
-        """q: the number of validators that must sign, floor(2C / 3) + 1."""
+        """The number of validators that must sign: floor(2C / 3) + 1 of a committee of C."""
         return quorum_among(len(self.committee))
 
     @property
     def is_unanimous(self) -> bool:
         """Whether the committee has two or three members, under rules that know such committees.
 
-        All of them then score, hold shares and sign (docs/protocol.md, "Two or three members").
+        All of them must then score, hold shares and sign.
         """
         return PAIR <= len(self.committee) < FEWEST_TOLERANT and rules_of(self).knows_small_committees
 
@@ -590,7 +772,7 @@ class FederationConfig(Document):
 
     @property
     def conspirators(self) -> int:
-        """The members of a sum against whom its promises hold: f, and one at least."""
+        """How many members may collude without breaking a secure sum's promises: f, and at least one."""
         return max(1, self.faults)
 
     @property
@@ -601,19 +783,29 @@ class FederationConfig(Document):
     def require_successor(
         self, after: FederationConfig, contract: Contract = NEWEST_CONTRACT, *, was_small: bool = False
     ) -> None:
-        """Check that an epoch may replace this configuration by `after`.
+        """Check that a new epoch, an agreed change, may replace this configuration by another.
 
-        The rules stay, but a committee that shrinks to two or three takes those that know it. `was_small`
-        says that an epoch between the two may have done so.
+        The version of the rules stays, but a committee that shrinks to two or three takes one that knows such
+        committees.
 
-        Raises:
-            InvalidValueError: `after` changes a value that the contract or the present model fixes, or
-                introduces another way to weigh updates, which only networks and the first contract allow, or
-                changes the roster otherwise than by sizes of 0, or a network's optimiser or `proximal_mu`,
-                or drops all `sizes`.
+        Parameters
+        ----------
+        after : FederationConfig
+            The proposed configuration.
+        contract : Contract, optional
+            The version of the federation's contract; by default the newest.
+        was_small : bool, default False
+            Whether an epoch between the two may have had such a committee, and so changed the version.
+
+        Raises
+        ------
+        InvalidValueError
+            `after` changes a value that the contract or the present model fixes, a network's optimiser or
+            `proximal_mu`, or the roster otherwise than by sizes of 0. Or it drops all `sizes`. Or it
+            introduces another way to weigh updates, which only networks and the first contract allow.
         """
         takes_new_rules = was_small or (self.rules is None and after.is_unanimous)
-        for name in _FIXED:
+        for name in _FIXED_ACROSS_EPOCHS:
             old, new = getattr(self, name), getattr(after, name)
             if old != new and not (name == "rules" and takes_new_rules):
                 raise InvalidValueError(f"an epoch cannot change {name}; it is {old!r}, proposed is {new!r}")
@@ -622,13 +814,21 @@ class FederationConfig(Document):
             raise InvalidValueError("without any agreed size, no claim of cases would be bounded; keep one")
         if self.training is not None and after.training is not None:
             require_same_method(self.training, after.training)
-        before, now = self.aggregation, after.aggregation
-        is_free = after.training is not None or rules_of(after, contract).lets_epochs_change_weighing
-        if not is_free and (before.rule, before.mixing) != (now.rule, now.mixing):
-            now.require_known()
+
+        current, proposed = self.aggregation, after.aggregation
+        allows_any_rule = after.training is not None or rules_of(after, contract).lets_epochs_change_weighing
+        if not allows_any_rule and (current.rule, current.mixing) != (proposed.rule, proposed.mixing):
+            proposed.require_known()  # only the default rule passes
 
     def genesis_model(self) -> GlobalModel:
-        """Return the model that the first round starts from: the predecessor's, the founder's, or zeros."""
+        """Return the global model from which the first round starts.
+
+        Returns
+        -------
+        GlobalModel
+            The predecessor's model, if there is one. Otherwise empty totals, a network's agreed first
+            weights, or coefficients of zero.
+        """
         if self.predecessor is not None:
             return decode_model(self.predecessor.model)
         if self.exchange is Exchange.SUM:
@@ -639,10 +839,22 @@ class FederationConfig(Document):
         return genesis_model(self.schema, self.width, self.prior, *scales, self.model_kind)
 
     def genesis_reputations(self, founders: int) -> tuple[Reputation, ...]:
-        """Return the first reputations of so many founding members, in registry order.
+        """Return the first reputations of the founding members.
 
-        Raises:
-            InvalidValueError: the predecessor hands over another number of reputations.
+        Parameters
+        ----------
+        founders : int
+            How many they are.
+
+        Returns
+        -------
+        tuple of Reputation
+            By index: those that the predecessor hands over, or else `genesis_reputation` for each.
+
+        Raises
+        ------
+        InvalidValueError
+            The predecessor hands over another number of reputations.
         """
         if self.predecessor is None:
             return (self.genesis_reputation,) * founders
@@ -652,39 +864,73 @@ class FederationConfig(Document):
         return carried
 
     def document(self) -> dict[str, Any]:
-        """Return the JSON object; fields with the values of `_USUAL` are left out."""
-        found = Document.document(self) | {"basis": parse_canonical(self.basis), "prior": str(self.prior)}
+        """Write the configuration as a JSON object.
+
+        Returns
+        -------
+        dict
+            A key for each field, except for those that later releases have added while they have their
+            defaults.
+        """
+        fields: dict[str, Any] = Document.document(self)
+        fields["basis"] = parse_canonical(self.basis)
+        fields["prior"] = str(
+            self.prior
+        )  # it may exceed 2^53, up to which JSON's readers keep integers exact
+        # These versions are written even where they only follow from the other fields.
         if self.predecessor is not None or self.least_rules >= RULES_4.version:
-            found["rules"] = self.least_rules
-        return _without_usual(found, _USUAL)
+            fields["rules"] = self.least_rules
+        return _omit_defaults(fields, _OMITTED_DEFAULTS)
 
     @classmethod
     def from_document(cls, document: object) -> FederationConfig:
-        """Read the JSON object.
+        """Read a configuration from a JSON object.
 
-        Raises:
-            NewerVersionError: it names the rules or the protocol of a later release.
-            InvalidValueError: it is malformed.
+        Parameters
+        ----------
+        document : dict
+            What `document` has returned.
+
+        Returns
+        -------
+        FederationConfig
+            The configuration.
+
+        Raises
+        ------
+        NewerVersionError
+            It names the rules or the protocol of a later release.
+        InvalidValueError
+            It is malformed.
         """
-        named = document if isinstance(document, dict) else {}
-        require_known_protocol(named, "the configuration")
-        of_risk = named.get("exchange") == Exchange.NEWTON
-        needs = (
-            (named.get("exchange") == Exchange.SUM, "the scheme sum", RULES_7),
-            (named.get("exchange") == Exchange.VECTOR, "a network", RULES_6),
-            (named.get("privacy") is not None, "secure aggregation", RULES_5),
-            (of_risk, "Newton steps", RULES_4),
-            (named.get("predecessor") is not None, "a predecessor", RULES_3),
+        fields = document if isinstance(document, dict) else {}
+        require_known_protocol(fields, "the configuration")
+
+        # A version from 7 on is a choice, and becomes the field `rules`. An earlier one follows from the
+        # newest feature in use: the JSON must name exactly that version, and the field stays None.
+        features = (
+            (fields.get("exchange") == Exchange.SUM, "the scheme sum", RULES_7),
+            (fields.get("exchange") == Exchange.VECTOR, "a network", RULES_6),
+            (fields.get("privacy") is not None, "secure aggregation", RULES_5),
+            (fields.get("exchange") == Exchange.NEWTON, "Newton steps", RULES_4),
+            (fields.get("predecessor") is not None, "a predecessor", RULES_3),
         )
-        is_chosen = named.get("rules") in range(RULES_7.version, RULES.version + 1)
-        for _, what, rules in [need for need in needs if need[0] and not is_chosen][:1]:
-            if named.get("rules") != rules.version:
+        features_in_use = [(feature, rules) for is_used, feature, rules in features if is_used]
+        is_chosen = fields.get("rules") in range(RULES_7.version, RULES.version + 1)
+        if features_in_use and not is_chosen:
+            feature, rules = features_in_use[0]
+            if fields.get("rules") != rules.version:
                 allowed = " or ".join(map(str, sorted({rules.version, RULES_7.version})))
-                raise InvalidValueError(f"a configuration with {what} names rules {allowed}")
-            document = {name: value for name, value in named.items() if name != "rules"}
-        readers: Readers = {"basis": canonical_json, "prior": _read_prior}
-        left_out = {name: () if value == [] else value for name, value in _left_out(document, _USUAL).items()}
-        return cls.completed(document, readers, **left_out)
+                raise InvalidValueError(f"a configuration with {feature} names rules {allowed}")
+            document = {name: value for name, value in fields.items() if name != "rules"}
+
+        readers: Readers = {
+            "basis": canonical_json,
+            "prior": _read_prior,
+        }  # the others are read by their types
+        defaults = _restore_defaults(document, _OMITTED_DEFAULTS)
+        absent_fields = {name: () if value == [] else value for name, value in defaults.items()}
+        return cls.completed(document, readers, **absent_fields)
 
 
 @lru_cache(maxsize=16)
@@ -698,18 +944,26 @@ def plan_in(basis: bytes) -> FixedPlan | AnalysisPlan | MessagePlan:
 
 
 def rules_for(basis: bytes, roster: Sequence[DeclaredSize] = ()) -> int:
-    """Return the first version of the rules that has a plan of the scheme `sum`; raises as `plan_in`."""
+    """Return the first version of the rules that allows this plan of sums and this roster.
+
+    Raises:
+        InvalidValueError: `basis` is no plan.
+    """
     plan = plan_in(basis)
     if isinstance(plan, MessagePlan):
         return RULES_10.version
     if isinstance(plan, AnalysisPlan) and plan.rules is not None:
         return plan.rules
-    is_released = isinstance(plan, FixedPlan) or (
+
+    # Version 7 has lower limits, and its analyses first test for small cells by noisy *flags*.
+    plan_fits_7 = isinstance(plan, FixedPlan) or (
         plan.has_flags
-        and all(len(one.levels) <= MAX_LEVELS_7 for one in plan.variables)
-        and all(len(one.terms) <= MAX_TERMS_7 for one in plan.regressions)
+        and all(len(variable.levels) <= MAX_LEVELS_7 for variable in plan.variables)
+        and all(len(regression.terms) <= MAX_TERMS_7 for regression in plan.regressions)
     )
-    return (RULES_7 if is_released and all(one.size <= MAX_SIZE_7 for one in roster) else RULES_8).version
+    if plan_fits_7 and all(declared.size <= MAX_SIZE_7 for declared in roster):
+        return RULES_7.version
+    return RULES_8.version
 
 
 def require_known_protocol(document: Mapping[str, Any], source: object) -> None:
@@ -717,22 +971,25 @@ def require_known_protocol(document: Mapping[str, Any], source: object) -> None:
     rules, protocol = document.get("rules"), document.get("protocol")
     if type(rules) is int:
         RULES.require(rules, source)
-    later = re.fullmatch("LFR-([1-9][0-9]{0,8})", protocol) if isinstance(protocol, str) else None
-    if later:
-        Format("protocol", int(PROTOCOL.removeprefix("LFR-"))).require(int(later[1]), source)
+    protocol_number = re.fullmatch("LFR-([1-9][0-9]{0,8})", protocol) if isinstance(protocol, str) else None
+    if protocol_number:
+        Format("protocol", int(PROTOCOL.removeprefix("LFR-"))).require(int(protocol_number[1]), source)
 
 
-def _without_usual(document: Mapping[str, Any], usual: Mapping[str, Any]) -> dict[str, Any]:
-    return {name: value for name, value in document.items() if name not in usual or value != usual[name]}
+def _omit_defaults(document: Mapping[str, Any], defaults: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a JSON object without the keys that have their value in `defaults`."""
+    return {
+        name: value for name, value in document.items() if name not in defaults or value != defaults[name]
+    }
 
 
-def _left_out(document: object, usual: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the `usual` values of the fields that a document lacks; InvalidValueError: it names one."""
-    named = document if isinstance(document, dict) else {}
-    for name, value in usual.items():
-        if name in named and named[name] == value:
+def _restore_defaults(document: object, defaults: Mapping[str, Any]) -> dict[str, Any]:
+    """Return those `defaults` that a JSON object leaves out; InvalidValueError: it writes one out."""
+    fields = document if isinstance(document, dict) else {}
+    for name, value in defaults.items():
+        if name in fields and fields[name] == value:
             raise InvalidValueError(f"a configuration has one spelling: leave out {name} if it is {value}")
-    return {name: value for name, value in usual.items() if name not in named}
+    return {name: value for name, value in defaults.items() if name not in fields}
 
 
 def _read_prior(text: object) -> int:
@@ -742,23 +999,29 @@ def _read_prior(text: object) -> int:
 
 
 @lru_cache(maxsize=64)
-def _shape_of(basis: bytes, width: int, exchange: Exchange) -> tuple[tuple[int, ...], int]:
-    """Return the lags and the number of columns; only an autoregression has lags."""
+def _read_shape(basis: bytes, width: int, exchange: Exchange) -> tuple[tuple[int, ...], int]:
+    """Return a basis's lags, which only an autoregression has, and its number of columns.
+
+    Raises:
+        InvalidValueError: the basis is malformed, or does not have this `width`.
+    """
     return _SHAPES[exchange](basis, width)
 
 
-def _same_width(columns: int, width: int) -> int:
+def _require_width(columns: int, width: int) -> int:
     if columns != width:
         raise InvalidValueError(f"the basis has {columns} columns, the width says {width}")
     return width
 
 
-def _plan_columns(basis: bytes, width: int) -> int:
+def _count_plan_columns(basis: bytes, width: int) -> int:
+    """Return the width of the scheme `sum`, which is a constant, after a check of the plan."""
     plan_in(basis)
     return require_range("the width of the scheme sum", width, TOTALS_WIDTH, TOTALS_WIDTH)
 
 
-def _probe_columns(probe: bytes, width: int) -> int:
+def _count_probe_columns(probe: bytes, width: int) -> int:
+    """Return the number of columns of a *probe*: the agreed inputs of the retired scheme `predictions`."""
     document = parse_canonical(probe)
     rows, burn = document.get("rows"), document.get("burn")
     if not isinstance(rows, list) or not all(isinstance(row, list) for row in rows):
@@ -773,7 +1036,8 @@ def _probe_columns(probe: bytes, width: int) -> int:
     return columns.pop()
 
 
-def _lags_of(basis: bytes, width: int) -> tuple[int, ...]:
+def _read_lags(basis: bytes, width: int) -> tuple[int, ...]:
+    """Return the lags of a forecast's target, after a check that they ascend."""
     target = parse_canonical(basis).get("target")
     lags = target.get("lags") if isinstance(target, dict) else None
     if not isinstance(lags, list) or len(lags) > width:
@@ -785,11 +1049,11 @@ def _lags_of(basis: bytes, width: int) -> tuple[int, ...]:
 
 
 _SHAPES: Mapping[Exchange, Callable[[bytes, int], tuple[tuple[int, ...], int]]] = {
-    Exchange.INFORMATION: lambda basis, width: (_lags_of(basis, width), width),
-    Exchange.PREDICTIONS: lambda basis, width: ((), _probe_columns(basis, width)),
-    Exchange.NEWTON: lambda basis, width: ((), _same_width(read_risk_basis(basis).width, width)),
-    Exchange.VECTOR: lambda basis, width: ((), _same_width(read_network_basis(basis).size, width)),
-    Exchange.SUM: lambda basis, width: ((), _plan_columns(basis, width)),
+    Exchange.INFORMATION: lambda basis, width: (_read_lags(basis, width), width),
+    Exchange.PREDICTIONS: lambda basis, width: ((), _count_probe_columns(basis, width)),
+    Exchange.NEWTON: lambda basis, width: ((), _require_width(read_risk_basis(basis).width, width)),
+    Exchange.VECTOR: lambda basis, width: ((), _require_width(read_network_basis(basis).size, width)),
+    Exchange.SUM: lambda basis, width: ((), _count_plan_columns(basis, width)),
 }
 _MODEL_KINDS: Mapping[Exchange, int] = {
     Exchange.INFORMATION: INFORMATION,
@@ -798,12 +1062,12 @@ _MODEL_KINDS: Mapping[Exchange, int] = {
     Exchange.VECTOR: VECTOR,
     Exchange.SUM: TOTALS,
 }
-_USUAL: Mapping[str, Any] = {"min_series": 1, "roster": [], "sizes": []} | dict.fromkeys(
+_OMITTED_DEFAULTS: Mapping[str, Any] = {"min_series": 1, "roster": [], "sizes": []} | dict.fromkeys(
     ("anchors", "predecessor", "privacy", "training", "rules", "task", "charter")
 )
-"""Fields that a document has only if their value is another one."""
-_USUAL_GATES: Mapping[str, Any] = {"misfit_limit": 0, "step_memory": 0, "stated_cases": 0}
-_FIXED = (
+"""The fields that a configuration's JSON leaves out while they have these values."""
+_OMITTED_GATE_DEFAULTS: Mapping[str, Any] = {"misfit_limit": 0, "step_memory": 0, "stated_cases": 0}
+_FIXED_ACROSS_EPOCHS = (
     "name",
     "basis",
     "width",
@@ -820,3 +1084,4 @@ _FIXED = (
     "task",
     "charter",
 )
+"""The fields that no epoch may change."""

@@ -1,5 +1,8 @@
 """Writes values as objects of canonical JSON, and reads them again, by the names and types of their fields.
 
+Whatever members sign or hash must have exactly one spelling. A dataclass gets that by deriving from `Record`:
+`document` writes it, `from_document` reads it, and its constructor checks it.
+
 Rules:
 - bytes are `0x` hex, an enum is its value, a tuple a list, and a federation two keys: `chain_id`, `contract`;
 - an object has exactly the keys of its class;
@@ -46,11 +49,11 @@ class Record:
 
     def document(self) -> Any:
         """Return the JSON object."""
-        found = dict[str, Any](self.CONSTANTS)
+        json_object = dict[str, Any](self.CONSTANTS)
         for name in field_names(type(self)):
             value = plain(getattr(self, name))
-            found |= value if name == "federation" else {name: value}
-        return found
+            json_object |= value if name == "federation" else {name: value}
+        return json_object
 
     @classmethod
     def from_document(cls, document: object) -> Self:
@@ -59,23 +62,31 @@ class Record:
 
     @classmethod
     def completed(cls, document: object, readers: Readers = _NONE, **known: Any) -> Self:
-        """Return the value of a JSON object that lacks the `known` fields; raises as `from_document`.
+        """Return the record of a JSON object, completed by the `known` fields, which the object must lack.
 
-        `readers` has functions for fields that are written in a way of their own.
+        Args:
+            document: the JSON object. It has a key for every other field, and for each of the CONSTANTS.
+            readers: by name, the functions that read fields which are not simply written by their types.
+            known: the values of the fields that the object does not hold.
+
+        Raises:
+            InvalidValueError: the object is malformed.
         """
         record_type: type = cls
         kinds = {name: kind for name, kind in _kinds_of(record_type).items() if name not in known}
         federation = kinds.pop("federation", None)
-        place = () if federation is None else field_names(federation)
-        record = fields(in_words(cls), document, (*cls.CONSTANTS, *place, *kinds))
-        for key, only in cls.CONSTANTS.items():
-            if record[key] != only:
-                raise InvalidValueError(f"{in_words(cls)}: {key} {record[key]!r}, this program only {only!r}")
+        federation_keys = () if federation is None else field_names(federation)
+        record = fields(in_words(cls), document, (*cls.CONSTANTS, *federation_keys, *kinds))
+        for key, constant in cls.CONSTANTS.items():
+            if record[key] != constant:
+                raise InvalidValueError(
+                    f"{in_words(cls)}: {key} {record[key]!r}, this program only {constant!r}"
+                )
         if federation is not None:
-            known["federation"] = federation.from_document({key: record[key] for key in place})
+            known["federation"] = federation.from_document({key: record[key] for key in federation_keys})
         for name, kind in kinds.items():
-            given = record[name]
-            known[name] = readers[name](given) if name in readers else read_value(name, kind, given)
+            written = record[name]
+            known[name] = readers[name](written) if name in readers else read_value(name, kind, written)
         return cls(**known)
 
 
@@ -100,16 +111,22 @@ class Sparse(Record):
     @classmethod
     def completed(cls, document: object, readers: Readers = _NONE, **known: Any) -> Self:
         """Return the value of a JSON object; a default that is written out makes it malformed."""
-        given = document if isinstance(document, dict) else {}
+        written = document if isinstance(document, dict) else {}
         optional = cls._optional().items()
-        absent = {name: one for name, one in optional if name not in given or given[name] == plain(one)}
+        absent = {
+            name: default
+            for name, default in optional
+            if name not in written or written[name] == plain(default)
+        }
         return super().completed(document, readers, **absent | known)
 
     @classmethod
     def _optional(cls) -> dict[str, Any]:
         record: Any = cls
-        found = (one for one in dataclasses.fields(record) if one.default is not dataclasses.MISSING)
-        return {one.name: one.default for one in found if one.name not in cls.ALWAYS}
+        with_default = (
+            field for field in dataclasses.fields(record) if field.default is not dataclasses.MISSING
+        )
+        return {field.name: field.default for field in with_default if field.name not in cls.ALWAYS}
 
 
 class Document(Record):
@@ -153,7 +170,10 @@ def without_unset(document: Mapping[str, Any], optional: Collection[str]) -> dic
 
 
 def unset(document: object, optional: Collection[str]) -> dict[str, Any]:
-    """Return None for each of the `optional` fields that a JSON object has no value for."""
+    """Return None for each of the `optional` fields that a JSON object has no value for.
+
+    The result is for `Record.completed`, and undoes `without_unset`.
+    """
     return {key: None for key in optional if not isinstance(document, dict) or document.get(key) is None}
 
 

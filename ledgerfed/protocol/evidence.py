@@ -10,7 +10,8 @@ The *transcript* is the contract's running hash over all its state changes, the 
 has the transcript before the seal and the transitions after it, which tie it to the chain. Its own hash is
 part of the certified outcome, so the committee's signatures cover every byte.
 
-This file checks only the form; `consensus.authenticate` checks signatures and roots.
+This file checks only the form; `consensus.authenticate` checks signatures and roots. A `Record` is a
+dataclass that checks its fields' types and is written as a JSON object; a `Document` also has a hash.
 """
 
 from __future__ import annotations
@@ -59,7 +60,7 @@ class SignedLeaf(Record):
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
-        _require_statement("a leaf", self.leaf)
+        _require_not_empty("a leaf", self.leaf)
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +80,7 @@ class SignedScoreCommitment(Record):
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
-        _require_statement("a score commitment", self.commitment)
+        _require_not_empty("a score commitment", self.commitment)
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +117,7 @@ class RoundEvidence(Document):
             _require_ascending(name, [item.index for item in getattr(self, name)])
         for item in self.forced:
             _require_index(item.index)
-            _require_statement("a forced leaf", item.leaf)
+            _require_not_empty("a forced leaf", item.leaf)
         if len({item.index for item in self.forced}) != len(self.forced):
             raise InvalidValueError(f"a node forced twice in round {self.round}")
 
@@ -132,17 +133,19 @@ class RoundEvidence(Document):
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object, in which openings and reveals do not repeat the round."""
-        fields: dict[str, Any] = Document.document(self) | {"history": to_hex(tail_of(self.history))}
+        packed_history = tail_of(self.history)  # the transitions as bytes, one after the other
+        fields: dict[str, Any] = Document.document(self) | {"history": to_hex(packed_history)}
         for item in (*fields["openings"], *fields["reveals"]):
             del item["round"]
-        return without_unset(fields, ("opened",))
+        return without_unset(fields, ("opened",))  # the key is left out if its value is None
 
     @classmethod
     def from_document(cls, document: object) -> RoundEvidence:
         """Read the JSON object; InvalidValueError: it is malformed."""
         number = document.get("round") if isinstance(document, dict) else None
 
-        # The JSON of an opening or a reveal lacks the round, so it gets that of the evidence.
+        # `completed` builds a record from its JSON, and takes the fields that the JSON lacks as keywords. An
+        # opening or a reveal lacks the round, so it gets that of the evidence.
         def read_with_round(kind: type[Opening | ScoreVector], items: object) -> tuple[Any, ...]:
             return tuple(kind.completed(item, round=number) for item in rows(f"{kind.__name__}s", items))
 
@@ -151,7 +154,8 @@ class RoundEvidence(Document):
             "reveals": partial(read_with_round, ScoreVector),
             "history": _read_history,
         }
-        return cls.completed(document, readers, **unset(document, ("opened",)))
+        absent_fields = unset(document, ("opened",))  # {"opened": None} if the JSON has no sum
+        return cls.completed(document, readers, **absent_fields)
 
 
 def _read_history(text: object) -> tuple[Transition, ...]:
@@ -162,10 +166,11 @@ def _read_history(text: object) -> tuple[Transition, ...]:
 
 
 def _require_index(index: int) -> None:
+    """Refuse an index beyond the 2^20 positions of the deepest Merkle tree."""
     require_range("a registry index", index, 0, (1 << 20) - 1)
 
 
-def _require_statement(name: str, value: bytes) -> None:
+def _require_not_empty(name: str, value: bytes) -> None:
     """Refuse EMPTY as a commitment: a Merkle tree has it where a member has sent nothing."""
     if value == EMPTY:
         raise InvalidValueError(f"{name} is EMPTY, which stands for absence; leave the index out instead")

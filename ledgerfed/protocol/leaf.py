@@ -25,6 +25,8 @@ MAX_SAMPLES = (1 << 40) - 1
 class Opening(Record):
     """The preimage of a leaf, without chain and contract, which are the same for the whole federation.
 
+    As a `Record`, it checks its fields' types and limits, and is written as a JSON object.
+
     Attributes:
         round: the round for which the update was made.
         index: the member's place in the contract's registry.
@@ -46,8 +48,8 @@ class Opening(Record):
     def leaf(self, federation: Federation) -> bytes:
         """Return the 32-byte leaf of this opening in a federation, which gives the chain and the contract.
 
-        The prefix keeps it apart from the protocol's other hashes, such as an inner node of the Merkle tree
-        (threat N17). A `word` is a number in 32 bytes.
+        The prefix keeps it apart from the protocol's other hashes, such as an inner node of the Merkle tree.
+        A `word` is a number in 32 bytes, and the federation's `words` are its chain id and contract address.
         """
         return keccak(
             b"\x00LF1C"

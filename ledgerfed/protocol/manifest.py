@@ -7,6 +7,10 @@ chain records only hashes: the manifest's, the model's and the root of the reput
 
 A member is named by its *index* in the contract's registry. Scores, weights and factors are Q16 integers, in
 which ONE, 65536, stands for 1.
+
+A `Record` is a dataclass that is written as a JSON object with a key for each field. Its constructor checks
+each field against its type, and against the limits in `Annotated[int, lowest, highest]`. A `Document` is a
+record that also has canonical bytes and their hash.
 """
 
 from __future__ import annotations
@@ -148,7 +152,8 @@ class Verdict(Record):
     @classmethod
     def from_document(cls, document: object) -> Verdict:
         """Read the JSON object; InvalidValueError: it is malformed."""
-        return cls.completed(document, {"measures": _read_measures})
+        # `completed` builds a record from its JSON: each field by its type, but these by their own `readers`.
+        return cls.completed(document, readers={"measures": _read_measures})
 
     @property
     def admitted(self) -> bool:
@@ -170,6 +175,7 @@ class Verdict(Record):
 
 
 def _read_measures(measures: object) -> tuple[tuple[str, int], ...]:
+    """Return a JSON object of measures as pairs of name and value, sorted by name."""
     if not isinstance(measures, dict):
         raise InvalidValueError(f"measures must be an object, got {measures!r}")
     return tuple(sorted(measures.items()))
@@ -285,6 +291,7 @@ class Outcome:
 
     def manifest(self) -> Manifest:
         """Return the manifest of this outcome."""
+        # These include `reputation_root`, a property here and a field there.
         shared_fields = {name: getattr(self, name) for name in field_names(Manifest) if name != "model"}
         return Manifest(**shared_fields, model=self.model.hash())
 
@@ -298,7 +305,7 @@ class Manifest(Document):
         reputation_root: the Merkle root over each member's reputation and scores.
     """
 
-    CONSTANTS: ClassVar = {"protocol": PROTOCOL}
+    CONSTANTS: ClassVar = {"protocol": PROTOCOL}  # a further key of the JSON, with its only allowed value
     federation: Federation
     round: RoundNumber
     base_model: Hash
@@ -328,13 +335,18 @@ class Manifest(Document):
     @classmethod
     def from_document(cls, document: object) -> Manifest:
         """Read the JSON object; InvalidValueError: it is malformed."""
-        return cls.completed(document, **unset(document, _OPTIONAL))
+        # `completed` builds a record from its JSON, and requires a key for each field that is not passed to
+        # it. So pass None for the optional fields that the JSON lacks: `unset` returns such as {"fit": None}.
+        absent_fields = unset(document, _OPTIONAL)
+        return cls.completed(document, **absent_fields)
 
 
 def certified_transcript(outcome: Outcome, scored_at: bytes) -> bytes:
     """Return the contract's transcript, its running hash over all state changes, once it has this outcome.
 
-    `scored_at` is the transcript before: after the root of the score commitments, and any later dispute.
+    `scored_at` is the transcript before: after the validators' commitments to their scores were recorded, and
+    after any later proof of a fault.
     """
-    manifest = outcome.manifest().hash()
-    return Certify(outcome.round, manifest, outcome.model.hash(), outcome.reputation_root).after(scored_at)
+    manifest_hash = outcome.manifest().hash()
+    state_change = Certify(outcome.round, manifest_hash, outcome.model.hash(), outcome.reputation_root)
+    return state_change.after(scored_at)

@@ -1,8 +1,14 @@
-"""Positional Merkle tree of fixed depth: leaf index = registry index, absence is provable.
+"""A Merkle tree of fixed depth, in which each member has its own position, so that absence is provable.
 
-After RFC 6962, section 2.1 (domain separation 0x00 / 0x01 against second preimages), with two changes: the
-depth is fixed, so an index cannot be aliased, and an absent leaf is EMPTY, so an exclusion proof is an
-inclusion proof of EMPTY. A leaf hash carries its own 0x00 prefix where it is made (`leaf`, `reputation`).
+The chain records only a root for a round's commitments to updates, for those to scores, and for the
+reputations. A member's leaf stands at its index in the contract's registry. With the leaf's siblings, a
+*proof*, anybody can show what a root holds for that member.
+
+Source: RFC 6962, section 2.1, with keccak-256. The rules:
+1. An inner node hashes the prefix 0x01 and its children. The caller hashes a leaf with another prefix, so
+   that nobody can pass an inner node off as a leaf.
+2. Unlike in the RFC, the depth is fixed, and a position must fit it. So no proof serves two positions.
+3. A position without a leaf holds EMPTY, 32 zero bytes. A proof of EMPTY shows that a member is absent.
 """
 
 from __future__ import annotations
@@ -14,16 +20,21 @@ from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.protocol.hashing import EMPTY, keccak, require_hash, require_range
 
 MAX_DEPTH = 20
+"""A member's index is below 2^20."""
 
 
 def inner_hash(left: bytes, right: bytes) -> bytes:
-    """Return the hash of an inner node."""
+    """Return the hash of an inner node (rule 1)."""
     return keccak(b"\x01" + left + right)
 
 
 @dataclass(frozen=True, slots=True)
 class PositionalTree:
-    """All levels of a tree with 2^depth positions; `levels[0]` are the leaves, `levels[-1]` is the root."""
+    """A tree with 2^depth positions.
+
+    Attributes:
+        levels: the hashes of each level. `levels[0]` are the leaves, and `levels[-1]` holds only the root.
+    """
 
     levels: tuple[tuple[bytes, ...], ...]
 
@@ -44,7 +55,8 @@ class PositionalTree:
             InvalidValueError: the index is outside the tree.
         """
         require_range("the position in the Merkle tree", index, 0, len(self.levels[0]) - 1)
-        return tuple(self.levels[k][(index >> k) ^ 1] for k in range(self.depth))
+        # `index >> level` is the position of the leaf's ancestor, and its sibling differs in the lowest bit.
+        return tuple(self.levels[level][(index >> level) ^ 1] for level in range(self.depth))
 
 
 def build_tree(leaves: Mapping[int, bytes], depth: int) -> PositionalTree:
@@ -64,7 +76,7 @@ def build_tree(leaves: Mapping[int, bytes], depth: int) -> PositionalTree:
     while len(levels[-1]) > 1:
         below = levels[-1]
         pairs = list(zip(below[::2], below[1::2], strict=True))
-        above = {pair: inner_hash(*pair) for pair in set(pairs)}  # most of a tree is empty
+        above = {pair: inner_hash(*pair) for pair in set(pairs)}  # most pairs are empty, and alike
         levels.append(tuple(above[pair] for pair in pairs))
     return PositionalTree(tuple(levels))
 
@@ -73,13 +85,14 @@ def root_from_proof(leaf: bytes, index: int, proof: Sequence[bytes]) -> bytes:
     """Return the root that `proof` leads to from `leaf` (or EMPTY) at position `index`.
 
     Raises:
-        InvalidValueError: the index has bits beyond the proof (an alias), or a sibling is not 32 bytes.
+        InvalidValueError: the index does not fit the proof's depth (rule 2), or a sibling is not 32 bytes.
     """
     require_range("the position in the Merkle tree", index, 0, (1 << len(proof)) - 1)
     node = require_hash("the leaf", leaf)
     for level, sibling in enumerate(proof):
         require_hash(f"sibling {level}", sibling)
-        node = inner_hash(sibling, node) if (index >> level) & 1 else inner_hash(node, sibling)
+        is_right_child = (index >> level) & 1
+        node = inner_hash(sibling, node) if is_right_child else inner_hash(node, sibling)
     return node
 
 
@@ -91,6 +104,6 @@ def verify_inclusion(root: bytes, leaf: bytes, index: int, proof: Sequence[bytes
     """
     if len(proof) != depth:
         raise VerificationError(f"the proof has {len(proof)} siblings, the tree has depth {depth}")
-    found = root_from_proof(leaf, index, proof)
-    if found != root:
-        raise VerificationError(f"position {index}: the proof leads to {found.hex()}, not to {root.hex()}")
+    reached = root_from_proof(leaf, index, proof)
+    if reached != root:
+        raise VerificationError(f"position {index}: the proof leads to {reached.hex()}, not to {root.hex()}")

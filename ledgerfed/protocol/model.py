@@ -1,4 +1,14 @@
-"""The global model: coefficients on the shared basis and their precision, in integers."""
+"""The global model that a round certifies, and its canonical bytes, whose hash the chain records.
+
+A model has one of four *kinds*, by what the federation learns:
+- INFORMATION, for forecasts and risks: the coefficients of a linear model, and their precision matrix;
+- PREDICTIONS, retired: predictions on agreed inputs, with one precision for all;
+- VECTOR, for neural networks: the hashes of the parts, *shards*, that hold the weights;
+- TOTALS, for statistics: a JSON document with what the sums have given so far.
+
+Numbers are fixed-point integers, so that every validator gets the same bytes. The bytes begin with four that
+name their layout, the *magic*. The *genesis* model is the one before the first round.
+"""
 
 from __future__ import annotations
 
@@ -16,26 +26,35 @@ from ledgerfed.protocol.predictions import PREDICTIONS
 from ledgerfed.protocol.vector import VECTOR, require_shards, split_hashes
 
 TOTALS: Final = 4
+"""The number of the kind TOTALS; the other kinds are numbered beside their updates."""
 TOTALS_WIDTH: Final = 2
 """The width of every model of totals: the least that a configuration allows. Nothing else reads it."""
 _HEADER = struct.Struct("<4sBBH32sIBBH")
+"""Magic, kind, 0, width, schema, contributors, the scales of coefficients and of precision, and 0."""
 _MAGIC = b"LFM1"
 _VECTOR_HEADER = struct.Struct("<4s32sII")
+"""Magic, schema, contributors and size."""
 _VECTOR_MAGIC = b"LFN1"
 _TOTALS_HEADER = struct.Struct("<4s32sI")
+"""Magic, schema and contributors."""
 _TOTALS_MAGIC = b"LFT1"
 _NO_VALUES = FixedVector((), 0)
 
 
 @dataclass(frozen=True, slots=True)
 class GlobalModel:
-    """The shared model after a certified round.
+    """The shared model after a certified round. The fields that its `kind` does not use are empty.
 
-    `theta` has d components, `precision` the d(d+1)/2 of the upper triangle of Λ by rows; both are int64 on
-    their own binary grid. `contributors` is the number of updates with weight (0 for the genesis model).
-    A model of `kind` PREDICTIONS has d predictions on a probe instead, with one precision for all of them.
-    One of `kind` VECTOR has neither: its `size` values are in `shards`, which it names by their hashes.
-    One of `kind` TOTALS has only a `document` (`protocol.totals`).
+    Attributes:
+        schema: the hash of what the members have agreed on: the columns, the network or the plan.
+        contributors: the number of updates with weight; 0 for the genesis model.
+        theta: the d coefficients, or the d predictions.
+        precision: the d(d+1)/2 entries of the precision matrix's upper triangle, by rows. Predictions have
+            only one.
+        kind: INFORMATION, PREDICTIONS, VECTOR or TOTALS.
+        size: the number of a network's values.
+        shards: the hashes of a network's shards.
+        document: the canonical JSON of the totals.
     """
 
     schema: bytes
@@ -64,7 +83,7 @@ class GlobalModel:
             raise InvalidValueError("a model has coefficients or shards, not both")
         d = require_range("the width of a model", len(self.theta.values), 1, MAX_WIDTH)
         require_range("the kind of a model", self.kind, INFORMATION, PREDICTIONS)
-        needed = _precision_values(self.kind, d)
+        needed = _count_precision_values(self.kind, d)
         if len(self.precision.values) != needed:
             raise InvalidValueError(
                 f"a model of width {d} needs {needed} values of precision, got {len(self.precision.values)}"
@@ -72,7 +91,7 @@ class GlobalModel:
 
     @property
     def width(self) -> int:
-        """The width d of the basis."""
+        """The number of its coefficients, predictions or network values; a constant for totals."""
         return TOTALS_WIDTH if self.kind == TOTALS else self.size or len(self.theta.values)
 
     def hash(self) -> bytes:
@@ -89,7 +108,7 @@ def genesis_model(
     schema: bytes, width: int, prior: int, theta_scale: int, precision_scale: int, kind: int = INFORMATION
 ) -> GlobalModel:
     """Return the first model: θ = 0 with precision prior * I (prior at the precision scale)."""
-    values = [0] * _precision_values(kind, width)
+    values = [0] * _count_precision_values(kind, width)
     for i in range(width if kind == INFORMATION else 1):
         values[row_start(i, width)] = prior
     zero = FixedVector((0,) * width, theta_scale)
@@ -106,7 +125,7 @@ def document_model(schema: bytes, contributors: int, document: bytes) -> GlobalM
     return GlobalModel(schema, contributors, _NO_VALUES, _NO_VALUES, TOTALS, document=document)
 
 
-def _precision_values(kind: int, d: int) -> int:
+def _count_precision_values(kind: int, d: int) -> int:
     return d * (d + 1) // 2 if kind == INFORMATION else 1
 
 
@@ -142,7 +161,9 @@ def decode_model(data: bytes) -> GlobalModel:
         return document_model(schema, contributors, document)
     if len(data) < _HEADER.size:
         raise InvalidValueError(f"a model has at least {_HEADER.size} bytes, got {len(data)}")
-    magic, kind, zero, d, schema, contributors, t_scale, p_scale, zeros = _HEADER.unpack_from(data)
+    magic, kind, zero, d, schema, contributors, theta_scale, precision_scale, zeros = _HEADER.unpack_from(
+        data
+    )
     if magic != _MAGIC or kind not in (INFORMATION, PREDICTIONS):
         raise InvalidValueError(
             f"a model begins with {_MAGIC!r} and kind {INFORMATION} or {PREDICTIONS}, "
@@ -150,16 +171,18 @@ def decode_model(data: bytes) -> GlobalModel:
         )
     if zero or zeros:
         raise InvalidValueError(f"the reserved bytes of a model are zero, got {zero} and {zeros}")
-    split = _HEADER.size + 8 * d
-    size = split + 8 * _precision_values(kind, d)
+    theta_end = _HEADER.size + 8 * d
+    size = theta_end + 8 * _count_precision_values(kind, d)
     if len(data) != size:
         raise InvalidValueError(f"a model of width {d} has {size} bytes, got {len(data)}")
-    theta = FixedVector.from_bytes(data[_HEADER.size : split], t_scale)
-    return GlobalModel(schema, contributors, theta, FixedVector.from_bytes(data[split:], p_scale), kind)
+    theta = FixedVector.from_bytes(data[_HEADER.size : theta_end], theta_scale)
+    return GlobalModel(
+        schema, contributors, theta, FixedVector.from_bytes(data[theta_end:], precision_scale), kind
+    )
 
 
 def adopt_model(data: bytes, certified: bytes) -> GlobalModel:
-    """Decode the certified global model; VerificationError: it is another one."""
+    """Return the model in `data`; VerificationError: its hash is not the one that was `certified`."""
     model = decode_model(data)
     if model.hash() != certified:
         raise VerificationError(

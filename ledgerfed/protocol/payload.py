@@ -1,11 +1,18 @@
-"""An update, and its canonical bytes, the payload (docs/protocol/information.md).
+"""A forecast's update, and the canonical bytes in which it travels and is hashed: its *payload*.
+
+A member regresses its series on d agreed columns, and sends the sufficient statistics in square-root
+information form: an upper triangular R and a vector z with R'R = X'X / s2 and R'z = X'y / s2, where s2 is its
+noise variance. So R'R is the precision of its coefficients theta, and they solve R theta = z.
 
 Rules:
-- integers only; a decoder accepts exactly the bytes that the encoder writes (threats N7, N11);
-- values in the opening (schema, base model, sample count) are not repeated, so a payload is decoded together
-  with its opening (docs/protocol/information.md);
-- row i of R and z_i share one power of two: value = mantissa * 2^-exponents[i];
-- the diagonal of R is positive, so R is the Cholesky factor of a positive definite matrix.
+- all numbers are integers, and the decoder accepts exactly the bytes that the encoder writes. So an update
+  has one hash, and cannot hold a NaN or an infinity;
+- row i of R and z_i are short *mantissas* that share one power of two: value = mantissa * 2^-exponents[i];
+- the diagonal of R is positive, so R is the Cholesky factor of a positive definite matrix;
+- a member reveals the payload together with its *opening*, the preimage of its commitment. The payload does
+  not repeat what that holds: the schema, the base model and the number of samples.
+
+The payload is a header, and then bit fields: the exponents, R by rows, z, and zeros up to a whole byte.
 """
 
 from __future__ import annotations
@@ -26,29 +33,45 @@ from ledgerfed.protocol.hashing import keccak, require_hash, require_range, requ
 from ledgerfed.protocol.leaf import MAX_SAMPLES, Opening
 
 INFORMATION = 1
-"""The kind of these updates, and of the models that are made of them."""
+"""The number by which headers name the kind of these updates, and of the models that are made of them."""
 MAX_WIDTH = 1024
+"""The most columns of a regression."""
 EXPONENT_MIN, EXPONENT_MAX = -24, 40
+"""The range of a row's exponent; its 65 values take _EXPONENT_BITS."""
 BITS_MIN, BITS_MAX = 12, 16
+"""The range of the bits of a mantissa of R."""
 Z_BITS = 16
+"""The bits of a mantissa of z."""
 S2_SCALE = 32
+"""The fractional bits of the noise variance."""
 RESIDUAL_SCALE = 16
+"""The fractional bits of the residual."""
 FAMILY_BYTES = 4
 _HEADER = struct.Struct("<4sBBBH4sII")
+"""MAGIC, kind, flags, the bits of a mantissa of R, d, the family's tag, s2 and the residual."""
 MAGIC = b"LFU2"
 DRIFT_FLAG = 1
+"""The only flag of the header."""
 _EXPONENT_BITS = 7
 
 
 @dataclass(frozen=True, slots=True)
 class Update:
-    """Square-root information of one node on the shared basis, in integers.
+    """The sufficient statistics of one member's regression, in integers.
 
-    `upper` holds the d(d+1)/2 mantissas of R by rows, each a signed integer of `bits` bits, `z` the d
-    mantissas of 16 bits, `exponents` the d row exponents. `s2` is the noise variance at scale 2^-32,
-    `residual` the residual sum of squares in units of s2 at scale 2^-16, both of at most 24 significant bits.
-    `schema` is the basis id, `family` the tag of the native family (`family_tag`); `drift`: the node's
-    detector fired.
+    Attributes:
+        schema: the hash of the agreed columns.
+        base_model: the hash of the global model with which the member began.
+        family: the `family_tag` of the kind of model that the member has fitted to its own rows.
+        n_samples: the number of rows that it claims.
+        s2: the noise variance, with S2_SCALE fractional bits and at most 24 significant ones.
+        residual: the residual sum of squares in units of s2, with RESIDUAL_SCALE fractional bits and at most
+            24 significant ones.
+        exponents: one for each of the d rows.
+        upper: the d(d+1)/2 mantissas of R, by rows from the diagonal to the right.
+        z: the d mantissas of z.
+        bits: the size of a signed mantissa of R.
+        drift: whether the member has detected a change in its data.
     """
 
     schema: bytes
@@ -65,18 +88,20 @@ class Update:
 
     def __post_init__(self) -> None:
         require_labels(self.schema, self.base_model, self.family, self.n_samples, self.drift)
-        require_small_float("s2 of an update", self.s2, 1)
-        require_small_float("the residual of an update", self.residual, 0)
+        require_small_float("s2 of an update", self.s2, lowest=1)
+        require_small_float("the residual of an update", self.residual, lowest=0)
         self._check_matrix()
 
     def _check_matrix(self) -> None:
+        """Check that R and z have d rows, that their numbers fit their bits, and R's diagonal is positive."""
         d = require_range("the width of an update", len(self.exponents), 1, MAX_WIDTH)
         if len(self.z) != d or len(self.upper) != d * (d + 1) // 2:
             raise InvalidValueError(
                 f"an update of width {d} needs {d} values of z and {d * (d + 1) // 2} of R, "
                 f"got {len(self.z)} and {len(self.upper)}"
             )
-        limit = 1 << require_range("the bits of a mantissa", self.bits, BITS_MIN, BITS_MAX) - 1
+        bits = require_range("the bits of a mantissa", self.bits, BITS_MIN, BITS_MAX)
+        limit = 1 << (bits - 1)  # one bit is the sign
         require_ranges("exponent {} of an update", self.exponents, EXPONENT_MIN, EXPONENT_MAX)
         require_ranges("z[{}] of an update", self.z, -(1 << Z_BITS - 1), (1 << Z_BITS - 1) - 1)
         require_ranges("mantissa {} of R", self.upper, -limit, limit - 1)
@@ -85,7 +110,7 @@ class Update:
 
     @property
     def width(self) -> int:
-        """The width d of the basis."""
+        """The number d of the regression's columns."""
         return len(self.exponents)
 
     def row(self, i: int) -> tuple[int, ...]:
@@ -117,7 +142,7 @@ def family_tag(name: str) -> bytes:
 
 def payload_size(d: int, bits: int) -> int:
     """Return how many bytes the payload of an update of width d has."""
-    return _HEADER.size + (_body_bits(d, bits) + 7) // 8
+    return _HEADER.size + (_count_body_bits(d, bits) + 7) // 8
 
 
 def encode_update(update: Update) -> bytes:
@@ -125,15 +150,16 @@ def encode_update(update: Update) -> bytes:
     header = _HEADER.pack(
         MAGIC,
         INFORMATION,
-        DRIFT_FLAG * update.drift,
+        DRIFT_FLAG if update.drift else 0,
         update.bits,
         update.width,
         update.family,
-        pack_float(update.s2),
+        pack_float(update.s2),  # 32 bits: a shift, and the 24 significant bits
         pack_float(update.residual),
     )
-    body = [(e - EXPONENT_MIN, _EXPONENT_BITS) for e in update.exponents]
-    return header + pack([*body, joined(update.upper, update.bits), joined(update.z, Z_BITS)])
+    # A field is a value with its number of bits. `joined` makes one long field of many short ones.
+    exponent_fields = [(exponent - EXPONENT_MIN, _EXPONENT_BITS) for exponent in update.exponents]
+    return header + pack([*exponent_fields, joined(update.upper, update.bits), joined(update.z, Z_BITS)])
 
 
 def decode_update(payload: bytes, opening: Opening) -> Update:
@@ -156,23 +182,24 @@ def decode_update(payload: bytes, opening: Opening) -> Update:
         raise InvalidValueError(
             f"an update of width {d} has {payload_size(d, bits)} bytes, got {len(payload)}"
         )
-    fields = Fields(payload[_HEADER.size :])
+
+    fields = Fields(payload[_HEADER.size :])  # each call reads the next so many fields of so many bits
     exponents = tuple(value + EXPONENT_MIN for value in fields.unsigned(d, _EXPONENT_BITS))
     upper = tuple(fields.signed(d * (d + 1) // 2, bits))
     z = tuple(fields.signed(d, Z_BITS))
-    fields.end()
+    fields.end()  # only zeros may follow
     return Update(
-        opening.schema,
-        opening.base_model,
-        family,
-        opening.n_samples,
-        unpack_float(s2),
-        unpack_float(residual),
-        exponents,
-        upper,
-        z,
-        bits,
-        flags == DRIFT_FLAG,
+        schema=opening.schema,
+        base_model=opening.base_model,
+        family=family,
+        n_samples=opening.n_samples,
+        s2=unpack_float(s2),
+        residual=unpack_float(residual),
+        exponents=exponents,
+        upper=upper,
+        z=z,
+        bits=bits,
+        drift=flags == DRIFT_FLAG,
     )
 
 
@@ -181,5 +208,6 @@ def update_hash(payload: bytes) -> bytes:
     return keccak(payload)
 
 
-def _body_bits(d: int, bits: int) -> int:
+def _count_body_bits(d: int, bits: int) -> int:
+    """Return the bits after the header: an exponent and a value of z for each row, and the triangle of R."""
     return d * (_EXPONENT_BITS + Z_BITS) + d * (d + 1) // 2 * bits

@@ -1,9 +1,12 @@
 """Counts members towards a threshold. Every count of votes, receipts, signatures or reports is made here.
 
+The *committee* is the members that validate rounds, and a *seat* is a place on it. A `Threshold` says how
+many of which members are needed; `quorum`, `one_honest` and `honest_majority` return the common ones.
+
 Rules:
 - what is counted are members, never messages: a member counts once, however often it has spoken or signed.
   One key can make any number of valid ECDSA signatures of one digest;
-- only those count who are entitled to, such as the committee of the epoch;
+- only those count who are entitled to, such as the present committee;
 - of a committee of C, f = floor((C - 1) / 3) may be faulty. So f + 1 include an honest one, the honest are
   the majority of 2f + 1, and two quorums of floor(2C / 3) + 1 have an honest one in common;
 - a committee of two or three has f = 0, and its quorum is everybody. Where one member's word could harm
@@ -22,8 +25,9 @@ from dataclasses import dataclass
 from typing import Final, Generic, TypeVar
 
 Member = TypeVar("Member", bound=Hashable)
-Said = TypeVar("Said", bound=Hashable)
+Statement = TypeVar("Statement", bound=Hashable)
 PAIR: Final = 2
+"""The size of a committee or a round in which each member has only one other to compare with."""
 FEWEST_TOLERANT: Final = 4
 """The smallest committee that tolerates a faulty member."""
 
@@ -34,13 +38,18 @@ def faults_among(seats: int) -> int:
 
 
 def quorum_among(seats: int) -> int:
-    """Return q: how many of so many validators must sign."""
+    """Return how many of so many validators make a quorum: more than two thirds."""
     return 2 * seats // 3 + 1
 
 
 @dataclass(frozen=True, slots=True)
 class Threshold(Generic[Member]):
-    """So many different members are `needed`, out of those who are `entitled`."""
+    """How many different members must have spoken.
+
+    Attributes:
+        entitled: the members that count.
+        needed: how many of them are enough.
+    """
 
     entitled: frozenset[Member]
     needed: int
@@ -65,12 +74,15 @@ class Threshold(Generic[Member]):
         """Return whether these members are enough."""
         return not self.missing(members)
 
-    def agreed(self, statements: Iterable[tuple[Member, Said]]) -> list[Said]:
-        """Return what enough members have said, in the order in which it was first said."""
-        speakers: dict[Said, list[Member]] = {}
-        for member, said in statements:
-            speakers.setdefault(said, []).append(member)
-        return [said for said, members in speakers.items() if self.is_met(members)]
+    def agreed(self, statements: Iterable[tuple[Member, Statement]]) -> list[Statement]:
+        """Return the statements that enough members have made, in the order in which each was first made.
+
+        `statements` are pairs of a member and what it has said.
+        """
+        speakers: dict[Statement, list[Member]] = {}
+        for member, statement in statements:
+            speakers.setdefault(statement, []).append(member)
+        return [statement for statement, members in speakers.items() if self.is_met(members)]
 
 
 def at_least(needed: int, entitled: Iterable[Member]) -> Threshold[Member]:
@@ -79,20 +91,24 @@ def at_least(needed: int, entitled: Iterable[Member]) -> Threshold[Member]:
 
 
 def quorum(committee: Collection[Member]) -> Threshold[Member]:
-    """Return the threshold of q of a committee."""
+    """Return the threshold of more than two thirds of a committee; two such groups share an honest member."""
     return at_least(quorum_among(len(committee)), committee)
 
 
 def one_honest(committee: Collection[Member]) -> Threshold[Member]:
-    """Return the threshold of f + 1 of a committee."""
+    """Return the threshold of f + 1 of a committee, who include an honest member."""
     return at_least(faults_among(len(committee)) + 1, committee)
 
 
 def corroborated(committee: Collection[Member]) -> Threshold[Member]:
-    """Return the threshold of f + 1 of a committee, but of two in a committee of three."""
-    return at_least(max(faults_among(len(committee)) + 1, min(PAIR, len(committee) - 1)), committee)
+    """Return the threshold of f + 1 of a committee, but of two in a committee of three.
+
+    It is for claims that could harm a member. In a committee of two, the other one's word must do.
+    """
+    others = len(committee) - 1
+    return at_least(max(faults_among(len(committee)) + 1, min(PAIR, others)), committee)
 
 
 def honest_majority(committee: Collection[Member]) -> Threshold[Member]:
-    """Return the threshold of 2f + 1 of a committee."""
+    """Return the threshold of 2f + 1 of a committee, of whom most are honest."""
     return at_least(2 * faults_among(len(committee)) + 1, committee)

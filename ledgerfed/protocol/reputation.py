@@ -1,6 +1,9 @@
-"""The reputation of a node as the ledger certifies it: bounded integers under one Merkle root.
+"""A member's reputation as the chain certifies it: bounded integers, all members' under one Merkle root.
 
-`ledgerfed.consensus.reputation` has the rules by which it changes; here are the value, its leaf and its tree.
+A member has a record as a trainer, which weighs its updates, and one as a validator, which weighs its scores.
+Each is a pair of sums, of good and of bad *evidence*, that fade from round to round; `consensus.reputation`
+has the rules. Numbers are Q16 integers, in which ONE, 65536, stands for 1. In hashes, a prefix keeps each
+kind apart, and a `word` is a number in 32 bytes.
 """
 
 from __future__ import annotations
@@ -17,12 +20,19 @@ from ledgerfed.protocol.merkle import PositionalTree, build_tree
 from ledgerfed.protocol.score import ONE
 
 A_MAX = (ONE + 1) * 16 - 1
+"""The most good evidence: a round adds at most 1, and 1/16 fades."""
 B_MAX = (16 * ONE + 1) * 32 - 1
+"""The most bad evidence: a round adds at most 16, and 1/32 fades."""
 
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """Decayed sums of good (`a`, 21 bits) and bad (`b`, 26 bits) evidence, in Q16 rounds."""
+    """A member's record in one role.
+
+    Attributes:
+        a: the fading sum of good evidence; a flawless round adds ONE.
+        b: the fading sum of bad evidence.
+    """
 
     a: int
     b: int
@@ -39,18 +49,24 @@ class Evidence:
 
 @dataclass(frozen=True, slots=True)
 class Reputation(Record):
-    """A node's evidence as a trainer and as a validator, and the round until which it is quarantined."""
+    """A member's whole reputation.
+
+    Attributes:
+        trainer: its record as the author of updates.
+        validator: its record as a scorer of others' updates.
+        quarantined_until: the last round in which its updates are rejected after a proven fault; else 0.
+    """
 
     trainer: Evidence
     validator: Evidence
     quarantined_until: Annotated[int, 0, (1 << 32) - 1] = 0
 
     def leaf(self, index: int, result: bytes = EMPTY) -> bytes:
-        """Return the leaf of node `index` in the reputation tree; it includes the node's `result` hash."""
+        """Return member `index`'s leaf in the reputation tree; `result` is its update's `result_hash`."""
         return keccak(b"\x00LF1R" + b"".join(map(word, (index, *self.document()))) + result)
 
     def document(self) -> list[int]:
-        """Return [a, b, va, vb, quarantined_until], the form in documents."""
+        """Return the JSON list: the trainer's a and b, the validator's a and b, and `quarantined_until`."""
         return [
             self.trainer.a,
             self.trainer.b,
@@ -76,7 +92,7 @@ NEWCOMER = Reputation(Evidence(0, 0), Evidence(0, 0))
 def result_hash(score: int | None, heard: Sequence[int]) -> bytes:
     """Return the hash of a score and the scores of which it is the lower median; EMPTY without a score.
 
-    With it anybody can prove to the contract that the median is wrong (challenge 7).
+    With it anybody can prove to the contract that a certified median is wrong.
     """
     if score is None:
         return EMPTY
@@ -100,7 +116,9 @@ def reputation_tree(
 
     `results` are the result hashes of the round that certifies them; None at genesis, where all are EMPTY.
     """
-    bound = (EMPTY,) * len(reputations) if results is None else results
-    return build_tree(
-        {i: r.leaf(i, x) for i, (r, x) in enumerate(zip(reputations, bound, strict=True))}, depth
-    )
+    if results is None:
+        results = (EMPTY,) * len(reputations)
+    leaves = {}
+    for index, (reputation, result) in enumerate(zip(reputations, results, strict=True)):
+        leaves[index] = reputation.leaf(index, result)
+    return build_tree(leaves, depth)

@@ -1,4 +1,13 @@
-"""Updates of every kind: what a federation exchanges, by the kind that its configuration names."""
+"""Encodes and decodes updates of every kind, by passing each to the functions for its kind.
+
+A federation exchanges one kind of update, its *scheme*, which its configuration names as `exchange`. An
+update travels, and is hashed, as canonical bytes: its *payload*. The member reveals them together with its
+*opening*, the preimage of its commitment. That holds the hashes of the features and of the base model, and
+the number of samples; the payload does not repeat them, so decoding needs both.
+
+An update that is only added up is an `Entry`: under secure aggregation, the public commitments to a hidden
+update; otherwise, in the scheme `sum`, the member's numbers or message.
+"""
 
 from __future__ import annotations
 
@@ -15,10 +24,19 @@ from ledgerfed.protocol.predictions import PredictionsUpdate, decode_predictions
 from ledgerfed.protocol.vector import VectorUpdate, decode_vector, encode_vector
 
 AnyUpdate = Update | PredictionsUpdate | VectorUpdate
+"""An update that validators judge by itself. A `NewtonUpdate` is an `Update`, too."""
 
 
 class Exchange(StrEnum):
-    """The schemes: nodes exchange information, predictions on a probe, Newton steps, differences or sums."""
+    """The schemes: what members send in a round.
+
+    Attributes:
+        INFORMATION: for forecasts, the sufficient statistics of a regression.
+        PREDICTIONS: retired; a model's predictions on agreed inputs. Audits still read them.
+        NEWTON: for risk models, the gradient and information of a log likelihood.
+        VECTOR: for neural networks, a difference of weights.
+        SUM: for statistics and linked outcomes, entries that are only added up or recorded.
+    """
 
     INFORMATION = "information"
     PREDICTIONS = "predictions"
@@ -28,6 +46,7 @@ class Exchange(StrEnum):
 
 
 def _refuse_entry(payload: bytes, opening: Opening) -> AnyUpdate:
+    """Raise InvalidValueError; it stands in the table of decoders for the scheme that has only entries."""
     del payload
     raise InvalidValueError(f"node {opening.index} sends entries of a sum; read them with `decode_entry`")
 
@@ -42,16 +61,18 @@ _DECODERS: Final[Mapping[Exchange, Callable[[bytes, Opening], AnyUpdate]]] = {
 
 
 def write_payload(update: Update | Entry | VectorUpdate) -> bytes:
-    """Return the payload of an update of any scheme, open or hidden."""
+    """Return the payload of an update or an entry of any scheme but the retired one."""
     if isinstance(update, VectorUpdate):
         return encode_vector(update)
     if isinstance(update, Entry):
         return encode_entry(update)
-    return encode_newton(update) if isinstance(update, NewtonUpdate) else encode_update(update)
+    if isinstance(update, NewtonUpdate):
+        return encode_newton(update)
+    return encode_update(update)
 
 
 def read_payload(payload: bytes, opening: Opening, exchange: Exchange) -> AnyUpdate:
-    """Read a payload of the one kind that a federation exchanges.
+    """Return the update in a payload, which must be of the federation's scheme, `exchange`.
 
     Raises:
         InvalidValueError: another kind, or not canonical bytes of this one. The scheme `sum` has entries
