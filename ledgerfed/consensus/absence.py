@@ -20,10 +20,14 @@ def absence(
     """Return why member `index` takes no part in the round, whatever it reveals; None if it takes part.
 
     Args:
+        given: the round's input. Its `faulted` are the members against whom a breach of the protocol was
+            proven since the last certified round. Some rounds of *quarantine* follow such a fault.
+        index: the member's place in the contract's registry.
         leaves: the leaf of each member that has committed, by index.
         twice: the members that have committed to two different updates.
     """
     # V1. A sum over a fixed list of members, a roster, needs every one of them, so V1 rejects none of those.
+    # The roster is the members with a declared size; a federation without one has no such sizes.
     is_on_roster = given.config.size_of(index) != 0
     if not is_on_roster:
         if index in given.faulted:

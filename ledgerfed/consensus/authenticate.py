@@ -10,19 +10,18 @@ The *transcript* is the contract's running hash over all its state changes, and 
 those after the seal. So evidence that leads to the chain's transcript has the chain's roots.
 
 Rules, where f validators may be Byzantine and a quorum is more than two thirds of them:
-1. every sealed leaf is signed by its member over (round, index, leaf, opened_at, deadline), and was sealed
-   by its deadline;
+1. every sealed leaf is signed by its member, together with the round, its index, the transcript before the
+   seal (`opened_at`) and a deadline, and was sealed by that deadline;
 2. the seal root over exactly these leaves, then the history up to the last forced leaf, lead to the *sealed
    transcript*;
 3. a quorum has committed to scores, each validator with its signature over the sealed transcript;
 4. the history holds the scores once, with the root over exactly these commitments; all of it leads to the
    *scored transcript*, which the caller compares with the chain's;
 5. every opening is the preimage of the leaf that counts for its member; every reveal opens its commitment;
-6. every update that f + 1 reveals hold is opened, so that whoever proposes the evidence cannot leave an
-   honest member out;
-7. scores of a validator with a proven fault (`convicted`, or by a dispute of the history) are left out for
-   the rest of the epoch, in which members and committee stay the same, and in later ones until an outcome has
-   charged it with the fault (under rules 1, for the rest of the epoch only: the caller chooses `convicted`).
+6. the evidence opens every update that f + 1 validators have received, as their reveals show. So whoever
+   proposes the evidence cannot leave an honest member out;
+7. the evidence holds no scores of a validator with a proven fault: one that the caller names as `convicted`,
+   or one against whom the history has a *dispute*, a proof that somebody sent to the contract.
 """
 
 from __future__ import annotations
@@ -120,8 +119,9 @@ def authenticate(
     sealed_in : int
         The number of the block that holds the seal, which fixed the round's updates on the chain.
     convicted : frozenset of int, optional
-        The validators with a fault proven before the seal: removed from the committee in this epoch, or
-        convicted since the last outcome that stands.
+        The validators with a fault proven before the seal: removed from the committee in this epoch (a run
+        of rounds with the same members), or convicted since the last outcome that stands. The first version
+        of the rules counts only the former.
 
     Returns
     -------
@@ -158,6 +158,7 @@ def _check_history(config: FederationConfig, evidence: RoundEvidence) -> None:
     """Check that the history holds only what can follow a seal, and the right scores once (rule 4)."""
     subject = f"round {evidence.round}: the history"
     for step in evidence.history:
+        # A certificate is in the history only if a dispute has overturned it.
         can_follow_seal = isinstance(step, Force | Scores | Dispute | Certify)
         # A dispute may prove a fault of an earlier round.
         fits_round = step.round == evidence.round or isinstance(step, Dispute)
@@ -188,7 +189,7 @@ def _check_none_convicted(evidence: RoundEvidence, convicted: frozenset[int]) ->
 def _check_leaves(members: Sequence[bytes], evidence: RoundEvidence, sealed_in: int) -> None:
     """Check that every leaf is a member's, and that each sealed one is signed and in time (rule 1)."""
     for index in effective_leaves(evidence):
-        if index >= len(members) or members[index] == VACANT:
+        if index >= len(members) or members[index] == VACANT:  # the member at that index has left
             raise VerificationError(f"round {evidence.round}: leaf {index} belongs to no member")
     for leaf in evidence.leaves:
         subject = f"round {evidence.round}: leaf {leaf.index}"

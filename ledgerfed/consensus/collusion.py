@@ -2,6 +2,8 @@
 
 Each validator scores each update, from -1 to 1 in Q16 integers (ONE, 65536, stands for 1). Up to f validators
 may lie. The scores of those found here, the *suspects*, do not count in the round, and cost reputation.
+`given` is the round's input. Its evidence has a *reveal* from each validator that has shown its scores: one
+for each member, by the member's index.
 
 Rules:
 1. Only an update that 2f + 1 validators have scored is used; its author's reveal counts towards the number.
@@ -14,7 +16,8 @@ Rules:
    a hash breaks ties. So one that repeats scores seen in an aborted round can discredit nobody with a better
    reputation.
 5. A validator is an *outlier* when its typical distance from the medians, the lower median over updates,
-   exceeds both the loss that gate V8 forbids (`score_floor`) and APART times that of the typical validator.
+   exceeds both APART times that of the typical validator, and the size of `score_floor`, the negative median
+   score below which an update is rejected.
 6. Among more than f suspects there must be an honest one. So if more than f collude, none is suspected of it;
    and if colluders and outliers together are more than f, no outlier is.
 """
@@ -98,7 +101,7 @@ def _find_colluders(round_input: RoundInput, updates: Sequence[ScoresByValidator
     """Return all members of each group of agreeing validators but its most reputable one (rules 3 and 4)."""
 
     def rank(validator: int) -> tuple[int, bytes]:
-        tie_break = order_key(round_input.evidence.opened_at, validator)
+        tie_break = order_key(round_input.evidence.opened_at, validator)  # a hash that differs in each round
         return -round_input.reputations[validator].validator.value, tie_break
 
     spreads = [_spread(scores, round_input.config.faults) for scores in updates]

@@ -24,7 +24,7 @@ def with_information(round_input: RoundInput, candidate: Candidate) -> Candidate
     Raises:
         InvalidValueError: the update was not decoded.
     """
-    del round_input  # another scheme's `examine` needs it
+    del round_input  # every scheme's step at this point takes it, and only a neural network's reads it
     if candidate.update is None:
         raise InvalidValueError(f"update {candidate.index} was not decoded")
     return replace(candidate, information=expand(candidate.update))
@@ -43,6 +43,7 @@ def copies_by_information(
         passed: this round's updates that have passed the gates so far.
         rank: orders members that show the same data; the first one counts.
     """
+    # A `Shown` is a revealed update with its round and member. The history has those of recent rounds.
     before = [Shown(past.round, past.index, past.information) for past in round_input.history]
     now = [
         Shown(round_input.evidence.round, candidate.index, candidate.information)

@@ -13,8 +13,8 @@ Rules:
 3. A *ring* is a group of updates in one round whose coefficients agree to within `ring_distance`, whatever
    data they claim. Honest updates differ by more, since each has the error of its own rows. One update of a
    ring counts; a `ring_distance` of 0 turns this rule off.
-4. In a federation with a `misfit_limit`, that is the member that has shown its data longest. So nobody gets a
-   member rejected by sending the coefficients that it expects of it.
+4. That is the first by rank. A caller may rank `by_seniority`: by how long a member has shown its data. Then
+   nobody gets a member rejected by sending the coefficients that it expects of it.
 
 A copy of earlier data is remembered as its author's (`consensus.history`), so a copier that repeats it never
 becomes the author, however long it goes on.

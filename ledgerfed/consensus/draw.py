@@ -14,7 +14,8 @@ Rules:
    rounded to the nearest, and at least `min_updates`. So one that is switched off or shut out takes nobody's
    place, and gets its chance to come back.
 4. Each round that was aborted since the last certified one doubles that number.
-5. The verdict on a member that is not drawn repeats what the last one said of it.
+5. The verdict on a member that is not drawn repeats the measure LAPSED or STALLED, since the next round reads
+   only the newest manifest.
 
 Internal: it may change in any release.
 """
@@ -30,9 +31,9 @@ from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
 from ledgerfed.protocol.score import ONE
 
 LAPSED: Final = "lapsed"
-"""The measure of a member that is not drawn, and whose last update was absent or refused."""
+"""The measure of a member that is not drawn, and whose last update was absent or rejected."""
 STALLED: Final = "stalled"
-"""The measure with the `patience` for which a member's loss has not fallen (`consensus.finish`)."""
+"""The measure of a member whose loss has stopped falling: for so many rounds, the training's `patience`."""
 FIRST_CLAIM: Final = "first_claim"
 """The measure with a member's first claim of examples, which every later verdict repeats."""
 _MOST_DOUBLINGS: Final = 20
@@ -51,7 +52,10 @@ def share_among(config: FederationConfig, members: int) -> int:
 
 
 def drawn(config: FederationConfig, number: int, members: int, last: Manifest | None) -> frozenset[int]:
-    """Return those of so many registry indices that train in round `number`, which follows the `last`."""
+    """Return the indices of those among so many `members` that train in round `number`.
+
+    `last` is the manifest of the last certified round; None before the first.
+    """
     if not has_draws(config):
         return frozenset(range(members))
     reliable = {index for index in range(members) if _is_reliable(last, index)}
@@ -72,14 +76,14 @@ def drawn(config: FederationConfig, number: int, members: int, last: Manifest | 
 
 
 def has_lapsed(verdict: Verdict) -> bool:
-    """Return whether a member's update was absent or refused in the last round for which it was drawn."""
+    """Return whether a member's update was absent or rejected in the last round for which it was drawn."""
     if verdict.reason is Reason.NOT_DRAWN:
         return LAPSED in dict(verdict.measures)
     return not verdict.admitted
 
 
-def carried_measures(last: Manifest | None, index: int) -> tuple[tuple[str, int], ...]:
-    """Return the measures of a member that is not drawn in the round after the `last`."""
+def measures_while_not_drawn(last: Manifest | None, index: int) -> tuple[tuple[str, int], ...]:
+    """Return the measures that a member keeps from the `last` manifest while it is not drawn (rule 5)."""
     if last is None or index >= len(last.verdicts):
         return ()
     verdict = last.verdicts[index]
@@ -89,7 +93,7 @@ def carried_measures(last: Manifest | None, index: int) -> tuple[tuple[str, int]
 
 
 def _is_reliable(last: Manifest | None, index: int) -> bool:
-    """Return whether a member is reliable after the `last` certified round; a newer one is not (rule 2)."""
+    """Return whether a member is reliable (rule 2); one that has joined since the `last` round is not."""
     if last is None:
         return True
     is_known = index < len(last.verdicts)

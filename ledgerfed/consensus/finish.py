@@ -1,5 +1,9 @@
 """Says from the certified rounds whether a network's training is finished, so all nodes say the same.
 
+A round is *certified* once a quorum has signed its outcome, the *manifest*, which has a verdict on each
+member's update. `rounds` and `patience` (early stopping) are settings of the training. Up to f members may
+lie.
+
 Rules:
 - it is finished after `rounds` certified rounds;
 - with `patience`, each update says in one bit whether its author's loss has not fallen for so many certified
@@ -7,7 +11,8 @@ Rules:
   count whose last update was admitted, and only what they said under this patience or a longer one;
 - an update speaks of the models before its round. So the best model, by the median member, is the one that
   was certified `patience` + 1 rounds before the last;
-- honest members send no update once it is finished. An epoch with more `rounds` or `patience` resumes it.
+- honest members send no update once it is finished. An agreed change to more `rounds` or `patience` resumes
+  it.
 
 Internal: it may change in any release.
 """
@@ -71,6 +76,9 @@ def finish_of(config: FederationConfig, certified: Sequence[int], last: Manifest
 
 
 def _have_most_stalled(config: FederationConfig, patience: int, last: Manifest) -> bool:
+    """Return whether more than half of the members that count, and more than f, report a stalled loss."""
+    # A member has lapsed if its last update was absent or rejected. STALLED is recorded in the verdict, with
+    # the patience under which the member reported.
     voters = [verdict.index for verdict in last.verdicts if not has_lapsed(verdict)]
     stalled = (
         verdict.index for verdict in last.verdicts if dict(verdict.measures).get(STALLED, 0) >= patience

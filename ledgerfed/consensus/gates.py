@@ -17,9 +17,10 @@ Rules, in this order; the first that fails gives the reason of the verdict:
 - V5, plausibility: real rows can give its values;
 - V6, no copy: it repeats neither the global model nor another member's update.
 
-V5 and V6 depend on the kind of update, so the federation's *scheme* supplies them (`consensus.scheme`). V7
-(distance from the other updates) and V8 (scores) need all updates that pass here, and follow in the scheme's
-decision.
+V5 and V6 depend on the kind of update, the federation's *scheme*. `rules_for_open_updates` looks up its two
+checks; *open* updates are those that validators can read, unlike under secure aggregation. The result is a
+`Candidate` for each member: its update, the `reason` if that is rejected, and the *measures*, named numbers
+that its verdict records. V7 (distance from the other updates) and V8 (scores) follow in a later step.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ from functools import lru_cache
 from ledgerfed.consensus.absence import absence
 from ledgerfed.consensus.aggregation.information import ExactInformation
 from ledgerfed.consensus.authenticate import effective_leaves, equivocators
-from ledgerfed.consensus.draw import carried_measures, drawn
+from ledgerfed.consensus.draw import drawn, measures_while_not_drawn
 from ledgerfed.consensus.round_input import (
     MEASURE_MAX,
     Candidate,
@@ -41,7 +42,7 @@ from ledgerfed.consensus.round_input import (
     measured,
     order_key,
 )
-from ledgerfed.consensus.scheme import open_rules, scheme_of
+from ledgerfed.consensus.scheme import rules_for_open_updates, scheme_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.leaf import Opening
@@ -73,8 +74,9 @@ def pass_gates(given: RoundInput, available: frozenset[int]) -> tuple[Candidate,
     A candidate's `reason` is None if its update has passed. The update of a member outside `available` did
     not arrive in time, even if the input has its payload.
     """
-    # These gates read no scores. Without them, the input is the same at scoring and at deciding, so the
-    # second call finds the first one's result in the cache.
+    # These gates read no scores. So drop the scores' commitments and reveals, and of the chain's `history`
+    # since the seal keep only the forced leaves. The input is then the same at scoring and at deciding, and
+    # the second call finds the first one's result in the cache.
     forced_leaves = tuple(step for step in given.evidence.history if isinstance(step, Force))
     before_scores = replace(given.evidence, history=forced_leaves, commitments=(), reveals=())
     return _apply_gates(replace(given, evidence=before_scores), available)
@@ -83,17 +85,21 @@ def pass_gates(given: RoundInput, available: frozenset[int]) -> tuple[Candidate,
 @lru_cache(maxsize=2)
 def _apply_gates(round_input: RoundInput, available: frozenset[int]) -> tuple[Candidate, ...]:
     """Return the result of `pass_gates` for an input without scores."""
-    evidence, members = round_input.evidence, len(round_input.reputations)
-    leaves = effective_leaves(evidence)
+    evidence = round_input.evidence  # the round's signed messages
+    last_outcome = round_input.last  # of the last certified round
+    members = len(round_input.reputations)
+    leaves = effective_leaves(evidence)  # by member; a forced leaf takes the place of a sealed one
     with_two_leaves = equivocators(evidence)
     openings = {opening.index: opening for opening in evidence.openings if opening.index in available}
-    trainers = drawn(round_input.config, evidence.round, members, round_input.last)
+    trainers = drawn(round_input.config, evidence.round, members, last_outcome)
 
     candidates = []
     for index in range(members):
         reason = absence(round_input, index, leaves, with_two_leaves)  # V1 and V2
         if index not in trainers and reason in (None, Reason.ABSENT):
-            measures = carried_measures(round_input.last, index)
+            # Its verdict repeats whether its last update failed, or said that its loss had stalled. The next
+            # draw and the early stop of a network read that from the newest outcome alone.
+            measures = measures_while_not_drawn(last_outcome, index)
             candidates.append(Candidate(index, Reason.NOT_DRAWN, measures=measures))
         elif reason is not None:
             candidates.append(Candidate(index, reason))
@@ -108,8 +114,9 @@ def refusal(config: FederationConfig, base: GlobalModel, update: Update) -> Reas
     The answer does not depend on what others send, so a member can try its update before it commits to it.
     `base` is the global model from which it was trained.
     """
-    candidate = Candidate(0, None, None, update, ExactInformation(update))
-    return open_rules(config).check_values(config, base, candidate).reason
+    # The checks read `information`, the update's numbers at one common scale, and not the member's index.
+    candidate = Candidate(index=0, reason=None, update=update, information=ExactInformation(update))
+    return rules_for_open_updates(config).check_values(config, base, candidate).reason
 
 
 def _examine(round_input: RoundInput, index: int, opening: Opening | None) -> Candidate:
@@ -124,18 +131,21 @@ def _examine(round_input: RoundInput, index: int, opening: Opening | None) -> Ca
     candidate = decoded(config, opening, round_input.payloads[opening.update_hash])
     if candidate.reason is not None or candidate.update is None:
         return candidate
-    staleness = round_input.staleness(opening.base_model)
+    staleness = round_input.staleness(opening.base_model)  # models behind; None if too many, or unknown
     if staleness is None:
         return replace(candidate, reason=Reason.WRONG_BASE)
     candidate = replace(candidate, staleness=staleness)
 
-    # V5, and V6 for a copy of the global model. The scheme first adds what it measures the update by.
-    examine = scheme_of(config).examine
-    if examine is not None:
-        candidate = examine(round_input, candidate)
+    # The scheme adds what its checks work on: a regression's exact integers, or a network's squared norm.
+    # For that norm it reads the update's shards, and so may find a malformed one.
+    add_exact_values = scheme_of(config).examine
+    if add_exact_values is not None:
+        candidate = add_exact_values(round_input, candidate)
     if candidate.reason is not None:
         return candidate
-    return open_rules(config).check_values(config, round_input.base, candidate)
+
+    # V5, and V6 for a copy of the global model, `base`.
+    return rules_for_open_updates(config).check_values(config, round_input.base, candidate)
 
 
 def decoded(config: FederationConfig, opening: Opening, payload: bytes) -> Candidate:
@@ -144,10 +154,11 @@ def decoded(config: FederationConfig, opening: Opening, payload: bytes) -> Candi
     if len(payload) > config.gates.max_payload_bytes:
         return undecodable
     try:
-        update = read_payload(payload, opening, config.exchange)
+        update = read_payload(payload, opening, config.exchange)  # `exchange` names the scheme
     except InvalidValueError:
         return undecodable
-    check_form = scheme_of(config).check_form
+
+    check_form = scheme_of(config).check_form  # the scheme's own demands on the format, if it has any
     reason = None if check_form is None else check_form(config, update)
     if reason is Reason.UNDECODABLE:
         return undecodable
@@ -176,11 +187,11 @@ def _reject_copies(round_input: RoundInput, candidates: Sequence[Candidate]) -> 
     def rank(index: int) -> tuple[int, bytes]:
         # Of members that show the same data at once, the best reputation counts as its author. Nobody sees an
         # update before the seal, but an aborted round reveals updates that no evidence records.
-        tie_break = order_key(round_input.evidence.opened_at, index)
+        tie_break = order_key(round_input.evidence.opened_at, index)  # a hash that differs in each round
         return -round_input.reputations[index].trainer.value, tie_break
 
     survivors = [candidate for candidate in candidates if candidate.reason is None]
-    copies = open_rules(round_input.config).copies(round_input, survivors, rank)
+    copies = rules_for_open_updates(round_input.config).copies(round_input, survivors, rank)
 
     checked = []
     for candidate in candidates:
@@ -189,7 +200,7 @@ def _reject_copies(round_input: RoundInput, candidates: Sequence[Candidate]) -> 
             checked.append(candidate)
             continue
         measures = dict(candidate.measures)
-        if copy.earlier:
+        if copy.earlier:  # of an earlier round's update: later rounds then credit this one to its author too
             measures[COPY_OF] = copy.author
         checked.append(replace(candidate, reason=Reason.COPY, measures=measured(measures)))
     return tuple(checked)

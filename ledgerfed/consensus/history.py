@@ -2,11 +2,11 @@
 
 A round's *evidence* is its signed messages. It names each revealed update by an *opening*, which holds the
 hash of the update's bytes, the *payload*. A validator's revealed scores also say which updates it *held*:
-had received. At most f validators are Byzantine.
+had received. They have NOT_HELD at any other member's index. At most f validators are Byzantine.
 
 Rules, so that every node and every auditor collects the same updates:
-1. Only certified rounds count, because only their evidence is agreed on. Round r uses the rounds from
-   r - `copy_memory` to r - 1.
+1. Only certified rounds count, whose outcome a quorum has signed, because only their evidence is agreed on.
+   Round r uses the rounds from r - `copy_memory` to r - 1.
 2. Of their openings, only those count that f + 1 validators held (gate V3). Others may be unknown to every
    honest node.
 3. Of these, only the payloads count that decode and have the federation's features (gate V4).
@@ -78,7 +78,7 @@ def authors_of_copies(verdicts: Iterable[Verdict]) -> Mapping[int, int]:
     """Return the author for each member whose update was rejected as a copy of an earlier round's."""
     authors = {}
     for verdict in verdicts:
-        author = dict(verdict.measures).get(COPY_OF)
+        author = dict(verdict.measures).get(COPY_OF)  # among the named numbers that the gates have recorded
         if author is not None:
             authors[verdict.index] = author
     return authors
@@ -87,6 +87,7 @@ def authors_of_copies(verdicts: Iterable[Verdict]) -> Mapping[int, int]:
 def held_indices(config: FederationConfig, evidence: RoundEvidence) -> frozenset[int]:
     """Return the members whose update at least f + 1 validators held, whether or not the evidence has it."""
     members = range(min((len(reveal.scores) for reveal in evidence.reveals), default=0))
+    # Pairs of a validator and a member whose update it held; `agreed` keeps those with f + 1 validators.
     holdings = (
         (reveal.index, member)
         for reveal in evidence.reveals

@@ -23,14 +23,18 @@ Rank = Callable[[int], Any]
 
 @dataclass(frozen=True, slots=True)
 class OpenRules:
-    """A scheme's part in deciding a round; a *candidate* is an update on its way through the checks.
+    """A scheme's part in deciding a round.
+
+    A *candidate* is a member's update on its way through the checks, the *gates* V1 to V8. It has a `reason`
+    once a gate has rejected it. Gates V1 to V4 come before these functions, which run in this order.
 
     Attributes:
-        check_values: (configuration, global model, candidate) to the candidate, with a reason if its own
-            values are implausible (gate V5) or show no training (V6).
-        copies: (input, candidates that have passed, rank) to the members that copy another, by index (V6).
-        decision: (input, all candidates, weights of the validators' scores) to the verdicts after gates V7
-            and V8, with the new global model.
+        check_values: takes the configuration, the global model and one candidate. Returns the candidate, with
+            a reason if its own values are implausible (gate V5) or show no training (V6).
+        copies: takes the round's input, the candidates that have passed, and a `Rank`. Returns by index the
+            members that copy another's update, each with the author (V6).
+        decision: takes the round's input, all candidates, and the weights of the validators' scores. Returns
+            the verdicts after V7 (distance from the other updates) and V8 (scores), with the new model.
         private_scores: each validator scores on its own rows, so close agreement shows collusion.
         leeway: a score within so much of the median never costs its validator reputation; 65536 stands for 1.
         scores_from_updates: each score follows from all the updates that its validator holds, and no rows.

@@ -1,9 +1,10 @@
-"""What absence and missed deadlines cost in reputation, from rules 10 on, in every scheme.
+"""Limits what absence and missed deadlines cost in reputation, from version 10 of the protocol's rules on.
 
 This is the last step of a round's decision. By now each member has taken the *usual* step of reputation
 (`consensus.reputation`): its good and bad *evidence*, as a trainer and as a validator, has faded a little,
 and a missed deadline has added the full penalty. But nothing tells a broken line from withholding, so this
-file takes that step back, and charges only repetition.
+file takes that step back, and charges only repetition. A *trainer* sends an update, and a *validator* scores
+the others' updates; each first commits to a hash, and must then reveal what it stands for in time.
 
 Rules:
 1. A trainer that is absent, or was not in time for a secure sum, keeps its evidence as it was, good and bad.
@@ -11,7 +12,7 @@ Rules:
 2. A trainer *misses* a round if too few validators got or scored the update that it committed to. A validator
    misses one if its committed scores were not revealed.
 3. In each role, a miss adds PROBATION rounds of *probation*, up to LONGEST_PROBATION. Only a round with an
-   admitted update, or with scores that are heard, takes one off.
+   admitted update, or with scores that are *heard* (revealed, and under no suspicion), takes one off.
 4. A miss without probation counts as absence. Any other costs the share probation / LONGEST_PROBATION of its
    full penalty.
 5. A member's verdict carries both probations to the next round, among its named numbers, unless they are 0.
@@ -35,13 +36,15 @@ from ledgerfed.protocol.score import NOT_HELD
 
 TRAINER_PROBATION: Final = "probation"
 VALIDATOR_PROBATION: Final = "validator_probation"
+"""The names under which a verdict carries the two probations (rule 5)."""
 PROBATION: Final = 8
 """So at most one in nine of a member's commitments is missed for free."""
 LONGEST_PROBATION: Final = 4 * PROBATION
 """The fifth miss in a row has the full penalty."""
 
 _FULL_PENALTY: Final = {Reason.WITHHELD: HARD, Reason.UNSCORED: STATISTICAL}
-"""The verdicts that are a trainer's miss (rule 2), with the bad evidence that each adds at most."""
+"""The verdicts that are a trainer's miss (rule 2), with the bad evidence that each adds at most: as much as
+four flawless rounds add of good evidence (HARD), or two (STATISTICAL)."""
 
 
 def excuse_outages(round_input: RoundInput, outcome: Outcome, unjudged: Collection[int] = ()) -> Outcome:
@@ -88,7 +91,7 @@ def _step_trainer(reason: Reason, before: Evidence, usual: Evidence, probation: 
     """Return a trainer's evidence and probation after the round, where `usual` is the usual step's."""
     if reason in _FULL_PENALTY:
         return _charge_miss(before, _FULL_PENALTY[reason], probation)
-    if reason in (Reason.ABSENT, Reason.OFF_ROSTER):
+    if reason in (Reason.ABSENT, Reason.OFF_ROSTER):  # rule 1; the latter was too late for a secure sum
         return before, probation
     if reason is Reason.ADMITTED:
         return usual, max(0, probation - 1)
@@ -98,7 +101,7 @@ def _step_trainer(reason: Reason, before: Evidence, usual: Evidence, probation: 
 def _step_validator(
     scorer: Scorer | None, before: Evidence, usual: Evidence, probation: int
 ) -> tuple[Evidence, int]:
-    """Return a validator's evidence and probation after the round; `scorer` is None without a seat."""
+    """Return a validator's evidence and probation after the round; `scorer` is None off the committee."""
     if scorer is None:
         return usual, probation
     if scorer.conduct is Conduct.UNREVEALED:
@@ -106,7 +109,8 @@ def _step_validator(
     if scorer.conduct is Conduct.ABSENT:
         return before, probation
     if scorer.conduct is Conduct.HEARD:
-        evidence = before if scorer.deviation is None else usual
+        has_scored = scorer.deviation is not None
+        evidence = usual if has_scored else before
         return evidence, max(0, probation - 1)
     return usual, probation
 
@@ -114,5 +118,5 @@ def _step_validator(
 def _charge_miss(evidence: Evidence, penalty: int, probation: int) -> tuple[Evidence, int]:
     """Return the evidence and the probation after a miss (rules 3 and 4)."""
     if probation:
-        evidence = step(evidence, 0, penalty * probation // LONGEST_PROBATION)
+        evidence = step(evidence, positive=0, negative=penalty * probation // LONGEST_PROBATION)
     return evidence, min(LONGEST_PROBATION, probation + PROBATION)

@@ -39,7 +39,7 @@ GROWTH = 4
 """The good evidence that full influence needs, so that a majority of newcomers must be honest for a while."""
 
 # The penalties, as bad evidence:
-# - STATISTICAL for a finding that compares members, as gates V7 and V8 do, and may strike an honest one;
+# - STATISTICAL for a finding that compares members, by distance or by scores, and may strike an honest one;
 # - HARD for an update or a reveal that is withheld, malformed, implausible or copied;
 # - FAULT for a breach of the protocol that the member's own signatures prove.
 STATISTICAL, HARD, FAULT = 2 * ONE, 4 * ONE, 16 * ONE
@@ -47,16 +47,16 @@ STATISTICAL, HARD, FAULT = 2 * ONE, 4 * ONE, 16 * ONE
 _PENALTY: Mapping[Reason, int] = dict.fromkeys(Reason, HARD) | {
     Reason.ABSENT: 0,
     Reason.QUARANTINED: 0,
-    Reason.OFF_ROSTER: 0,
-    Reason.EXCLUDED: 0,
+    Reason.OFF_ROSTER: 0,  # its shares came too late for a secure sum
+    Reason.EXCLUDED: 0,  # it is left out of a risk model's fit, after an earlier REVERSED
     Reason.FAULT: FAULT,
-    Reason.FALSE_PROOF: FAULT,
+    Reason.FALSE_PROOF: FAULT,  # that its hidden update is bounded
     Reason.EQUIVOCATION: FAULT,
     Reason.OUTLIER: STATISTICAL,
-    Reason.REVERSED: STATISTICAL,
+    Reason.REVERSED: STATISTICAL,  # its update points against the others'
     Reason.UNSCORED: STATISTICAL,
     Reason.LOW_SCORE: STATISTICAL,
-    Reason.CONTRADICTS: STATISTICAL,
+    Reason.CONTRADICTS: STATISTICAL,  # its update contradicts the other members' outcomes
 }
 """A trainer's bad evidence for each reason of a rejection; HARD for those that are not listed."""
 
@@ -115,7 +115,7 @@ def influence(reputation: Reputation, rules: Rules = RULES_2) -> int:
     """Return the Q16 factor that a trainer's reputation puts on its weight and on its vote (rule 7)."""
     ramp = (20 * reputation.trainer.value - 5 * ONE) // 3  # (R - 0.25) / 0.15, in integers
     by_reputation = max(0, min(ONE, ramp))
-    if not rules.influence_grows:
+    if not rules.influence_grows:  # version 1
         return by_reputation
     by_experience = min(ONE, reputation.trainer.a // GROWTH)
     return by_reputation * by_experience >> 16
@@ -135,6 +135,7 @@ def deviation(scores: Sequence[int], medians: Sequence[int], allowed: Sequence[i
 
 
 def _step_as_validator(reputation: Reputation, positive: int, negative: int) -> Reputation:
+    """Return the reputation with these amounts of good and bad added to its evidence as a validator."""
     return Reputation(
         reputation.trainer,
         step(reputation.validator, positive, negative),

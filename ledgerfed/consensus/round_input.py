@@ -5,7 +5,8 @@
 makes a `Decision` of the candidates and their scores.
 
 A member is named by its *index* in the contract's registry. A *measure* is a named integer that a gate has
-computed, which the verdict records. Q16 is fixed point in which 65536 stands for 1.
+computed, which the verdict records. Q16 is fixed point in which 65536 stands for 1. A round is *certified*
+once a quorum of the validators has signed its outcome.
 """
 
 from __future__ import annotations
@@ -60,23 +61,39 @@ class PastUpdate:
 class RoundInput:
     """The complete input of the decision on a round. One whose parts contradict each other cannot be made.
 
-    Attributes:
-        config: the federation's agreed configuration for this round.
-        base: the global model with which the round began.
-        reputations: each member's reputation after the last certified round, by index. A member that has
-            joined since has a newcomer's. Their number is the size of the registry.
-        evidence: the round's signed commitments and reveals, of updates and of scores.
-        payloads: the bytes of the revealed updates, by their hashes.
-        history: the updates of the last `copy_memory` rounds.
-        faulted: the members against whom a fault was proven on the chain since the last certified round. The
-            evidence must not hold their scores.
-        earlier: the hashes of the models before `base`, newest first, down to the first model. Only the
-            first `stale_rounds` of them are used.
-        contract: the version of the federation's contract, which takes part in choosing the `rules`.
-        batch: the number of the sum, in a round that adds updates up.
-        holders: under secure aggregation, the addresses of the validators that hold shares, by seat.
-        last: the certified outcome of the last round that has one; None before the first.
-        shard: reads a part of a neural network's model or update by its hash.
+    Members are named by their index in the contract's registry.
+
+    Attributes
+    ----------
+    config : FederationConfig
+        The federation's agreed configuration for this round.
+    base : GlobalModel
+        The global model with which the round began.
+    reputations : tuple of Reputation
+        Each member's reputation after the last certified round, by index. A member that has joined since has
+        a newcomer's. Their number is the size of the registry.
+    evidence : RoundEvidence
+        The round's signed commitments and reveals, of updates and of scores.
+    payloads : mapping of bytes to bytes
+        The bytes of the revealed updates, by their hashes.
+    history : tuple of PastUpdate
+        The updates of the last `copy_memory` rounds, with which new ones are compared to find copies.
+    faulted : frozenset of int, optional
+        The members against whom a fault was proven on the chain since the last certified round. The evidence
+        must not hold their scores.
+    earlier : tuple of bytes, optional
+        The hashes of the models before `base`, newest first, down to the first model. An update may be
+        trained from one of the first `stale_rounds` of them.
+    contract : Contract, optional
+        The version of the federation's contract, which takes part in choosing the `rules`.
+    batch : int, default 1
+        The number of the sum, in a round that adds updates up.
+    holders : tuple of bytes, optional
+        Under secure aggregation, the addresses of the validators that hold shares, in the committee's order.
+    last : Manifest, optional
+        The certified outcome of the last round that has one; None before the first.
+    shard : callable, optional
+        Returns a part of a neural network's model or update by its hash.
     """
 
     config: FederationConfig
@@ -107,6 +124,7 @@ class RoundInput:
                 f"{members} reputations; the committee needs index {config.committee[-1]} "
                 f"and the trees hold {config.capacity}"
             )
+        # Those against whom the evidence has a dispute, a proof of a fault on the chain, must be `faulted`.
         unpunished = culprits(config, self.evidence) - self.faulted
         if unpunished or any(index >= members for index in self.faulted):
             raise InvalidValueError(
@@ -114,7 +132,7 @@ class RoundInput:
                 f"{sorted(self.faulted)} of {members} nodes"
             )
         faulty_scorers = self.faulted & {reveal.index for reveal in self.evidence.reveals}
-        if faulty_scorers and self.rules.voids_scores:
+        if faulty_scorers and self.rules.voids_scores:  # in every version of the rules but the first
             raise InvalidValueError(
                 f"round {self.evidence.round}: the evidence holds scores of {sorted(faulty_scorers)}, who "
                 "have a proven fault; leave them out"
@@ -129,11 +147,32 @@ class RoundInput:
         """Return whether these are two updates before a committee of two or three.
 
         Nothing shows which of two is the unusual one, so neither is judged or weighed by the other.
+
+        Parameters
+        ----------
+        updates : collection
+            The updates that are left in the round; only their number counts.
+
+        Returns
+        -------
+        bool
+            Whether they are such a pair.
         """
         return self.config.is_unanimous and len(updates) == PAIR
 
     def staleness(self, base_model: bytes) -> int | None:
-        """Return by how many models the one with this hash is behind `base`; None if too old or unknown."""
+        """Return by how many global models an update's starting point is behind `base`.
+
+        Parameters
+        ----------
+        base_model : bytes
+            The hash of the model from which the update was trained.
+
+        Returns
+        -------
+        int or None
+            0 for `base` itself; None if the model is too old or unknown.
+        """
         usable = (self.base.hash(), *self.earlier[: self.config.gates.stale_rounds])
         return usable.index(base_model) if base_model in usable else None
 
@@ -156,7 +195,8 @@ class RoundInput:
 def prior_of(config: FederationConfig) -> int:
     """Return the ridge penalty of the aggregation: the precision of a prior that all coefficients are zero.
 
-    It is at scale 2^-96, that of the sums to which it is added: information at 2^-80 times a Q16 weight.
+    It has 96 fractional bits, like the sums to which it is added: precisions with 80 times weights with 16.
+    The configuration states it with `precision_scale` bits.
     """
     return config.prior << (96 - config.precision_scale)
 
@@ -168,12 +208,13 @@ class Candidate:
     Attributes:
         index: the member.
         reason: why the update was rejected or is missing; None if it has passed.
-        opening: the preimage of the member's commitment; None if the update was rejected before V4.
+        opening: the preimage of the member's commitment; None if the update was missing or rejected before
+            the check of its format.
         update: the decoded update; None if it was not or could not be decoded.
         information: the update as exact integers, in the schemes of forecasts and risks.
         measures: what the gates have computed, as pairs of name and value, sorted by name.
         staleness: by how many models the update's base model is behind the round's.
-        square: for a neural network, the update's squared norm on the model's grid.
+        square: for a neural network, the update's squared norm, in the integers of the model's weights.
     """
 
     index: int

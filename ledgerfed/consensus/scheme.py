@@ -59,12 +59,13 @@ class Scheme:
     Attributes:
         check_form: the scheme's part of gate V4 (format), if it has one. It returns why a decoded update is
             rejected, or None.
-        examine: returns a candidate that has passed V4, with what the later gates measure it by. None if
-            updates are only added up.
+        examine: takes a *candidate*, an update on its way through the gates, that has passed V4. It adds
+            what the later gates work on: a regression's numbers at one common scale, or the squared norm of
+            a network's update. None if updates are only added up.
         open: the gates V5 to V8 and the aggregation of open updates. None if they are only added up.
-        summed: returns the rules of the next sum, from the state before it. None if the scheme has no secure
-            aggregation.
-        shards: None if payloads and models hold all their values themselves.
+        summed: returns the rules of the next sum (the bounds on an update, and how the model follows from
+            the total), from the state before it. None if the scheme has no secure aggregation.
+        shards: None if updates and models hold all their values themselves.
         has_drift: open updates may report that their data has changed, and the outcome counts the reports.
         is_retired: audits replay its rounds, but today's nodes send no such updates.
     """
@@ -119,7 +120,7 @@ def scheme_of(config: FederationConfig) -> Scheme:
     return SCHEMES[config.exchange]
 
 
-def open_rules(config: FederationConfig) -> OpenRules:
+def rules_for_open_updates(config: FederationConfig) -> OpenRules:
     """Return the functions by which a federation's scheme judges and aggregates open updates.
 
     Raises:

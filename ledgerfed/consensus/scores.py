@@ -3,6 +3,8 @@
 Each validator, here also called a *scorer*, has rated each update from -1 to 1, for a forecast by how much it
 improves the loss on the validator's own hold-out rows. Gate V8 then judges an update by the lower median of
 the scores that count. Up to f validators may lie. Scores and reputations are Q16: ONE, 65536, stands for 1.
+`given` is the round's input. It has each validator's *reveal*, its scores by the index of the update's
+author, and the members with a proven breach of the protocol (`faulted`).
 
 Rules:
 1. A validator's score of its own update does not count. Nor do the scores of *suspects*: validators whose
@@ -69,7 +71,7 @@ def scorer_weight(reputation: Reputation) -> int:
     """Return how often the scores of a validator with this reputation count: 0, 1 or 2 (rule 2)."""
     value = reputation.validator.value
     if value >= COUNTS_TWICE:
-        return MAX_VOICE
+        return MAX_VOICE  # 2
     return 1 if value >= COUNTS_ONCE else 0
 
 
@@ -97,6 +99,7 @@ def counted_scores(given: RoundInput, scorer_weights: ScorerWeights, index: int)
     if given.config.is_unanimous:  # a committee of two or three
         return (max(scores.values()),) if scores else ()
 
+    # Rule 3: the first weighting in which f liars are outweighed counts.
     author_weights = (0, 1) if has_revealed(given, index) else (0,)
     for author_weight in author_weights:
         for level in scorer_weights.levels():
@@ -163,7 +166,7 @@ def _judge_scorer(
         [medians[author] for author in scores],
         [tolerances[author] for author in scores],
     )
-    conduct = scorer_weights.suspects.get(index, Conduct.HEARD)
+    conduct = scorer_weights.suspects.get(index, Conduct.HEARD)  # HEARD: under no suspicion
     return Scorer(index, conduct, scorer_weights.weights[index], deviation)
 
 
@@ -184,6 +187,7 @@ def validated(
     scorer = next((scorer for scorer in found if scorer.index == index), None)
     if scorer is None:
         return before
+    # Misconduct has a penalty. A validator without a deviation has scored nothing, and earns nothing.
     if scorer.conduct in reputation_rules.MISCONDUCT or scorer.deviation is None:
         return reputation_rules.misconduct_step(before, scorer.conduct)
 

@@ -57,8 +57,8 @@ class Likeness:
         @cache
         def solve_alone(information: ExactInformation) -> FixedVector | None:
             try:
-                return alone(information, ONE, 0, config.theta_scale)
-            except InvalidValueError:  # it has no coefficients on the grid of the model
+                return alone(information, weight=ONE, prior=0, theta_scale=config.theta_scale)  # R^-1 z
+            except InvalidValueError:  # its coefficients do not fit the integers of a model
                 return None
 
         self._solve_alone = solve_alone
@@ -69,6 +69,7 @@ class Likeness:
             return True
         if not aligned(ours, theirs, self._gates.twin_alignment_bits):
             return False
+        # Rule 2: the vector z is a multiple of the other's, or leads to the same coefficients.
         limit = self._gates.twin_distance
         return is_stretched(ours.z, theirs.z, limit) or self._has_coefficients(ours, theirs, limit)
 
@@ -80,7 +81,8 @@ class Likeness:
         """Return for each of `ours` the positions in `theirs` of those whose data it shows, ascending."""
         if not (ours and theirs):
             return [()] * len(ours)
-        # A chord is the squared distance between two directions; a reach, the longest one within an angle.
+        # Rule 4. An update's `direction` is its R as one vector of unit length. A chord is the squared
+        # distance between two directions, and `reach(a, b)` the longest chord at a squared sine of a / b.
         our_directions = directions([update.direction for update in ours])
         their_directions = directions([update.direction for update in theirs])
         copy_reach = our_directions.reach(1, 1 << self._gates.copy_alignment_bits)
@@ -96,14 +98,11 @@ class Likeness:
         """Return for each of `ours` the positions in `theirs` with the same coefficients, ascending."""
         if not (self._gates.ring_distance and ours and theirs):
             return [()] * len(ours)
-        return _confirm_matches(
-            ours,
-            theirs,
-            self._may_have_coefficients(ours, theirs, self._gates.ring_distance),
-            self.same_coefficients,
-        )
+        possible = self._may_have_coefficients(ours, theirs, self._gates.ring_distance)
+        return _confirm_matches(ours, theirs, possible, self.same_coefficients)
 
     def _has_coefficients(self, ours: ExactInformation, theirs: ExactInformation, limit: int) -> bool:
+        """Return whether `ours` lies within the whitened distance `limit` of the coefficients of `theirs`."""
         theta = self._solve_alone(theirs)
         return theta is not None and distance(ours, theta) < limit
 
@@ -115,6 +114,8 @@ class Likeness:
     def _may_agree(self, ours: Many, theirs: Many) -> Iterator[Flags]:
         """Yield for each of `ours` which of `theirs` may have about its z or its coefficients (rule 2)."""
         limit = self._gates.twin_distance
+        # An update's `turn` is the direction of its z, and its `energy` is |z|^2 with PRODUCT_SCALE
+        # fractional bits.
         our_z = directions([update.turn for update in ours])
         all_chords = our_z.chords(directions([update.turn for update in theirs]))
         by_coefficients = self._may_have_coefficients(ours, theirs, limit)
@@ -157,7 +158,7 @@ class ProbeLikeness:
     def _solve_alone(self, update: ExactPredictions) -> FixedVector | None:
         try:
             return predictions.alone(update, ONE, 0, self._config.theta_scale)
-        except InvalidValueError:  # it has no values on the grid of the model
+        except InvalidValueError:  # its values do not fit the integers of a model
             return None
 
 

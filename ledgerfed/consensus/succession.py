@@ -10,7 +10,8 @@ Rules:
 - the model is the one in force, and the reputations are those of the last certificate. A proven fault that no
   outcome has charged yet is charged now, and a quarantine lasts as many more rounds as it would have;
 - a validator that a dispute has removed gets no seat;
-- the owner stays, and so does the configuration, but for a force window that today's contract cannot take;
+- the owner stays, and so does the configuration. Only the *force window*, the blocks in which a member that
+  was left out of a round can put its commitment on the chain itself, is cut to what today's contract takes;
 - the link is the transcript. After it, and until the new contract stands, no outcome, dispute or epoch may
   follow on the old one, so that nobody can go back to a state that suits them better.
 """
@@ -51,7 +52,7 @@ class Succession:
 
 
 def succession(state: FederationState, fetch: Fetch) -> Succession:
-    """Return the successor of a federation in this state.
+    """Return the successor of a federation in this `state`, which replaying its contract's events gives.
 
     Raises:
         VerificationError: disputes have removed the whole committee, or a document has another hash.
@@ -66,17 +67,23 @@ def succession(state: FederationState, fetch: Fetch) -> Succession:
     present = [index for index, member in enumerate(state.members) if member != VACANT]
     if not state.active_validators:
         raise VerificationError("disputes have removed the whole committee; open an epoch with another one")
+
+    # The reputations of the last certified outcome, or else the founders' first ones.
     if state.certified:
         earned = Manifest.from_bytes(fetch_checked(state.certified[-1].manifest)).reputations
     else:
-        earned = FederationConfig.from_bytes(fetch_checked(state.configs[0])).genesis_reputations(
-            state.founders
-        )
+        first_config = FederationConfig.from_bytes(fetch_checked(state.configs[0]))
+        earned = first_config.genesis_reputations(state.founders)
     joined_since = len(state.members) - len(earned)
     reputations = (*earned, *[NEWCOMER] * joined_since)
     carried = tuple(_carry_reputation(state, index, reputations[index]) for index in present)
+
     link = Predecessor(
-        state.federation, state.transcript, state.round - 1, fetch_checked(state.model), carried
+        federation=state.federation,
+        transcript=state.transcript,
+        rounds=state.round - 1,
+        model=fetch_checked(state.model),
+        reputations=carried,
     )
     new_config = replace(
         config,
@@ -94,15 +101,23 @@ def require_succession(
     events: Sequence[LedgerEvent],
     fetch: Fetch,
 ) -> None:
-    """Check that what was `told` in that block is the successor of the federation with these events.
+    """Check that a new contract was deployed as the true successor of its predecessor.
 
-    `unread` is the state before the first event.
+    Args:
+        told: what the new contract was deployed with.
+        deployed_in: the block of that deployment.
+        unread: the predecessor's state before its first event.
+        events: the predecessor's events, in the chain's order.
+        fetch: returns the predecessor's documents and models by hash.
+
     Raises:
-        VerificationError: it is not; the message says what differs.
+        VerificationError: it was not; the message says what differs.
     """
     link = told.config.predecessor
     if link is None or link.federation != unread.federation:
         raise VerificationError(f"it does not continue the federation {to_hex(unread.federation.contract)}")
+
+    # Replay the predecessor up to the deployment: it must reach the link, and decide nothing after it.
     state = unread
     linked: FederationState | None = None  # the predecessor's state at the link
     for event in events:
@@ -118,6 +133,7 @@ def require_succession(
             )
     if linked is None:
         raise VerificationError(f"its predecessor never had the transcript {to_hex(link.transcript)}")
+
     expected = succession(linked, fetch)
     assert expected.config.predecessor is not None
     comparisons = {
@@ -135,8 +151,8 @@ def require_succession(
 def _carry_reputation(state: FederationState, index: int, reputation: Reputation) -> Reputation:
     """Return a member's reputation on the new contract, whose rounds count from 1 again."""
     ended = state.round - 1
-    if index in state.faulted:
-        reputation = reputation_rules.train_step(reputation, Reason.FAULT, 0, ended)
+    if index in state.faulted:  # proven, and not yet charged by an outcome
+        reputation = reputation_rules.train_step(reputation, Reason.FAULT, quality=0, round_number=ended)
         if index in state.committee:
             reputation = reputation_rules.misconduct_step(reputation, Conduct.FAULT)
     return replace(reputation, quarantined_until=max(0, reputation.quarantined_until - ended))

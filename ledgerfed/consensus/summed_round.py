@@ -7,7 +7,9 @@ Such an update is an *entry*, and the rows behind one sum are a *batch*. There a
   aborts unless every member of the agreed list, the *roster*, has a valid one.
 
 `conclude` makes the outcome of either. The checks are those of `consensus.secure`; this file passes it the
-rules of the federation's scheme, which say how an entry is bounded and what follows from a total.
+rules of the federation's *scheme*, its kind of update, which say how an entry is bounded and what follows
+from a total. They depend on the state before the sum (`before_of`). `given` is the round's input: the
+configuration, the global model, and the round's signed messages, its *evidence*.
 
 Internal: it may change in any release.
 """
@@ -46,7 +48,7 @@ def batch_terms(
     `holders` are addresses by seat, `base` is the global model, and `last` the newest certified outcome.
     """
     before = BatchStart.of(config, base, last)
-    blocks = sum_rules(before).blocks(before)
+    blocks = sum_rules(before).blocks(before)  # the parts of an entry, each with its length and its bound
     return bound_terms(
         config, blocks, federation=federation, batch=batch, holders=holders, base=base, last=last
     )
@@ -74,7 +76,7 @@ def verified_sum(given: RoundInput) -> VerifiedSum:
     if evidence.opened is None:
         raise TotalError(f"round {evidence.round}: the evidence holds no sum")
     terms = terms_of(given)
-    openings = shown_openings(config, evidence, given.payloads)
+    openings = shown_openings(config, evidence, given.payloads)  # the reveals that an honest validator holds
     entry_hashes = {opening.index: opening.update_hash for opening in openings}
     return verify(given, evidence.opened, terms, entry_hashes, sum_rules(before_of(given)))
 
@@ -110,8 +112,10 @@ def open_sum(round_input: RoundInput) -> VerifiedSum:
         for opening in shown_openings(config, evidence, round_input.payloads)
     }
     examination = examined(round_input, entry_hashes)
-    for index in config.summands:
-        reason = examination.refused.get(index, None if index in examination.entries else Reason.ABSENT)
+    for index in config.summands:  # the members of the roster
+        reason = examination.refused.get(index)
+        if reason is None and index not in examination.entries:
+            reason = Reason.ABSENT
         if reason is not None:
             raise RoundAbortedError(
                 f"node {index} {reason.words} ({reason.label}), and a sum needs the whole roster; "
@@ -120,6 +124,7 @@ def open_sum(round_input: RoundInput) -> VerifiedSum:
     entries = [examination.entries[index] for index in config.summands]
     # Where rounds only record messages between members, entries hold no numbers to add.
     values = [read_open_values(entry.public) for entry in entries] if config.message_plan is None else []
+    # Beside the total stands what each member declares: its number of cases, and further numbers, its votes.
     total = OpenedTotal(
         total=tuple(map(sum, zip(*values, strict=True))),
         members=len(entries),
@@ -131,5 +136,5 @@ def open_sum(round_input: RoundInput) -> VerifiedSum:
 
 
 def conclude(given: RoundInput, found: VerifiedSum) -> Outcome:
-    """Return the outcome of a round with this sum."""
+    """Return the outcome of a round with the sum `found`, which `verified_sum` or `open_sum` has returned."""
     return outcome_of(given, found, sum_rules(before_of(given)))

@@ -1,14 +1,16 @@
 """Computes the weight of each update in the aggregation, and its distance from the others for gate V7.
 
-It takes the *survivors*: the updates that have passed the gates V1 to V6, which need no scores. Each is the
-sufficient statistics of a regression, so it *claims* an amount of information (precision) and of samples that
-nobody can check. The scheme's decision then multiplies these weights by the share that the scores leave.
-Factors and distances are Q16: ONE, 65536, stands for 1, and `a * b >> 16` is a product.
+It takes the *survivors*: the updates that have passed the checks that need no scores (gates V1 to V6). Each
+is the sufficient statistics of a regression, so it *claims* a number of samples and an amount of information
+(the trace of its precision matrix), which nobody can check. A round's decision first calls `standings`, then
+rejects outliers and badly scored updates, and calls `weights` for the rest, the *admitted* ones.
+
+`given` is always the round's input: configuration, global model, reputations and signed messages. Results are
+by the member's index. Factors and distances are Q16: ONE, 65536, stands for 1; `a * b >> 16` is a product.
 
 Rules:
 1. An update's *influence*, from 0 to 1, follows from its author's reputation: newcomers have none, and gain
-   it over several rounds (docs/adr/0019). It is also the update's *vote* on the centre and in the medians of
-   rules 3 and 5. In version 1 of the protocol's rules, all who have any influence vote alike there.
+   it over several rounds. It is also the update's *vote*, its weight in the medians and the centre below.
 2. If fewer than `min_updates` updates have influence, all get at least LEAST. An aborted round changes no
    reputation, so a federation whose members had all lost their influence could not recover otherwise.
 3. Claimed information and claimed samples count only up to a multiple of their weighted median. The *cap* is
@@ -19,9 +21,9 @@ Rules:
    distance; a median below 1 counts as 1.
 6. Of two updates before a committee of two or three, neither is an outlier or is damped: nothing shows which
    is the unusual one.
-7. An admitted update's weight is cap * influence * discount * damping. The discount is for an outdated base
-   model, and the *damping* falls with the distance. An aggregation rule other than the default, such as Krum,
-   puts its own weights in the place of the damping.
+7. An admitted update's weight is cap * influence * discount * damping. The *discount* is for training from an
+   outdated global model. The *damping* is 1 up to four times the median distance, and falls beyond. An
+   aggregation rule other than the default, such as Krum, puts its own weights in the place of the damping.
 """
 
 from __future__ import annotations
@@ -47,7 +49,7 @@ class Standing:
     """Where an update stands among the others: the factors of its weight and its distance, all Q16.
 
     Attributes:
-        influence: its vote in medians.
+        influence: its vote in medians (rule 1).
         earned: cap * influence * discount: its weight before the distance counts.
         weight: `earned` times the damping.
         distance: its whitened distance from the centre.
@@ -64,7 +66,7 @@ class Standing:
 
     @property
     def votes(self) -> bool:
-        """Whether it has earned any weight, and so counts towards `min_updates`."""
+        """Whether it has earned any weight, and so counts towards the `min_updates` that a round needs."""
         return self.earned > 0
 
 
@@ -76,12 +78,17 @@ def standings(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int,
     """
     if not survivors:
         return {}
-    config, space = given.config, given.space
-    # The search for the centre breaks ties by position, which must not follow the members' indices.
+    config = given.config
+    algebra = given.space  # the functions that sum, solve and compare this kind of update
+    ridge_penalty = given.prior
+
+    # The search for the centre breaks ties by position, which must not follow the members' indices. So the
+    # order is that of a hash of the index and the contract's state in this round.
     ordered = sorted(survivors, key=lambda survivor: order_key(given.evidence.opened_at, survivor.index))
+    # Each update's sufficient statistics, as exact integers at one common scale.
     information = {survivor.index: information_of(survivor) for survivor in ordered}
 
-    # Rules 1 to 3: votes and caps.
+    # Rules 1 to 3: votes and caps. `trace_cap` and `sample_cap` are the allowed multiples of the median.
     influence = influences(given, ordered)
     votes = _convert_to_votes(given, influence)
     traces = {index: claim.trace for index, claim in information.items()}
@@ -97,25 +104,26 @@ def standings(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int,
         [information[index] for index in voters],
         [caps[index] for index in voters],
         voter_weights,
-        given.prior,
-        config.theta_scale,
-        space,
+        ridge_penalty,
+        config.theta_scale,  # the fractional bits of the centre's coefficients
+        algebra,
     )
-    distances = {index: space.distance(claim, centre) for index, claim in information.items()}
+    distances = {index: algebra.distance(claim, centre) for index, claim in information.items()}
 
     # Rules 5 and 6: the limit for outliers.
     median = max(ONE, weighted_median([distances[index] for index in voters], voter_weights))
-    if given.is_pair(survivors):
+    if given.is_pair(survivors):  # with the larger distance as the median, neither update is far
         median = max(median, *distances.values())
     limit = median * config.gates.outlier_factor >> 16
 
     # Rule 7: the weights.
-    by_index = {}
+    standing_of = {}
     for survivor in ordered:
         index = survivor.index
         earned = discounted(given, caps[index] * influence[index] >> 16, survivor.staleness)
+        # Under the protocol's first version, which lacks `influence_grows`, no weight also means no vote.
         keeps_vote = earned != 0 or given.rules.influence_grows
-        by_index[index] = Standing(
+        standing_of[index] = Standing(
             influence=votes[index] if keeps_vote else 0,
             earned=earned,
             weight=earned * damping(distances[index], median) >> 16,
@@ -123,7 +131,7 @@ def standings(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int,
             limit=limit,
             cap=caps[index],
         )
-    return by_index
+    return standing_of
 
 
 def weights(
@@ -136,20 +144,26 @@ def weights(
     Raises:
         InvalidValueError: the aggregation rule is unknown, or not defined for so few updates.
     """
+    standing_of = found
     aggregation = given.config.aggregation
     if aggregation.is_default:
-        return {update.index: found[update.index].weight for update in admitted}
+        return {update.index: standing_of[update.index].weight for update in admitted}
 
-    # The other rules see only the inner products of the voters' own models, less the base model.
-    voters = [update for update in admitted if found[update.index].votes]
+    # Any other rule sees only a Gram matrix: the inner products of the voters' moves. A move is the
+    # coefficients that an update gives alone, less those of the current global model.
+    voters = [update for update in admitted if standing_of[update.index].votes]
     indices = [voter.index for voter in voters]
     rule = aggregation.require(len(voters))
+    ridge_penalty, global_coefficients = given.prior, given.base.theta
     gram = given.space.gram_about(
         [information_of(voter) for voter in voters],
-        [found[index].cap for index in indices],
-        given.prior,
-        given.base.theta,
+        [standing_of[index].cap for index in indices],
+        ridge_penalty,
+        global_coefficients,
     )
+
+    # The rule tolerates `hostile` Byzantine updates. With `mixing`, each update is first averaged with its
+    # nearest neighbours. Ties go by the same hash as in `standings`.
     tie_order = sorted(indices, key=lambda index: order_key(given.evidence.opened_at, index))
     ranks = [tie_order.index(index) for index in indices]
     rule_weights = weigh(rule, gram, aggregation.hostile, ranks, mixing=aggregation.mixing)
@@ -160,7 +174,8 @@ def weights(
         for index, weight in zip(indices, rule_weights, strict=True)
     }
     return {
-        update.index: found[update.index].earned * shares.get(update.index, 0) >> 16 for update in admitted
+        update.index: standing_of[update.index].earned * shares.get(update.index, 0) >> 16
+        for update in admitted
     }
 
 
@@ -170,13 +185,17 @@ def influences(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int
         survivor.index: reputation.influence(given.reputations[survivor.index], given.rules)
         for survivor in survivors
     }
-    if given.enough_updates.is_met(index for index, value in influence.items() if value > 0):
+    with_influence = [index for index, value in influence.items() if value > 0]
+    if given.enough_updates.is_met(with_influence):  # at least `min_updates`
         return influence
     return {index: max(value, LEAST) for index, value in influence.items()}
 
 
 def information_caps(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int, int]:
-    """Return the Q16 cap on each survivor's claimed information, by index (rule 3)."""
+    """Return the Q16 cap on each survivor's claimed information, by index (rule 3).
+
+    A validator applies it when it scores a forecast's updates, before the round is decided.
+    """
     if not survivors:
         return {}
     traces = {survivor.index: information_of(survivor).trace for survivor in survivors}
@@ -185,7 +204,10 @@ def information_caps(given: RoundInput, survivors: Sequence[Candidate]) -> Mappi
 
 
 def earned_by_samples(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int, int]:
-    """Return by index the Q16 product of each survivor's influence and the cap on its claimed samples."""
+    """Return by index the Q16 product of each survivor's influence and the cap on its claimed samples.
+
+    The weights of a risk model's updates start from it.
+    """
     if not survivors:
         return {}
     influence = influences(given, survivors)
@@ -232,7 +254,7 @@ def _cap_claims(claims: Mapping[int, int], multiple: int, votes: Mapping[int, in
 
 
 def _convert_to_votes(round_input: RoundInput, influence: Mapping[int, int]) -> Mapping[int, int]:
-    """Return each update's vote: its influence, or under rules 1 a whole vote for any influence."""
+    """Return each update's vote: its influence, but in the protocol's first version ONE for any influence."""
     if round_input.rules.influence_grows:
         return influence
     return {index: ONE if value else 0 for index, value in influence.items()}

@@ -9,7 +9,7 @@ from support.histories.plan_walk import PLAN, STAKES, PlanWalk, plan_config
 from support.histories.second_verifier import second_verifier
 
 from ledgerfed.consensus import decide
-from ledgerfed.consensus.scheme import open_rules
+from ledgerfed.consensus.scheme import rules_for_open_updates
 from ledgerfed.consensus.secagg.terms import MAX_RADIUS
 from ledgerfed.consensus.secure.entries import examine
 from ledgerfed.consensus.secure.roster import roster_of
@@ -195,7 +195,7 @@ def test_a_fixed_roster_is_never_examined_under_common_bounds():
     with pytest.raises(InvalidValueError, match="their own bounds"):
         examine(given, walk.terms, range(5))
     with pytest.raises(InvalidValueError, match="judges no single update"):
-        open_rules(OPEN)
+        rules_for_open_updates(OPEN)
 
 
 @pytest.mark.parametrize(

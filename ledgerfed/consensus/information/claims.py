@@ -22,8 +22,8 @@ The *misfit* is no gate of its own. An honest member that is unlike the others s
 have, and so claims less weight (`data.regression.random_effects`). The misfit tells gates V7 and V8 whether
 an update has done so; they then do not reject it for being unlike the others.
 
-An attacker who invents a whole series and trains on it passes. A regression without lags (`ahead`) has only
-rules 1 and 2.
+An attacker who invents a whole series and trains on it passes. A regression without lags has only rules 1 and
+2. The limits are the configuration's `gates`.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ def claims_of(
         lags: the lags of the first columns, ascending.
         of_largest: the spread is a share of the largest variance, and not of the smallest (rule 4).
     """
-    # (R'R)_jj * s2 / n, brought from the scales of R'R and s2 to Q16.
+    # (R'R)_jj * s2 / n in Q16. R'R has PRODUCT_SCALE fractional bits, and s2 has S2_SCALE.
     divisor = update.n_samples << (PRODUCT_SCALE + S2_SCALE - 16)
     moments = tuple(row[j] * update.s2 // divisor for j, row in enumerate(information.gram))
     return Claims(moments, _measure_spread(update, information, lags, of_largest))
@@ -84,6 +84,7 @@ def misfit(update: Update, base_distance: int, base: GlobalModel, claims: Claims
 
     `base_distance` is |z - R theta|^2 per column, for the coefficients theta of `base`.
     """
+    # The global model's squared error in units of s2 is the update's own residual, plus |z - R theta|^2.
     error_over_noise = (base_distance * update.width + update.residual) // update.n_samples
     if base.contributors:
         return error_over_noise
@@ -107,7 +108,7 @@ def are_consistent(claims: Claims, config: FederationConfig) -> bool:
 
 def _locate_known_columns(config: FederationConfig) -> tuple[range, range]:
     """Return the positions of the calendar columns and of the intercept, which stand last in this order."""
-    basis = parse_canonical(config.basis)
+    basis = parse_canonical(config.basis)  # the JSON object that describes the agreed columns
     has_intercept = basis.get("intercept") is True
     calendar_end = config.width - 1 if has_intercept else config.width
     calendar_columns = min(len(basis.get("calendar", ())), calendar_end)
@@ -133,6 +134,7 @@ def _measure_spread(
     statements[0].append(of_target)
 
     if of_largest:
+        # A variance of 1 in the units of R'R, which is n / s2.
         unit_variance = (update.n_samples << (PRODUCT_SCALE + S2_SCALE)) // max(1, update.s2)
         variance = max(*of_lags, min(of_target, unit_variance))
     else:

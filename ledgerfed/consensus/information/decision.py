@@ -1,20 +1,21 @@
 """Decides a forecast's round from its updates and their scores: gates V7 and V8, the weights and the model.
 
-The *candidates* are all members' updates after the gates V1 to V6, which need no scores. A *score*, from -1
-to 1, says how much an update improves the forecasts on one validator's hold-out rows. Up to f validators may
-lie. Fractions are Q16 integers, in which 65536 stands for 1.
+An update is the sufficient statistics of a member's regression. The *candidates* are all members' updates
+after the checks that need no scores (gates V1 to V6); one with a `reason` has failed there. A *score*, from
+-1 to 1, says how much an update improves the forecasts on one validator's hold-out rows. Up to f validators
+may lie. The limits are fields of `config.gates`. Fractions are Q16 integers, in which 65536 stands for 1.
 
 The steps:
 1. Find the robust centre of the updates that have passed. An update's *standing* holds its distance from that
-   centre, and the weight that this and its author's reputation leave it (`consensus.weights`).
+   centre, its *influence* (0 to 1, from its author's reputation), and the weight that both leave it.
 2. V7 rejects an update that is too far from the centre. V8 rejects one that too few validators have scored,
    or whose median score is below `score_floor`.
-3. V8 also rejects one whose *regret*, the share by which its hold-out error exceeds that of the usual update,
-   is above `regret_limit`.
+3. V8 also rejects one whose *regret* is above `regret_limit`: the share by which its hold-out error exceeds
+   the median hold-out error of the round's updates, which are weighted by influence in that median.
 4. Weigh the admitted updates: a regret lowers the weight of the standing. The round aborts if fewer than
    `min_updates` of them have any influence, or if no weight is left.
-5. Solve the weighted sum of their information exactly. If the model's autoregression has roots beyond
-   `model_root_bound`, so that its forecasts would grow without end, contract them.
+5. Solve the weighted sum of their sufficient statistics exactly. If the model's autoregression has roots
+   beyond `model_root_bound`, so that its forecasts would grow without end, contract them.
 6. Declare a *drift*, a change of the data, if the updates with weight that report one are more than f, at
    least two, and a share of `drift_share`. A false report costs nothing, so f liars must not be enough.
 
@@ -22,9 +23,9 @@ Two exceptions:
 - Distance, low score and regret reject no update whose *misfit* is at most `misfit_limit`: the global model's
   error on its rows, over the error that it states. Its author is unlike the others, but states an error that
   allows for that, so distance and regret only lower its weight.
-- A *pair*, two updates before a committee of two or three, has no usual update. So neither has a regret, or
-  needs a score. One that is below `score_floor` and above `misfit_limit` is rejected all the same; the round
-  then aborts, which changes no reputation.
+- In a *pair*, two updates before a committee of two or three, nothing shows which is the unusual one. So
+  neither has a regret, or needs a score. One that is below `score_floor` and above `misfit_limit` is rejected
+  all the same; the round then aborts, which changes no reputation.
 """
 
 from __future__ import annotations
@@ -74,7 +75,7 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
     # 6. The reports of a drift.
     drift = _count_drift_reports(given, [candidate for candidate, _ in contributions])
 
-    # The less regret an admitted update has, the more its author's reputation gains.
+    # An admitted update's quality, which its author's reputation gains, falls from 1 as its regret grows.
     regret_scale = given.config.gates.regret_scale
     qualities = {index: quality(its_regret, regret_scale) for index, its_regret in regrets.items()}
     return Decision(verdicts, qualities, model, drift=drift, stabilised=stabilised)
@@ -93,6 +94,8 @@ def _judge_update(
     standing = standing_of[candidate.index]
     verdict = Verdict(candidate.index, Reason.ADMITTED, measures=candidate.measures)
     verdict = _add_measures(verdict, {"distance": standing.distance, "distance_limit": standing.limit})
+    # Each validator's score is repeated by its weight, so that the lower median is a weighted one. There are
+    # none if too few validators have scored. The verdict keeps them as `heard`.
     scores = counted_scores(round_input, scorer_weights, candidate.index)
     if scores:
         verdict = replace(verdict, score=lower_median(scores), heard=scores)
@@ -117,13 +120,14 @@ def _judge_regrets(
     scores = {
         verdict.index: verdict.score for verdict in verdicts if verdict.admitted and verdict.score is not None
     }
-    usual = usual_score([*scores.values()], [standing_of[index].influence for index in scores])
+    influences = [standing_of[index].influence for index in scores]
+    median_over_updates = usual_score([*scores.values()], influences)
     limit = round_input.config.gates.regret_limit
 
     judged, regrets = [], {}
     for verdict in verdicts:
         if verdict.index in scores:
-            its_regret = regret(scores[verdict.index], usual)
+            its_regret = regret(scores[verdict.index], median_over_updates)
             verdict = _add_measures(verdict, {"regret": its_regret})
             if its_regret > limit and _understates_error(round_input, verdict):
                 verdict = replace(verdict, reason=Reason.LOW_SCORE)
@@ -151,6 +155,7 @@ def _weigh_admitted(
     with_influence = [candidate.index for candidate in admitted if standing_of[candidate.index].votes]
     require_enough(round_input, round_input.enough_updates.count(with_influence))
 
+    # An update keeps all of its weight without regret, and a quarter with a regret of `regret_scale`.
     full_weights = weights(round_input, admitted, standing_of)
     weighed = []
     for verdict in verdicts:
@@ -165,13 +170,25 @@ def _aggregate(
     round_input: RoundInput, contributions: Sequence[tuple[Candidate, int]]
 ) -> tuple[GlobalModel, int | None]:
     """Return the model of these updates and weights, and the factor on its roots, if contracted (step 5)."""
-    config, space = round_input.config, round_input.space
+    config = round_input.config
+    algebra = round_input.space  # the functions that sum and solve this kind of update
+    ridge_penalty = round_input.prior
+
+    # The normal equations, of `width` columns: the weighted sum of the updates, plus the ridge penalty.
     summands = [(information_of(candidate), weight) for candidate, weight in contributions]
-    pooled = space.pool(summands, round_input.prior, config.width)
-    solution = space.solve(pooled, config.theta_scale)
-    theta, stabilised = stabilise(solution, config.lags, config.gates.model_root_bound)
-    precision = space.precision(pooled, config.precision_scale)
-    return GlobalModel(config.schema, len(summands), theta, precision, round_input.base.kind), stabilised
+    normal_equations = algebra.pool(summands, ridge_penalty, config.width)
+
+    # A scale is the number of fractional bits to which a result is rounded.
+    solution = algebra.solve(normal_equations, config.theta_scale)
+    coefficients, contraction = stabilise(solution, config.lags, config.gates.model_root_bound)
+    model = GlobalModel(
+        schema=config.schema,  # the hash of the agreed columns
+        contributors=len(summands),
+        theta=coefficients,
+        precision=algebra.precision(normal_equations, config.precision_scale),
+        kind=round_input.base.kind,  # that of the last model: coefficients, or the retired predictions
+    )
+    return model, contraction
 
 
 def _count_drift_reports(round_input: RoundInput, contributors: Sequence[Candidate]) -> Drift:
@@ -180,13 +197,13 @@ def _count_drift_reports(round_input: RoundInput, contributors: Sequence[Candida
     members = [candidate.index for candidate in contributors]
     reporters = [candidate.index for candidate in contributors if information_of(candidate).update.drift]
     is_common = len(reporters) << 16 >= config.gates.drift_share * len(members)
-    is_vouched_for = at_least(max(1, config.faults) + 1, members).is_met(reporters)
+    is_vouched_for = at_least(max(1, config.faults) + 1, members).is_met(reporters)  # `faults` is f
     return Drift(flagged=len(reporters), of=len(members), declared=is_common and is_vouched_for)
 
 
 def _understates_error(round_input: RoundInput, verdict: Verdict) -> bool:
     """Return whether an update's misfit is above the limit, or was not measured: V7 and V8 may reject it."""
-    misfit = dict(verdict.measures).get("misfit")
+    misfit = dict(verdict.measures).get("misfit")  # gate V5 has recorded it, if there is a limit
     return misfit is None or misfit > round_input.config.gates.misfit_limit
 
 

@@ -1,7 +1,8 @@
 """The gates V5 (plausibility) and V6 (no copy) for a forecast's update; they need no data and no scores.
 
 An update is the sufficient statistics of a member's regression of its series on their lags, with the number
-of rows, the noise variance and the residual that it claims. The limits are the configuration's `gates`.
+of rows, the noise variance and the residual that it claims. A `Candidate` carries it through the checks, and
+collects *measures*, the named numbers that its verdict records. The limits are the configuration's `gates`.
 Fractions are Q16 integers, in which ONE, 65536, stands for 1.
 
 Rules, in this order; the first that fails gives the reason:
@@ -10,7 +11,7 @@ Rules, in this order; the first that fails gives the reason:
 3. V5: its residual per row, in units of its noise variance, is about 1: within a factor of `noise_band`.
 4. V5: no coefficient exceeds `norm_bound`.
 5. V5: its autoregression does not explode: every root is smaller than `root_bound`.
-6. V5: real rows can have its moments (`consensus.information.claims`).
+6. V5: real rows can have the mean squares and autocovariances that it implies (`information.claims`).
 7. V6: it shows signs of training. Its distance from the global model, in its own standard errors, is at least
    `base_distance`.
 8. V6: it repeats neither another member's data nor its coefficients (`consensus.copies`).
@@ -47,21 +48,23 @@ def check_values(config: FederationConfig, base: GlobalModel, candidate: Candida
     """
     information = information_of(candidate)
     update = information.update
-    gates, lags, space = config.gates, config.lags, SPACES[config.exchange]
+    gates, lags = config.gates, config.lags
+    algebra = SPACES[config.exchange]  # the functions that solve and compare this kind of update
 
     if update.n_samples < config.min_samples:  # rule 1
         return replace(candidate, reason=Reason.TOO_FEW_SAMPLES, measures=(("samples", update.n_samples),))
 
-    measures = {"staleness": candidate.staleness}
+    measures = {"staleness": candidate.staleness}  # by how many global models its starting point is behind
     noise = update.residual // update.n_samples if isinstance(update, Update) else None
     if noise is not None:
         measures["noise"] = noise
     try:
-        theta = space.alone(information, ONE, prior_of(config), config.theta_scale)
+        # The update's own coefficients: solved alone, at full weight, with the federation's ridge penalty.
+        theta = algebra.alone(information, ONE, prior_of(config), config.theta_scale)
     except InvalidValueError:  # rule 2
         return replace(candidate, reason=Reason.OUT_OF_RANGE, measures=measured(measures))
     largest = largest_coefficient(theta)
-    base_distance = space.distance(information, base.theta)
+    base_distance = algebra.distance(information, base.theta)
     measures |= {"base_distance": base_distance, "largest_coefficient": largest}
     candidate = replace(candidate, measures=measured(measures))
 
@@ -89,6 +92,8 @@ def _check_claims(config: FederationConfig, base: GlobalModel, candidate: Candid
         return candidate
     update = information.update
     has_misfit_limit = bool(config.gates.misfit_limit)
+    # `moments` are the columns' mean squares. `spread` is how far the update contradicts itself about an
+    # autocovariance, as a share of a variance: with a misfit limit, of the largest one that it states.
     claims = claims_of(update, information, config.lags, of_largest=has_misfit_limit)
     measures = dict(candidate.measures) | {
         "lag_spread": claims.spread,
@@ -117,10 +122,11 @@ def copies(
     likeness: Likeness | ProbeLikeness
     if config.exchange is Exchange.INFORMATION:
         likeness = Likeness(config)
-    else:
+    else:  # the retired scheme, whose updates are predictions on agreed inputs, a probe
         likeness = ProbeLikeness(config, given.base.theta)
     same_data = find_copies(before, now, likeness.alike_data, rank)
 
+    # A ring is a group of this round's updates with the same coefficients, whatever data they claim.
     remaining = [update for update in now if update.index not in same_data]
     if config.gates.misfit_limit:  # then the member that has shown its data longest counts
         rank = by_seniority(before, remaining, likeness.alike_data, rank)

@@ -1,4 +1,4 @@
-"""Measures how much worse than usual an update forecasts on the validators' rows, and what that costs it.
+"""Measures how much worse an update forecasts than the round's median update, and what that costs it.
 
 An update's *score* is the median over validators of how much it improves their hold-out error, so 1 - score
 is the share of the error that is left. Gate V8 and the weights use the *regret*, which compares that with the
@@ -7,7 +7,8 @@ round's other updates. All numbers are Q16 integers, in which ONE, 65536, stands
 Rules:
 1. The regret is the share by which an update's hold-out error exceeds the usual one:
    (1 - score) / (1 - usual) - 1, where `usual` is the median score over updates, weighted by their authors'
-   influence. So it means the same in the first round, when any update helps, and in the tenth.
+   influence (0 to 1, from reputation). So it means the same in the first round, when any update helps, and in
+   the tenth.
 2. Gate V8 rejects an update with a regret above `regret_limit`, which honest members do not reach.
 3. An update keeps the share (scale^2 / (scale^2 + regret^2))^2 of its weight, where scale is `regret_scale`.
    So a group of attackers that stays below every limit still loses most of its weight.
@@ -37,13 +38,19 @@ def regret(score: int, usual: int) -> int:
 
 
 def share(regretted: int, scale: int) -> int:
-    """Return the Q16 share of its weight that an update keeps: 1 without regret, 1/4 at `scale` (rule 3)."""
+    """Return the Q16 share of its weight that an update with the regret `regretted` keeps (rule 3).
+
+    It is 1 without regret, and 1/4 with a regret of `scale`.
+    """
     factor = _fade(regretted, scale)
     return factor * factor >> 16
 
 
 def quality(regretted: int, scale: int) -> int:
-    """Return an update's Q16 quality: 1 without regret, 1/2 at PATIENCE times `scale` (rule 4)."""
+    """Return the Q16 quality of an update with the regret `regretted` (rule 4).
+
+    It is 1 without regret, and 1/2 with a regret of PATIENCE times `scale`.
+    """
     return _fade(regretted, PATIENCE * scale)
 
 

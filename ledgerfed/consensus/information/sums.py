@@ -6,14 +6,18 @@ information per row that the global model already has. Radii are Q16 integers, i
 for 1.
 
 Rules:
-1. An update has two blocks (`aggregation.bounded_step`): a member's mean gradient and information per row, in
-   units of the global model's squared error on its batch. All members weigh the same.
+1. An update has two *blocks*, each with a radius of its own: a member's mean gradient and its information
+   (precision matrix) per row, in units of the global model's squared error on its batch. All weigh the same.
 2. The first sum takes its coefficients and its metric from the configuration's public `start`.
 3. The gradient of the k-th sum is bounded by 5/(4k), or by 1/2 if that is more.
 4. The k-th sum gets the share 2/(k + 1) of the new metric and of the step. From the MEMORY-th on the share
    stays the same, so old batches are forgotten geometrically.
-5. The model's precision is that of its contributors with `rows_claimed` rows each, as
-   `forecast.model.personalisation` expects. An unstable autoregression is contracted, as in an open round.
+5. The model's precision is that of its contributors with `rows_claimed` rows each; members rely on that when
+   they personalise it. The roots of an unstable autoregression are contracted, as without secure aggregation.
+
+`before` is always the state before a sum: the configuration, the global model `base`, the terms of secure
+aggregation (`privacy`), and the number of earlier sums (`sums.opened`). Matrices are arrays of Python's
+integers, in which UNIT stands for 1.
 """
 
 from __future__ import annotations
@@ -72,7 +76,8 @@ class Plan:
 
 def rows_claimed(before: BatchStart) -> int:
     """Return how many rows a contributor stands for in the model's precision."""
-    return min(before.privacy.rows, CLAIMED_PER_COLUMN * before.base.width)
+    batch_rows, columns = before.privacy.rows, before.base.width
+    return min(batch_rows, CLAIMED_PER_COLUMN * columns)
 
 
 @lru_cache(maxsize=2)
@@ -81,14 +86,13 @@ def plan_of(before: BatchStart) -> Plan:
     base, start = before.base, before.privacy.start
     d = base.width
     start_size = d + d * (d + 1) // 2  # the coefficients, then the upper triangle of the metric
-    if base.contributors:
-        precision = symmetric(base.precision.values, base.precision.scale)
+    if base.contributors:  # a later sum: the metric is the model's precision per row
+        precision = symmetric(base.precision.values, base.precision.scale)  # from its upper triangle
         metric = precision // (base.contributors * rows_claimed(before))
-    elif len(start) == start_size:
-        scale = base.theta.scale
-        theta = clamped(
-            (exact(start[:d]) << scale) >> START_SCALE, min(LARGEST_COEFFICIENT << scale, 1 << 62)
-        )
+    elif len(start) == start_size:  # rule 2
+        scale = base.theta.scale  # the fractional bits of the model's coefficients
+        largest = min(LARGEST_COEFFICIENT << scale, 1 << 62)  # they must fit int64
+        theta = clamped((exact(start[:d]) << scale) >> START_SCALE, largest)
         base = replace(base, theta=FixedVector(tuple(theta.tolist()), scale))
         metric = symmetric(start[d:], START_SCALE)
     else:
@@ -108,6 +112,7 @@ def advance(before: BatchStart, opened: OpenedTotal) -> BatchResult:
     information = (k - 1) * opened.members * plan.bounds.metric + 2 * slopes.information
     precision = information * rows // (k + 1)
     gradient = 2 * slopes.gradient * rows // (k + 1)
+    # A Newton step: the coefficients move by precision^-1 gradient.
     model = stepped(plan.base, precision, gradient, opened.members)
     theta, _ = stabilise(model.theta, config.lags, config.gates.model_root_bound)
     return BatchResult(replace(model, theta=theta))
