@@ -1,5 +1,8 @@
 """Canonical JSON (RFC 8785) with integers only, and a reader that accepts no other encoding.
 
+Members hash and sign documents, such as the configuration and a round's outcome. So the same content must
+have the same bytes on every machine.
+
 Rules of a document:
 - objects, arrays, strings, booleans, null and integers with |x| < 2^53; never a float;
 - at most 32 levels deep, so that no machine's stack size decides which documents are valid;
@@ -23,7 +26,8 @@ from ledgerfed.protocol.hashing import keccak
 Document = Mapping[str, Any]
 _Path = tuple["_Path", str | int] | None
 """The position of a value: its container's path, and the key or index in it. Used only in error messages."""
-_BEYOND = 1 << 53
+_INTEGER_LIMIT = 1 << 53
+"""From here on, readers that hold JSON's numbers as floats would round an integer."""
 MAX_NESTING = 32
 _STRING = re.compile(rb'"(?:[^"\\]++|\\.)*+"?', re.DOTALL)
 """A string, or all that follows an opening quote without a closing one. The possessive `*+` and the optional
@@ -61,14 +65,14 @@ def parse_canonical(data: bytes) -> dict[str, Any]:
         InvalidValueError: not JSON, not an object, duplicate keys, floats, nested too deeply, or not in
             canonical form.
     """
-    if _nesting(data) > MAX_NESTING:
+    if _measure_nesting(data) > MAX_NESTING:
         raise InvalidValueError(f"the document is nested more than {MAX_NESTING} levels deep")
     try:
         document: dict[str, Any] = json.loads(
             data.decode("utf-8"),
-            object_pairs_hook=_unique,
-            parse_float=_no_float,
-            parse_constant=_no_float,
+            object_pairs_hook=_refuse_duplicate_keys,
+            parse_float=_refuse_float,
+            parse_constant=_refuse_float,
         )
     except ValueError as error:  # also an integer of more digits than Python reads
         raise InvalidValueError(f"not a JSON document: {error}") from error
@@ -98,20 +102,21 @@ def rows(name: str, value: object) -> list[Any]:
     return value
 
 
-def _nesting(data: bytes) -> int:
+def _measure_nesting(data: bytes) -> int:
     """Return how deep the brackets of a JSON text are nested, without recursion."""
     brackets = _BRACKET.findall(_STRING.sub(b"", data))
     return max(accumulate(1 if bracket in b"[{" else -1 for bracket in brackets), default=0)
 
 
 def _require_plain(value: object, path: _Path, levels: int) -> None:
+    """Check that a value holds only what a document may, in at most so many further `levels`."""
     if levels < 0:
         raise InvalidValueError(f"the document is nested more than {MAX_NESTING} levels deep")
     if isinstance(value, Mapping):
         items: Iterable[tuple[Any, Any]] = value.items()
         for key in value:
             if not isinstance(key, str):
-                raise InvalidValueError(f"{_spelled(path)}: the key {key!r} is not a string")
+                raise InvalidValueError(f"{_format_path(path)}: the key {key!r} is not a string")
     elif isinstance(value, list | tuple):
         items = enumerate(value)
     else:
@@ -119,7 +124,7 @@ def _require_plain(value: object, path: _Path, levels: int) -> None:
         return
     for key, item in items:
         kind = type(item)  # most of a document is text and small numbers: they need no call each
-        if kind is not str and not (kind is int and -_BEYOND < item < _BEYOND):
+        if kind is not str and not (kind is int and -_INTEGER_LIMIT < item < _INTEGER_LIMIT):
             _require_plain(item, (path, key), levels - 1)
 
 
@@ -128,15 +133,16 @@ def _require_plain_leaf(value: object, path: _Path) -> None:
         return
     if not isinstance(value, int):
         raise InvalidValueError(
-            f"{_spelled(path)}: {type(value).__name__} has no place in a canonical document"
+            f"{_format_path(path)}: {type(value).__name__} has no place in a canonical document"
         )
-    if abs(value) >= _BEYOND:
+    if abs(value) >= _INTEGER_LIMIT:
         raise InvalidValueError(
-            f"{_spelled(path)}: {value.bit_length()} bits are beyond 2^53; write a string"
+            f"{_format_path(path)}: {value.bit_length()} bits are beyond 2^53; write a string"
         )
 
 
-def _spelled(path: _Path) -> str:
+def _format_path(path: _Path) -> str:
+    """Return a position as messages write it, such as `$.verdicts[2].score`."""
     steps = []
     while path is not None:
         path, step = path
@@ -144,12 +150,12 @@ def _spelled(path: _Path) -> str:
     return "$" + "".join(reversed(steps))
 
 
-def _unique(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+def _refuse_duplicate_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     record = dict(pairs)
     if len(record) != len(pairs):
         raise InvalidValueError(f"duplicate keys in {[key for key, _ in pairs]}")
     return record
 
 
-def _no_float(text: str) -> None:
+def _refuse_float(text: str) -> None:
     raise InvalidValueError(f"the number {text} is not an integer")

@@ -1,10 +1,17 @@
-"""The payload of a hidden update: all that is public of it.
+"""An *entry*, what a member reveals in a round that only adds updates up, and its bytes, the payload.
 
-An entry is `LFH1`, the hash of its batch's terms, the number of votes as two bytes, the votes as
-little-endian int64, and the dealing's public part: commitments and proof (`secagg`). An open update of the
-scheme `sum` is an entry too, with its values as little-endian int32 in place of that part, or with a message
-(`protocol.messages`). An entry with a proof of `Nearness` is `LFH2`, and has the proof's length as four bytes
-and the proof after its votes.
+Under secure aggregation the update itself is hidden. The entry is all that is public of it: commitments to
+its secret shares, and a zero-knowledge proof that it is bounded. Without secure aggregation, in the scheme
+`sum`, that *public part* is the values themselves as little-endian int32, or a message to other members.
+
+The payload is:
+1. `LFH1`, or `LFH2` if it has a proof of `Nearness`;
+2. the hash of the sum's *terms*, what all members have agreed on for it;
+3. the number of *votes* in two bytes, and the votes as little-endian int64;
+4. after `LFH2`, the length of that proof in four bytes, and the proof;
+5. the public part.
+
+The payload is revealed with an *opening*, the preimage of the member's commitment, and does not repeat it.
 """
 
 from __future__ import annotations
@@ -22,12 +29,18 @@ MAGIC: Final = b"LFH1"
 MAGIC_WITH_PROOF: Final = b"LFH2"
 MAX_VOTES: Final = 256
 _HEADER: Final = struct.Struct("<4s32sH")
+"""The first four bytes, the hash of the terms, and the number of votes."""
 MAX_HEADER_BYTES: Final = _HEADER.size + 8 * MAX_VOTES
 
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """So many consecutive numbers of an update, whose Euclidean norm is proved to be at most `radius`."""
+    """A part of an update whose Euclidean norm is bounded.
+
+    Attributes:
+        size: how many consecutive numbers it has.
+        radius: the largest norm.
+    """
 
     size: int
     radius: int
@@ -35,9 +48,15 @@ class Block:
 
 @dataclass(frozen=True, slots=True)
 class Nearness:
-    """A claim on the `size` values behind an earlier `commitment`: |2x - total| is at most the `radius`.
+    """A claim that an earlier hidden update x agrees with its sum: |2x - total| is at most the `radius`.
 
-    x are the first of these values, as many as the `total` has.
+    2x - total is x less the sum of the other members' updates.
+
+    Attributes:
+        commitment: the commitment to the earlier update.
+        size: the number of its values. x is the first of them, as many as `total` has.
+        total: the sum of all members' x, which has been opened.
+        radius: the claimed bound.
     """
 
     commitment: bytes
@@ -53,10 +72,16 @@ class Nearness:
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """An update for a sum; `base_model` and `n_samples` stand in its opening.
+    """A member's update for a sum.
 
-    `votes` are public numbers: those of which a task takes medians, or a member's bounds on its pulls.
-    `proof` is that of a `Nearness`, if the sum asks for one.
+    Attributes:
+        base_model: the hash of the global model for which it was made; from the opening.
+        n_samples: the number of rows that the member declares; from the opening.
+        terms: the hash of the sum's terms.
+        votes: numbers that the member declares in public: those of which a task takes medians, or bounds on
+            how far the member moves a fit.
+        public: the public part.
+        proof: the proof of a `Nearness`, if the sum asks for one.
     """
 
     base_model: bytes
@@ -101,15 +126,17 @@ def encode_entry(entry: Entry) -> bytes:
 
 def decode_entry(payload: bytes, opening: Opening) -> Entry:
     """Decode a payload together with its opening; InvalidValueError: it is no entry."""
-    return Entry(opening.base_model, opening.n_samples, *_fields(payload))
+    terms, votes, public, proof = _split_payload(payload)
+    return Entry(opening.base_model, opening.n_samples, terms, votes, public, proof)
 
 
 def public_part(payload: bytes) -> bytes:
     """Return what follows an entry's votes and proof; InvalidValueError: the payload is no entry."""
-    return _fields(payload)[2]
+    _terms, _votes, public, _proof = _split_payload(payload)
+    return public
 
 
-def _fields(payload: bytes) -> tuple[bytes, tuple[int, ...], bytes, bytes]:
+def _split_payload(payload: bytes) -> tuple[bytes, tuple[int, ...], bytes, bytes]:
     """Return an entry's terms, votes, public part and proof."""
     if len(payload) < _HEADER.size or not payload.startswith((MAGIC, MAGIC_WITH_PROOF)):
         raise InvalidValueError(f"the payload of a hidden update begins with {MAGIC!r}, got {payload[:4]!r}")

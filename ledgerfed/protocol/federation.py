@@ -21,11 +21,16 @@ def require_address(name: str, value: bytes) -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class Federation(Record):
-    """A deployed contract: chain id and 20-byte address."""
+    """A deployed contract. Hashes and signatures cover it, so that none serves in another federation.
+
+    Attributes:
+        chain_id: the number of the Ethereum-compatible chain.
+        contract: the contract's address, of 20 bytes.
+    """
 
     chain_id: Annotated[int, 1, MAX_NUMBER]
     contract: Account
 
     def words(self) -> bytes:
-        """Return `word(chain_id) ‖ word(contract)`, which is part of every hash."""
+        """Return the chain id and the address, each padded to 32 bytes as the EVM does."""
         return word(self.chain_id) + bytes(12) + self.contract

@@ -1,7 +1,10 @@
 """Fixed-point integers: int64 on a binary grid, rounded half to even, never wrapped.
 
+Validators must compute the same bits on any machine, so models hold no floats.
+
 Rules:
-- a value is `integer * 2^-scale`; an integer beyond int64 is an error;
+- a value is `integer * 2^-scale`, where the *scale* is the number of fractional bits. An integer beyond int64
+  is an error;
 - every division rounds half to even (IEEE 754-2019, 4.3.1).
 """
 
@@ -60,7 +63,12 @@ def require_int64(name: str, value: int) -> int:
 
 @dataclass(frozen=True, slots=True)
 class FixedVector:
-    """Integers on one binary grid: component i is `values[i] * 2^-scale`."""
+    """A vector of fixed-point numbers: component i is `values[i] * 2^-scale`.
+
+    Attributes:
+        values: the integers, each within int64.
+        scale: their number of fractional bits, from 0 to 62.
+    """
 
     values: tuple[int, ...]
     scale: int

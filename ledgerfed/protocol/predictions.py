@@ -1,9 +1,12 @@
-"""The payload of a predictions update: what a native model says about a public probe (docs/protocol.md).
+"""An update of the retired scheme `predictions`, and its canonical bytes, the payload; audits still read it.
+
+The update holds what a member's own model predicts for m public inputs, the *probe*.
 
 Rules:
 - the predictions share one power of two: value = mantissa * 2^-exponent, in standardised units;
-- one precision stands for all of them: the inverse variance that the node claims for its predictions;
-- as with information, what the leaf binds is not repeated and every value has one spelling.
+- one precision stands for all of them: the inverse variance that the member claims for its predictions;
+- every value has one spelling. The payload is revealed with an *opening*, the preimage of the member's
+  commitment, and does not repeat what that holds: the schema, the base model and the number of samples.
 """
 
 from __future__ import annotations
@@ -27,17 +30,27 @@ from ledgerfed.protocol.payload import (
 )
 
 PREDICTIONS = 2
+"""The number by which headers name the kind of these updates and of their models."""
 PRECISION_SCALE = 16
+"""The fractional bits of the precision."""
 _HEADER = struct.Struct("<4sBBBH4sIb")
+"""MAGIC, kind, flags, the bits of a mantissa, m, the family's tag, the precision and the exponent."""
 
 
 @dataclass(frozen=True, slots=True)
 class PredictionsUpdate:
-    """Predictions of one node on the probe, in integers.
+    """One member's predictions on the probe, in integers.
 
-    `values` holds the m mantissas, each a signed integer of `bits` bits. `precision` is at scale 2^-16, of at
-    most 24 significant bits. `schema` is the hash of the probe document; the rest as in an information
-    update.
+    Attributes:
+        schema: the hash of the probe.
+        base_model: the hash of the global model with which the member began.
+        family: four bytes that name the kind of the member's own model.
+        n_samples: the number of rows that it claims.
+        precision: with PRECISION_SCALE fractional bits, and at most 24 significant ones.
+        exponent: that of all predictions.
+        values: the m mantissas.
+        bits: the size of a signed mantissa.
+        drift: whether the member has detected a change in its data.
     """
 
     schema: bytes
@@ -70,7 +83,7 @@ def encode_predictions(update: PredictionsUpdate) -> bytes:
     header = _HEADER.pack(
         MAGIC,
         PREDICTIONS,
-        DRIFT_FLAG * update.drift,
+        DRIFT_FLAG if update.drift else 0,
         update.bits,
         update.width,
         update.family,

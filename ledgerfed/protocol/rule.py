@@ -1,10 +1,12 @@
-"""How a federation weighs the updates of a round, as its configuration and every manifest name it.
+"""Names the Byzantine-robust rule by which a federation aggregates updates, and says how many it needs.
 
-`ledgerfed init` founds with `redescending`; a configuration of the first release may name another rule that
-weighs whole updates, and a network's any of NETWORK_RULES.
+The configuration and each round's outcome hold an `Aggregation`; `consensus.aggregation` computes the rules.
+The default is `redescending`. A configuration of the first release may name another rule that weighs whole
+updates, and a neural network's any of NETWORK_RULES.
 
-A rule needs enough updates for its number f of Byzantine ones. With f too small these
-can do any harm; with f too large, accuracy falls by about f / (n - f) (arXiv 2510.04432).
+A rule tolerates f *hostile* (Byzantine) updates among n, if n is at least 2f + 1, or 2f + 3 for Krum. With f
+too small, those updates can do any harm; with f too large, accuracy falls by about f / (n - f)
+(arXiv 2510.04432).
 """
 
 from __future__ import annotations
@@ -53,9 +55,12 @@ NETWORK_RULES: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Aggregation(Record):
-    """The rule by which updates are weighed, and the number of Byzantine updates that it must tolerate.
+    """How a federation weighs the updates of a round.
 
-    `mixing`: every update is first averaged with its neighbours.
+    Attributes:
+        rule: the name of a `Rule`.
+        hostile: f, the number of Byzantine updates that it must tolerate.
+        mixing: whether every update is first averaged with its nearest neighbours.
     """
 
     rule: str = REDESCENDING
@@ -78,7 +83,7 @@ class Aggregation(Record):
         return self.rule == REDESCENDING and not self.mixing
 
     def require_known(self) -> None:
-        """Check that an epoch may introduce this rule; InvalidValueError: it may not."""
+        """Raise InvalidValueError unless it is the default rule, to which a running federation may change."""
         if not self.is_default:
             raise InvalidValueError(
                 f"updates are weighed by {REDESCENDING!r} without mixing, not by {str(self.rule)!r} "

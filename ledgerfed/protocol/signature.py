@@ -1,4 +1,11 @@
-"""Recoverable secp256k1 signatures: 65 bytes r ‖ s ‖ v, v in {27, 28}, low s only (EIP-2)."""
+"""Signs digests and recovers their signers, as Ethereum does: ECDSA on secp256k1.
+
+A signature has 65 bytes: r, s, and v, which is 27 or 28 and tells from which of two points the signer's
+public key follows. A member is known by its *address*, the last 20 bytes of the hash of that key.
+
+With s, the group's order less s is valid too. Only the lower of the two counts (EIP-2), so nobody can make a
+second signature out of another member's.
+"""
 
 from __future__ import annotations
 
@@ -10,12 +17,13 @@ from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.protocol.hashing import keccak, require_hash
 
 _ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD0364141
+"""The number of points of secp256k1."""
 SIGNATURE_BYTES = 65
 
 
 def address_of(private_key: bytes) -> bytes:
     """Return the 20-byte address of a 32-byte private key; InvalidValueError: it is no private key."""
-    return _address(keys.pubkey_from_prvkey(_require_key(private_key), compressed=False))
+    return _hash_to_address(keys.pubkey_from_prvkey(_require_key(private_key), compressed=False))
 
 
 def sign_digest(private_key: bytes, digest: bytes) -> bytes:
@@ -37,7 +45,9 @@ def recover_address(digest: bytes, signature: bytes) -> bytes:
     if int.from_bytes(signature[32:64], "big") > _ORDER >> 1:
         raise VerificationError(f"the signature 0x{signature.hex()} has a high s; only the low form counts")
     try:
-        return _address(recovery.recover(digest, signature[:64], signature[64] - 27, compressed=False))
+        return _hash_to_address(
+            recovery.recover(digest, signature[:64], signature[64] - 27, compressed=False)
+        )
     except ValueError as error:
         raise VerificationError(f"the signature 0x{signature.hex()} recovers to no key") from error
 
@@ -53,7 +63,7 @@ def require_signer(digest: bytes, signature: bytes, expected: bytes, what: str) 
         raise VerificationError(f"{what}: signed by 0x{signer.hex()}, expected 0x{expected.hex()}")
 
 
-def _address(public_key: bytes) -> bytes:
+def _hash_to_address(public_key: bytes) -> bytes:
     """Return the address of an uncompressed public key (0x04 ‖ x ‖ y)."""
     return keccak(public_key[1:])[-20:]
 
@@ -67,5 +77,5 @@ def _require_key(private_key: bytes) -> bytes:
 
 
 def split_signatures(joined: bytes) -> tuple[bytes, ...]:
-    """Return the signatures that the contract reads from these bytes."""
+    """Return the signatures that stand one after the other in `joined`, the form that the contract takes."""
     return tuple(joined[k : k + SIGNATURE_BYTES] for k in range(0, len(joined), SIGNATURE_BYTES))

@@ -1,4 +1,7 @@
-"""What the opened sums of a federation have led to: the key `sums` of a manifest."""
+"""The state that rounds which only add updates up pass on to each other, in the key `sums` of an outcome.
+
+A sum is *opened* when its total becomes known; under secure aggregation, no single update ever does.
+"""
 
 from __future__ import annotations
 
@@ -14,11 +17,16 @@ Signed = Annotated[int, -MAX_NUMBER, MAX_NUMBER]
 
 @dataclass(frozen=True, slots=True)
 class Sums(Document):
-    """The newest sum, of the members on the `roster` of a `batch`; so many have been `opened` in all.
+    """The state after the newest sum.
 
-    `cases` are those that its members declare. `totals` are the counts, means and spreads of the shared
-    units, once they are opened. `state` is what else the task remembers from sum to sum, and `descent`
-    what a risk model's fit by descent does.
+    Attributes:
+        batch: that sum's number.
+        roster: the indices of the members whose updates it holds.
+        cases: the number of cases that they declare.
+        opened: how many sums have been opened in all.
+        totals: the counts, means and spreads by which all members standardise their features, once opened.
+        state: what else the task remembers from sum to sum.
+        descent: what a risk model's fit by gradient descent remembers; None for any other.
     """
 
     batch: int = 0
@@ -36,4 +44,5 @@ class Sums(Document):
     @classmethod
     def from_document(cls, document: object) -> Self:
         """Read what `document` wrote."""
-        return cls.completed(document, **unset(document, ("descent",)))
+        absent_fields = unset(document, ("descent",))  # {"descent": None} if the JSON lacks it
+        return cls.completed(document, **absent_fields)

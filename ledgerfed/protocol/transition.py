@@ -1,7 +1,13 @@
-"""The transitions of a federation on the ledger as values: kind, round, and the fields that the hash covers.
+"""The state changes of a federation's contract, its *transitions*, as values that can be hashed.
 
-A tail is the concatenated encodings of successive transitions; it is part of a challenge, and of a round's
-evidence (docs/protocol.md, "Transcript" and "Challenges").
+The contract keeps a running hash over all of them, the *transcript*. Whoever knows the transcript at one
+point and the transitions since can compute the present one, and so check a history against the chain.
+
+A round has three: `Seal` fixes the members' commitments to their updates (the *leaves* of a Merkle tree),
+`Scores` fixes the validators' commitments to their scores, and `Certify` records the outcome.
+
+A transition is encoded as *words* of 32 bytes: its kind, its round, and its other fields in order. A *tail*
+is the encodings of successive transitions. A round's evidence holds one, and so do some proofs of faults.
 """
 
 from __future__ import annotations
@@ -19,7 +25,20 @@ Word = Annotated[int, 0, (1 << 256) - 1]
 
 
 class Fault(IntEnum):
-    """The faults that can be proven."""
+    """The breaches of the protocol that anybody can prove to the contract.
+
+    The first four are two conflicting signatures of one member. A *receipt* is the word of the validator that
+    writes the seal that it has a member's leaf.
+
+    Attributes:
+        TWO_LEAVES: it committed to two updates.
+        TWO_RECEIPTS: it acknowledged two leaves of one member.
+        TWO_COMMITMENTS: it committed to two sets of scores.
+        TWO_CERTIFICATES: it signed two outcomes.
+        BROKEN_RECEIPT: it sealed a root without a leaf that it had acknowledged.
+        DOUBLED_INDEX: it signed one leaf, and forced another.
+        WRONG_MEDIAN: it signed an outcome in which a score is not the median of those listed with it.
+    """
 
     TWO_LEAVES = 1
     TWO_RECEIPTS = 2
@@ -32,22 +51,26 @@ class Fault(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class _Step(Record):
+    """What all transitions share: the number of their `kind`, and the `round` in which they happen."""
+
     kind: ClassVar[int]
     round: RoundNumber
 
     def step(self) -> bytes:
-        """Return `word(kind) ‖ word(round) ‖ fields`."""
+        """Return the encoding: a word for the kind, and one for each field."""
         values = (getattr(self, field.name) for field in fields(self))
-        return word(self.kind) + b"".join(v if isinstance(v, bytes) else word(v) for v in values)
+        return word(self.kind) + b"".join(
+            value if isinstance(value, bytes) else word(value) for value in values
+        )
 
     def after(self, t: bytes) -> bytes:
-        """Return the transcript after this transition."""
+        """Return the transcript after this transition, from the transcript `t` before it."""
         return keccak(require_hash("the transcript", t) + self.step())
 
 
 @dataclass(frozen=True, slots=True)
 class Seal(_Step):
-    """The relayer anchored the root of n leaves."""
+    """A validator wrote the Merkle `root` of the round's `n` leaves to the chain."""
 
     kind: ClassVar[int] = 1
     root: Hash
@@ -56,7 +79,7 @@ class Seal(_Step):
 
 @dataclass(frozen=True, slots=True)
 class Force(_Step):
-    """Member `index` added its own leaf."""
+    """After the seal, member `index` put its own `leaf` on the chain, as one does that was left out."""
 
     kind: ClassVar[int] = 2
     index: Word
@@ -65,7 +88,7 @@ class Force(_Step):
 
 @dataclass(frozen=True, slots=True)
 class Scores(_Step):
-    """The root of the score commitments was anchored."""
+    """A validator wrote the Merkle `root` of the commitments to scores to the chain."""
 
     kind: ClassVar[int] = 3
     root: Hash
@@ -73,7 +96,13 @@ class Scores(_Step):
 
 @dataclass(frozen=True, slots=True)
 class Certify(_Step):
-    """A quorum certified an outcome."""
+    """A quorum of the validators certified the round's outcome.
+
+    Attributes:
+        manifest: the hash of the outcome's document.
+        model: the hash of the new global model.
+        reputations: the Merkle root of the new reputations.
+    """
 
     kind: ClassVar[int] = 4
     manifest: Hash
@@ -83,9 +112,14 @@ class Certify(_Step):
 
 @dataclass(frozen=True, slots=True)
 class Dispute(_Step):
-    """A fault was proven. `culprits` is a registry index, or a bit mask of seats that signed a wrong median.
+    """A fault was proven to the contract.
 
-    The round is the one in the proof's statements, which may never have existed (0).
+    Attributes:
+        round: the one that the proof's signed statements name, which may never have existed, or be 0.
+        fault: the number of the `Fault`.
+        culprits: the member's index. For a wrong median, a bit for each signer, by its *seat*: its position
+            in the committee.
+        proof: a hash that identifies the proof.
     """
 
     kind: ClassVar[int] = 5
@@ -103,7 +137,7 @@ class Dispute(_Step):
 
 @dataclass(frozen=True, slots=True)
 class Abort(_Step):
-    """The round was aborted in `phase`."""
+    """The round ended without an outcome, in the `phase` with this number."""
 
     kind: ClassVar[int] = 6
     phase: Word
@@ -111,7 +145,7 @@ class Abort(_Step):
 
 @dataclass(frozen=True, slots=True)
 class EpochOpening(_Step):
-    """A new epoch began; `change` is the hash of its changes."""
+    """A new `epoch` began, a run of rounds with the same members and rules; `change` hashes what is new."""
 
     kind: ClassVar[int] = 7
     epoch: Word
@@ -135,22 +169,23 @@ def parse_tail(tail: bytes) -> tuple[Transition, ...]:
     Raises:
         InvalidValueError: an unknown kind, a value out of range, or bytes that are left over.
     """
-    found: list[Transition] = []
-    at = 0
-    while at < len(tail):
-        number = int.from_bytes(tail[at : at + 32], "big")
+    transitions: list[Transition] = []
+    start = 0
+    while start < len(tail):
+        number = int.from_bytes(tail[start : start + 32], "big")
         kind = KINDS.get(number)
         if kind is None:
-            raise InvalidValueError(f"byte {at} of the tail begins no transition")
-        names = [(field.name, field.type) for field in fields(kind)]
-        end = at + 32 * (1 + len(names))
+            raise InvalidValueError(f"byte {start} of the tail begins no transition")
+        # Annotations are text here, so a field's type is its name: "Hash" for bytes, all others are numbers.
+        layout = [(field.name, field.type) for field in fields(kind)]
+        end = start + 32 * (1 + len(layout))
         if end > len(tail):
-            raise InvalidValueError(f"the tail ends within the transition at byte {at}")
-        words = [tail[k : k + 32] for k in range(at + 32, end, 32)]
+            raise InvalidValueError(f"the tail ends within the transition at byte {start}")
+        words = [tail[k : k + 32] for k in range(start + 32, end, 32)]
         values: dict[str, Any] = {
-            name: value if of == "Hash" else int.from_bytes(value, "big")
-            for (name, of), value in zip(names, words, strict=True)
+            name: value if type_name == "Hash" else int.from_bytes(value, "big")
+            for (name, type_name), value in zip(layout, words, strict=True)
         }
-        found.append(kind(**values))
-        at = end
-    return tuple(found)
+        transitions.append(kind(**values))
+        start = end
+    return tuple(transitions)

@@ -1,12 +1,17 @@
 """Computes whose turn it is to write to the chain, also after a silent validator, as the contract does.
 
+One validator, the *relayer*, writes the root of a round's commitments to the chain (the *seal*), and one the
+root of its score commitments. Each of these ends a *phase*. A round is *idle* if it is still unsealed after
+its commit window, as when too few members have new rows. An *epoch* is a run of rounds with one committee.
+
 Rules:
 - turns follow from the round's number and the phase, never from a hash, which a relayer could influence;
 - the members that relayed a round that was sealed and not certified have no more turns in the epoch;
 - once as many members as the quorum have lost their turns, all get them back, so that every quorum has a
   member that may relay;
 - in a round that is idle, the turn to seal goes round, so that an absent member is passed over;
-- on the first contract the turn follows the transcript instead, and nobody loses it.
+- on the first version of the contract, the turn follows the *transcript*, its running hash, instead, and
+  nobody loses it.
 """
 
 from __future__ import annotations
@@ -51,5 +56,5 @@ def without_turns(
     suspended: frozenset[int], relayers: Collection[int], committee: Sequence[int]
 ) -> frozenset[int]:
     """Return the members without turns after the round that `relayers` sealed and scored was aborted."""
-    after = suspended | frozenset(relayers)
-    return frozenset() if quorum(committee).is_met(after) else after
+    now_suspended = suspended | frozenset(relayers)
+    return frozenset() if quorum(committee).is_met(now_suspended) else now_suspended

@@ -1,8 +1,18 @@
-"""EIP-712 digests of what nodes sign: the parts of a round, a member's statement, and a quorum's decisions.
+"""The digests that members sign, as EIP-712 typed data, so that the contract can check the signatures too.
 
-The domain binds chain and contract, the fields bind round and transcript, so a signature cannot be replayed
-on another chain, contract, fork or round (threat N9). A statement holds for every round. A decision
-binds the epoch in force and the contract's count of decisions of its kind, so it is taken once.
+In a round, a member signs its *leaf*, the hash that commits it to its update. The *relayer*, the validator
+whose turn it is to write the leaves' root to the chain, signs a receipt for it. Each validator signs its
+commitment to its scores, and at last the certificate of the outcome.
+
+No signature can be replayed elsewhere:
+- the EIP-712 domain binds chain and contract;
+- a round's signatures bind its number and the *transcript*, the contract's running hash over all its state
+  changes, and so the fork of the chain;
+- a quorum's decision binds the *epoch* (the run of rounds with the same members) and a *nonce*, the
+  contract's count of decisions of its kind. So it is taken once.
+Only a member's *statement*, its answers on purpose and data, holds for every round.
+
+`index` is the member's place in the contract's registry, and a `word` is a number in 32 bytes.
 """
 
 from __future__ import annotations
@@ -31,7 +41,7 @@ def domain_separator(federation: Federation) -> bytes:
 def leaf_digest(
     federation: Federation, round_number: int, index: int, leaf: bytes, transcript: bytes, deadline: int
 ) -> bytes:
-    """Return the digest that a node signs to submit its leaf to the relayer; `deadline` is a block number."""
+    """Return the digest that a member signs to submit its leaf, which is void after the block `deadline`."""
     fields = word(round_number) + word(index) + leaf + transcript + word(deadline)
     return typed_digest(federation, LEAF_TYPE, fields)
 
@@ -52,7 +62,7 @@ def score_commitment_digest(
 
 
 def certificate_digest(federation: Federation, round_number: int, transcript: bytes) -> bytes:
-    """Return the digest that a validator signs to certify the transcript with the outcome."""
+    """Return the digest that a validator signs to certify a round; `transcript` covers the outcome."""
     return typed_digest(
         federation, CERTIFICATE_TYPE, word(round_number) + require_hash("transcript", transcript)
     )
@@ -76,10 +86,10 @@ def owner_digest(federation: Federation, epoch: int, nonce: int, successor: byte
 
 
 @lru_cache
-def _type_hash(type_string: bytes) -> bytes:
+def _hash_type(type_string: bytes) -> bytes:
     return keccak(type_string)
 
 
 def typed_digest(federation: Federation, type_string: bytes, fields: bytes) -> bytes:
     """Return the digest of a value with these encoded fields in the domain of a federation."""
-    return keccak(b"\x19\x01" + domain_separator(federation) + keccak(_type_hash(type_string) + fields))
+    return keccak(b"\x19\x01" + domain_separator(federation) + keccak(_hash_type(type_string) + fields))

@@ -1,8 +1,12 @@
-"""The update of the network task: the hashes of the shards of a difference from the base model.
+"""A neural network's update, and its canonical bytes, the payload.
 
-A payload is `LFV1`, the number of values as four little-endian bytes, and the keccak-256 of each shard. The
-shards are blobs of their own (`aggregation.differences`), so they travel and are aggregated one by one.
-Since rules 7 it begins with `LFV2` if the author's loss has stopped falling (`consensus.finish`).
+The update is the difference between a member's trained weights and those of the global model from which it
+started. That vector is cut into parts, *shards*, which travel and are aggregated one by one
+(`consensus.aggregation.differences` has their format). So the payload only names them by hash.
+
+It is `LFV1`, the number of values as four little-endian bytes, and the keccak-256 of each shard. From version
+7 of the protocol's rules on, it begins with `LFV2` if the author's loss has stopped falling. The payload is
+revealed with an *opening*, the preimage of the member's commitment, and does not repeat what that holds.
 """
 
 from __future__ import annotations
@@ -18,7 +22,7 @@ from ledgerfed.protocol.leaf import MAX_SAMPLES, Opening
 from ledgerfed.protocol.network_basis import MAX_SHARDS, MAX_VALUES
 
 VECTOR: Final = 3
-"""The kind of the models that are made of these updates."""
+"""The number by which a model names its kind, if it is made of these updates."""
 MAGIC: Final = b"LFV1"
 MAGIC_IF_STALLED: Final = b"LFV2"
 _HEADER: Final = struct.Struct("<4sI")
@@ -30,7 +34,16 @@ ReadShard = Callable[[bytes], bytes]
 
 @dataclass(frozen=True, slots=True)
 class VectorUpdate:
-    """A difference of `width` values from `base_model`, trained on `n_samples` examples."""
+    """A member's difference of weights.
+
+    Attributes:
+        schema: the hash of the agreed network's description; from the opening.
+        base_model: the hash of the global model from which it was trained; from the opening.
+        n_samples: the number of examples that the member claims; from the opening.
+        width: the number of values in the vector.
+        shards: the hashes of its shards, in order.
+        has_stalled: whether the member's loss has stopped falling, which counts towards an early stop.
+    """
 
     schema: bytes
     base_model: bytes
@@ -61,7 +74,7 @@ def no_shards(digest: bytes) -> bytes:
 
 def split_hashes(data: bytes) -> tuple[bytes, ...]:
     """Return the hashes that follow one another in `data`; the last one may be cut."""
-    return tuple(data[at : at + 32] for at in range(0, len(data), 32))
+    return tuple(data[start : start + 32] for start in range(0, len(data), 32))
 
 
 def encode_vector(update: VectorUpdate) -> bytes:
