@@ -7,6 +7,7 @@ it ends with 1 if a test passes without the defence that it is there for.
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -29,6 +30,8 @@ PARTS = (
 )
 LEFT_OUT = shutil.ignore_patterns("node_modules")
 """Compiled modules are copied, with the times of their sources: Python compiles only the changed one."""
+CRASH = re.compile(r" - (NameError|UnboundLocalError|TypeError|AttributeError)\b")
+"""A replacement that no longer fits its file makes every test fail, which says nothing of the defence."""
 
 
 def survivors(removal: Removal) -> list[str]:
@@ -47,6 +50,8 @@ def survivors(removal: Removal) -> list[str]:
             assert done.returncode == 0, done.stderr
         ended = _run(copy, "pytest", "-q", "-p", "no:cacheprovider", "-rf", "-m", "", *removal.tests)
     failed = [line for line in ended.stdout.splitlines() if line.startswith("FAILED ")]
+    crashed = [line for line in failed if CRASH.search(line)]
+    assert not crashed, f"the replacement in {removal.file} does not run: {crashed[0]}"
     return [test for test in removal.tests if not any(test in line for line in failed)]
 
 
@@ -55,7 +60,7 @@ def _run(copy: Path, module: str, *arguments: str) -> subprocess.CompletedProces
     return subprocess.run(
         [sys.executable, "-m", module, *arguments],
         cwd=copy,
-        env={**os.environ, "PYTHONPATH": paths, "PYTHONDONTWRITEBYTECODE": "1"},
+        env={**os.environ, "PYTHONPATH": paths, "PYTHONDONTWRITEBYTECODE": "1", "COLUMNS": "1000"},
         capture_output=True,
         text=True,
         check=False,
