@@ -48,7 +48,13 @@ class Record:
             _require(called, parts, getattr(self, name))
 
     def document(self) -> Any:
-        """Return the JSON object."""
+        """Return the record as it is stored.
+
+        Returns
+        -------
+        dict
+            Its JSON object.
+        """
         json_object = dict[str, Any](self.CONSTANTS)
         for name in field_names(type(self)):
             value = plain(getattr(self, name))
@@ -57,7 +63,23 @@ class Record:
 
     @classmethod
     def from_document(cls, document: object) -> Self:
-        """Return the value of a JSON object; InvalidValueError: it is malformed."""
+        """Read what `document` has written.
+
+        Parameters
+        ----------
+        document : dict
+            The JSON object.
+
+        Returns
+        -------
+        Self
+            The record.
+
+        Raises
+        ------
+        InvalidValueError
+            The object is malformed.
+        """
         return cls.completed(document)
 
     @classmethod
@@ -135,16 +157,44 @@ class Document(Record):
     __slots__ = ()
 
     def to_bytes(self) -> bytes:
-        """Return the canonical bytes."""
+        """Return the document as it is stored and hashed.
+
+        Returns
+        -------
+        bytes
+            Its canonical JSON.
+        """
         return canonical_json(self.document())
 
     def hash(self) -> bytes:
-        """Return the keccak-256 of the canonical bytes."""
+        """Return the hash by which the document is named.
+
+        Returns
+        -------
+        bytes
+            The keccak-256 of its canonical bytes.
+        """
         return document_hash(self.document())
 
     @classmethod
     def from_bytes(cls, data: bytes) -> Self:
-        """Read a document; InvalidValueError: it is not canonical, or malformed."""
+        """Read what `to_bytes` has written.
+
+        Parameters
+        ----------
+        data : bytes
+            The canonical JSON.
+
+        Returns
+        -------
+        Self
+            The document.
+
+        Raises
+        ------
+        InvalidValueError
+            The bytes are not canonical, or the document is malformed.
+        """
         return cls.from_document(parse_canonical(data))
 
 

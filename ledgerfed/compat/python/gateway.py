@@ -93,7 +93,8 @@ def _has_terms(*args: Any, **named: Any) -> bool:
 
 
 class LedgerGateway(Gateway):
-    """A connection to a deployed RoundLedger that takes today's calls and those of every release."""
+    # It takes today's calls and those of every release. `ledgerfed` exports this class, so it has the help.
+    __doc__ = Gateway.__doc__
 
     _clock: Callable[[], float]
 

@@ -36,9 +36,16 @@ class Reporter(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class NodeEvent:
-    """One thing that a node reports: a line of `ledgerfed up --json`.
+    """One thing that a node reports; the command line prints each as a line of JSON.
 
-    `name` is that line's `event`, `detail` its text for people, and `fields` are its other keys.
+    Attributes
+    ----------
+    name : str
+        The kind of event, that line's `event`.
+    detail : str
+        Its text for people.
+    fields : mapping
+        The line's other keys.
     """
 
     name: str
