@@ -13,11 +13,17 @@ The contract folds each change of its state into a running hash, the *transcript
 the deployment. An *epoch* is a run of rounds with the same members and configuration. Documents are stored
 under their hashes as *blobs*; a neural network's weights and updates are cut into *shards*.
 
+Some steps concern only some federations. One that adds up totals has a *plan*, which says what each round
+asks for; in a plan of messages, members exchange signed messages instead. A *risk model* is a logistic
+regression on patients, fitted over several rounds. A *study* is a federation that members of a consortium
+have agreed to found, each by a signed *answer* to a proposal.
+
 Rules of a check:
 - it stores its results in the `Case` for later steps, and returns a phrase on what it has confirmed;
 - it raises VerificationError or InvalidValueError, with round and value, if something is wrong, or if a
   *trust input*, a fact that the auditor gave from outside the bundle, differs or cannot be checked;
-- it raises UnprovableError, which skips the step, if the bundle lacks proofs that nobody asked for.
+- it raises UnprovableError, which skips the step, if the bundle lacks proofs that nobody asked for, or if
+  the replay of the decisions, which several steps share, has stopped at another step.
 
 `same(what, actual, expected)` raises unless the values are equal; `in_round` adds a round's number to errors.
 """
@@ -187,7 +193,7 @@ class Case:
             reputations=self.reputations(),
             blobs=self.history.blobs,
             contract=self.contract,
-            batch_of=self.replay.state.batch_of,
+            batch_of=self.replay.state.batch_of,  # which of the secure sums a round is to open
         )
 
     @cached_property
@@ -367,7 +373,8 @@ def _check_predecessor(case: Case) -> str:
             "export it again"
         )
     fetch = partial(blob, "the document", blobs=blobs)
-    require_succession(succession, move_block, unread_state(predecessor), predecessor.events, fetch)
+    before_any_event = unread_state(predecessor)
+    require_succession(succession, move_block, before_any_event, predecessor.events, fetch)
     return f"{clause}, with its members, model and reputations"
 
 
@@ -397,6 +404,7 @@ def _check_configuration(case: Case, before: Epoch, after: Epoch) -> None:
 
 def _describe_replay(replay: Replay) -> str:
     """Return a sentence with the numbers of rounds, disputes and epochs, and what quorums decided."""
+    # An idle round ended before any commitment was recorded. `fell` has certificates that disputes voided.
     phases = ["idle" if trace.idle else trace.phase.name.lower() for trace in replay.rounds]
     by_phase = ", ".join(f"{phases.count(phase)} {phase}" for phase in sorted(set(phases)))
     clauses = [f"{len(phases)} rounds ({by_phase})" if phases else "no rounds"]
@@ -446,7 +454,7 @@ def openings(case: Case) -> str:
     expected.update(epoch.config_hash for epoch in case.replay.state.epochs[1:])
     if case.config.charter:
         expected.add(case.config.charter)
-    for statement in case.statements:
+    for statement in case.statements:  # a member binds one to a round by the salt of its leaf
         expected.update((statement.digest, *statement.salts))
     if stray := stray_blobs(expected, case.documents.values(), blobs):
         raise VerificationError(
@@ -605,6 +613,7 @@ def places(case: Case) -> str:
     remedy = _suggest_checkpoint(case) if trust.blocks is None else ""
     _compare_with_trusted("the hash of the head block", head.hash, trust.block_hash, remedy)
     if trust.blocks is not None:
+        # They need only be those of blocks with events, so the head is compared only if it is among them.
         _compare_with_trusted("the hash of the head block", head.hash, trust.blocks.get(head.number))
         for event in case.history.events:
             number = event.at.block_number
@@ -625,7 +634,8 @@ def places(case: Case) -> str:
 def bounds(case: Case) -> str:
     """Step 14: check that every member in a secure sum has proved the bounds of its hidden update.
 
-    Where a fit tests the members' directions, each has also proved how far its own agrees with the others'.
+    Where a risk model's fit looks for reversed outcomes, each has also proved how far the direction of its
+    gradient agrees with the others'.
     """
     _require_replay(case, _STEP_OF[BoundError])
     update_count = sum(len(opened.roster) for opened in _list_opened_sums(case))
@@ -699,7 +709,10 @@ def epsilon(case: Case) -> str:
 
 
 def charter(case: Case) -> str:
-    """Step 19: check a study's charter, its signed proposal with the approval of every founding member."""
+    """Step 19: check a study's charter, its signed proposal with the approval of every founding member.
+
+    No member owns a study's contract: it is its own owner, so only a quorum can change it.
+    """
     case.charter = agreement = check_charter(case.history, case.config, case.founded)
     summary = (
         f"{to_hex(agreement.charter.hash())}, signed by all {len(agreement.charter.members)} founding "
@@ -715,8 +728,9 @@ def charter(case: Case) -> str:
 def messages(case: Case) -> str:
     """Step 20: check the messages of a plan, and their content if the audit knows their protocol.
 
-    It knows that of linked outcomes, an intersection sum: a service sends an encrypted table with proofs, and
-    hospitals reply with encrypted totals.
+    It knows that of the task `linked`, an intersection sum. The proposer is a service that has its users'
+    signals, and sends them as an encrypted table with proofs. Hospitals have the outcomes, and reply with
+    encrypted totals. The properties `on_…` of the findings are clauses for the summary, or empty.
     """
     history = case.history
     log = read_log(case.newest_config(), history.federation, case.last_model(), history.blobs.__getitem__)

@@ -19,9 +19,9 @@ The steps:
    values, no copy.
 5. Weigh the validators' scores by their reputations, and silence colluders and outliers.
 6. Let the scheme apply V7 (distance from the other updates) and V8 (the scores), weigh the admitted updates
-   and aggregate them. The round aborts if fewer than `min_updates` of them have influence, which reputation
-   gives, or if none keeps any weight; it never falls back to a plain mean. The scheme `vector` counts its
-   updates before V7 and V8.
+   and aggregate them. A member's reputation gives its *influence*, from which the scheme derives the update's
+   weight. The round aborts if fewer than `min_updates` admitted updates have influence, or if none keeps any
+   weight; it never falls back to a plain mean. For a neural network, that many need only pass V1 to V6.
 7. Judge each validator by how far its scores lie from the medians.
 8. Give each member its new reputation, as a trainer and as a validator.
 9. Assemble the outcome. From version 10 of the protocol's rules on, lift the penalties for absence and for a
@@ -97,7 +97,8 @@ def decide(given: RoundInput) -> Outcome:
     # 4. Gates V1 to V6.
     candidates = pass_gates(given, available_updates)
 
-    # 5. Whose scores count, and how much. Agreement is collusion only among scores from private rows.
+    # 5. Whose scores count, and how much. Scores from validators' own rows always differ a little, so equal
+    # ones suggest collusion. Scores that follow from the updates alone are equal anyway.
     scheme_rules = rules_for_open_updates(config)
     scorer_weights = weigh_scorers(given, private=scheme_rules.private_scores)
 
@@ -113,7 +114,8 @@ def decide(given: RoundInput) -> Outcome:
     # 8. The new reputations.
     reputations = _update_reputations(given, decision, judged_scorers)
 
-    # 9. The outcome, without penalties for outages.
+    # 9. The outcome, without penalties for outages. `depth` is that of the round's Merkle trees. `drift`,
+    # `stabilised` and `fit` report on the model: changed data, damped lags, and a risk model's convergence.
     outcome = Outcome(
         federation=evidence.federation,
         round=evidence.round,
@@ -147,7 +149,7 @@ def available(given: RoundInput) -> frozenset[int]:
     Raises:
         InvalidValueError: the input lacks the payload of such an update.
     """
-    openings = shown_openings(given.config, given.evidence, given.payloads)
+    openings = shown_openings(given.config, given.evidence, given.payloads)  # those with f + 1 holders
     return frozenset(opening.index for opening in openings)
 
 
@@ -158,7 +160,7 @@ def _update_reputations(
     # As trainers: an admitted update earns its quality, from 0 to 1, and a rejected one a penalty.
     reputations = []
     for verdict, before in zip(decision.verdicts, round_input.reputations, strict=True):
-        if verdict.index in decision.unjudged:
+        if verdict.index in decision.unjudged:  # such as a network's update that neither helps nor harms
             as_trainer = before
         else:
             quality = decision.qualities.get(verdict.index, 0)

@@ -1,8 +1,8 @@
 """Says from the certified rounds whether a network's training is finished, so all nodes say the same.
 
 A round is *certified* once a quorum has signed its outcome, the *manifest*, which has a verdict on each
-member's update. `rounds` and `patience` (early stopping) are settings of the training. Up to f members may
-lie.
+member's update. `rounds` and `patience` (early stopping) are settings of the training; 0 means no limit. Up
+to f members may lie, where f is the number of faulty validators that the committee tolerates.
 
 Rules:
 - it is finished after `rounds` certified rounds;
@@ -11,8 +11,8 @@ Rules:
   count whose last update was admitted, and only what they said under this patience or a longer one;
 - an update speaks of the models before its round. So the best model, by the median member, is the one that
   was certified `patience` + 1 rounds before the last;
-- honest members send no update once it is finished. An agreed change to more `rounds` or `patience` resumes
-  it.
+- honest members send no update once it is finished. An agreed change resumes it if it raises the setting
+  that ended it.
 
 Internal: it may change in any release.
 """
@@ -65,7 +65,7 @@ def finish_of(config: FederationConfig, certified: Sequence[int], last: Manifest
     if training is None or not certified:
         return None
     if training.patience and last is not None and _have_most_stalled(config, training.patience, last):
-        # `patience` + 1 places before the last one, whose place is len - 1.
+        # `patience` + 1 places before the last one, whose place is len - 1; at the earliest the first.
         best = certified[max(0, len(certified) - training.patience - 2)]
         return Finish(
             certified=len(certified), round=certified[-1], patience=training.patience, best_round=best
@@ -77,13 +77,14 @@ def finish_of(config: FederationConfig, certified: Sequence[int], last: Manifest
 
 def _have_most_stalled(config: FederationConfig, patience: int, last: Manifest) -> bool:
     """Return whether more than half of the members that count, and more than f, report a stalled loss."""
-    # A member has lapsed if its last update was absent or rejected. STALLED is recorded in the verdict, with
-    # the patience under which the member reported.
+    # A member has lapsed if its last update was absent or rejected. For a member that has set the bit, the
+    # verdict's measure STALLED is the patience then in force; it stays while the member sits rounds out.
     voters = [verdict.index for verdict in last.verdicts if not has_lapsed(verdict)]
     stalled = (
         verdict.index for verdict in last.verdicts if dict(verdict.measures).get(STALLED, 0) >= patience
     )
-    return at_least(max(len(voters) // 2, config.faults) + 1, voters).is_met(stalled)
+    needed = max(len(voters) // 2, config.faults) + 1
+    return at_least(needed, voters).is_met(stalled)  # it counts only voters
 
 
 def _pluralize_rounds(count: int, kind: str = "") -> str:

@@ -11,7 +11,7 @@ from collections import deque
 from typing import Final
 
 LONGEST_PAUSE: Final = 10.0
-"""In seconds. A chain that is away is noticed so soon, however slow its blocks are."""
+"""In seconds. A chain that cannot be reached is noticed so soon, however slow its blocks are."""
 _SIGHTINGS: Final = 5
 """The block time is averaged over so many different heads."""
 _LONGEST_LAG: Final = 8
@@ -21,7 +21,8 @@ _LONGEST_LAG: Final = 8
 class Pace:
     """Learns a chain's block time from the heads that a reader sees.
 
-    Polls are at least `shortest` seconds apart. Times are seconds on one monotonic clock.
+    Polls are at least `shortest` seconds apart. Times are seconds on one monotonic clock. Only polls that
+    succeed are reported; after one that fails, the reader must pause by itself.
     """
 
     def __init__(self, shortest: float) -> None:

@@ -5,13 +5,14 @@ checks each update at the *gates*, scores it, and certifies the outcome, the *ma
 the signed messages in the *evidence*. The chain holds only hashes of those two documents, so this server may
 know a round before it has them. Members are numbered by their index in the contract's registry.
 
-Every route goes the same way:
+A route about one round goes this way:
 
 1. `desk.look` opens a `view`, one snapshot of the index that this server keeps of the chain's events.
 2. `view.round` finds the round that the path names: a number, a word such as `latest`, or a hash.
 3. `present` turns it into the schema of the answer, and a `cut` function takes the page that was `asked` for.
 4. `reply` stores the bytes of an answer about a round that can no longer change, and calls `build` only if it
    has none. `reply_live` stores nothing, and serves lists of rounds and pages that are filtered or cut.
+   `reply_document` gives a manifest or the evidence exactly as it was hashed.
 
 `view.decided` gives a round's manifest, with a verdict for each member; None if the round decided nothing or
 its documents are not here. An answer's `meta` says up to which block it holds, and whether it is final.
@@ -154,7 +155,7 @@ def list_updates(
                 meta=view.meta(record),
             )
 
-        if not asked.plain:  # only the first page of the unfiltered list is stored
+        if not asked.plain:  # `asked` sees the whole query; only the first unfiltered page is stored
             return reply_live(build())
         return reply(view, record, round_id, "updates", build)
 
@@ -204,7 +205,7 @@ def list_scores(desk: DeskOf, federation: FederationId, round_id: RoundId, asked
             # Each validator commits to one vector of scores, with an entry for each member.
             vectors = [] if manifest is None else present.score_vectors(view.evidence(manifest), view.name)
             root = None if record.score_root is None else to_hex(record.score_root)
-            # The transcript, the contract's running hash, changes with the round, and so dates a cursor.
+            # The transcript, the contract's running hash, changes with the round, and a cursor is tied to it.
             page = cut_in_order(view, desk.cursors, asked, vectors, record.transcript.hex())
             return ScoreList(
                 round=record.number,
@@ -275,7 +276,8 @@ def get_round_model(desk: DeskOf, federation: FederationId, round_id: RoundId) -
 
         def build() -> ModelAnswer:
             model = present.model(view, record, model_hash)
-            return ModelAnswer(model=model, notes=model_notes(view, record), meta=view.meta(record))
+            notes = model_notes(view, record)  # what weights, limits and the ridge did to a risk model
+            return ModelAnswer(model=model, notes=notes, meta=view.meta(record))
 
         return reply(view, record, round_id, "model", build)
 

@@ -38,10 +38,11 @@ PRODUCT_SCALE = 2 * ROW_SCALE
 WEIGHT_SCALE = 16
 """The fractional bits of a weight."""
 GRAM_BITS = 51
-"""Inner products are cut to so many bits, so that after rounding they are at most 2^52, as the rules need."""
+"""Inner products are cut to so many bits: Krum and the other robust rules take entries of at most 2^52."""
 SPAN = 7
-"""Rows whose exponents differ by less than this are multiplied together. A mantissa of 16 bits moved by 6 has
-22, and 1,024 products of two such sum below 2^53, up to which a product of float matrices is exact."""
+"""Exponents fall into ranges of this length, and the rows of one range are multiplied together. A mantissa of
+16 bits with its sign, moved by up to 6, is at most 2^21. So 1,024 products of two such sum below 2^53, up to
+which a product of float matrices is exact."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -88,7 +89,7 @@ class ExactInformation:
 
     @cached_property
     def turn(self) -> Integers:
-        """z, scaled to a fixed norm in the same way."""
+        """The direction of z: z scaled to a fixed norm, as `direction` is of R."""
         return unit(self.z)
 
     @cached_property
@@ -229,7 +230,10 @@ def distance(information: ExactInformation, theta: FixedVector) -> int:
 
 
 def least_distances(updates: Sequence[ExactInformation], thetas: Sequence[FixedVector]) -> Iterator[Integers]:
-    """Yield for each update a lower bound of its `distance` to every theta, int64 [m]."""
+    """Yield for each update a lower bound of its `distance` to each of the m thetas, int64 [m].
+
+    The bounds are cheap, and spare the exact distance of pairs that are clearly far apart.
+    """
     return bounds.least_distances(
         [update.rows for update in updates], [update.z for update in updates], thetas, ROW_SCALE
     )
@@ -241,8 +245,8 @@ def gram_about(
     """Return the inner products of the updates' moves from the `base` model, which rules such as Krum need.
 
     The result is (theta_i - base)' M (theta_j - base), int64 [n, n]. theta_i is the solution of update i
-    alone, with its Q16 factor in `caps` as its weight and with the `prior` at scale 2^-96. The metric M is
-    the sum of the capped information.
+    alone, with its Q16 factor in `caps` as its weight and with the `prior` at scale 2^-96. A factor below 1
+    scales down an update that claims too much information. The metric M is the sum of the capped information.
     """
     capped = list(zip(updates, caps, strict=True))
     moves = []
@@ -262,7 +266,7 @@ def on_common_grid(gram: Sequence[Sequence[int]]) -> Integers:
 
 
 def aligned(left: ExactInformation, right: ExactInformation, bits: int) -> bool:
-    """Return whether the squared cosine of two R exceeds 1 - 2^-bits, as for scaled copies."""
+    """Return whether two R have a positive cosine whose square exceeds 1 - 2^-bits, as scaled copies do."""
     product = dot(left.flat, right.flat)
     if product <= 0:
         return False
@@ -270,5 +274,9 @@ def aligned(left: ExactInformation, right: ExactInformation, bits: int) -> bool:
 
 
 def ratio_cap(value: int, cap: int, reference: int) -> int:
-    """Return the Q16 factor min(1, cap * reference / value) for a Q16 `cap`; ONE when the value is zero."""
+    """Return the Q16 factor that scales a `value` down to at most `cap` (Q16) times a `reference`.
+
+    That is min(1, cap * reference / value), and 1 for the value 0. It bounds a member's claim, or the norm of
+    its update, by a multiple of a usual value, such as the members' median.
+    """
     return min(1 << 16, cap * reference // value) if value else 1 << 16

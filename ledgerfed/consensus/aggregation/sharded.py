@@ -5,7 +5,7 @@ shard's bytes by that hash, and ensures that they have it. The `basis` describes
 tensors, and the positions of the vector that each shard holds, its *span*.
 
 Every function raises InvalidValueError for a vector that does not fit the basis, and lets the NotFoundError
-of `read` through.
+of `read` through. A generator does so when it reaches the fault, so earlier shards may have been yielded.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.vector import ReadShard, VectorUpdate
 
 HEAD_BYTES: Final = 5
-"""The head of a shard has its width, the bytes per value: byte 0 in a model's, byte 4 in an update's."""
+"""The head of a shard states its bytes per value: in byte 0 of a model's, and in byte 4 of an update's."""
 _Decoded = TypeVar("_Decoded", npt.NDArray[Any], Blocks)
 
 
@@ -45,7 +45,10 @@ class KeptShard(bytes):
 
 
 def may_be_shard(head: bytes) -> bool:
-    """Return whether a blob's first HEAD_BYTES state a width, as shards do and no text does."""
+    """Return whether a stored blob may be a shard, by its first HEAD_BYTES; code that deletes shards asks.
+
+    A model's values have 1 to MAX_WIDTH (6) bytes and an update's 1 or 2. No document's text has such a byte.
+    """
     return bool(head) and (1 <= head[0] <= MAX_WIDTH or head[4:5] in (b"\x01", b"\x02"))
 
 
@@ -55,8 +58,8 @@ def model_values(basis: NetworkBasis, model: GlobalModel, read: ReadShard) -> It
 
 
 def model_words(basis: NetworkBasis, model: GlobalModel, read: ReadShard) -> Iterator[npt.NDArray[Any]]:
-    """Yield what `model_values` does, as int32 where that holds a shard: only to compare or convert."""
-    # The weights have as many shards as the first model; any further ones hold an optimiser's state.
+    """Yield what `model_values` does, but as int32 where a shard fits it; sums of these can overflow."""
+    # The weights have as many shards as the `initial` model; any further ones hold an optimiser's state.
     weight_shards = model.shards[: len(basis.initial)]
     for span, digest in _pair_spans_with_hashes(basis, model.width, weight_shards, "model"):
         yield _decode_once(decode_words, read(digest), len(span))
@@ -96,7 +99,7 @@ def _decode_once(decode: Callable[[bytes, int], _Decoded], shard: bytes, size: i
 def _pair_spans_with_hashes(
     basis: NetworkBasis, width: int, shards: tuple[bytes, ...], what: str
 ) -> Iterator[tuple[range, bytes]]:
-    """Return each shard's span with its hash, after a check of the vector's `width` and number of shards."""
+    """Return each shard's span with its hash, after a check of the numbers of values (`width`) and shards."""
     spans = basis.spans
     if (width, len(shards)) != (spans[-1].stop, len(spans)):
         raise InvalidValueError(

@@ -33,7 +33,7 @@ from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 CHANCE: Final = 0.05
 """The significance level of all tests together."""
 NEAR: Final = 7
-"""Lags up to this one are tried, and that of a season."""
+"""Lags up to this one are tried, and that of a season, as far as the basis and the rows reach."""
 MOST_TERMS: Final = 12
 """The most terms that are chosen, however many rows there are."""
 MOST_SERIES: Final = 50
@@ -70,7 +70,7 @@ class _Unexplained:
     def scores(self) -> tuple[Floats, Floats, Floats]:
         """Return each candidate's score [k], each row's part in its error [n, k], and its variance [k].
 
-        That variance is the one for errors of equal size.
+        A score is the numerator of the score test, X'y. That variance is the one for errors of equal size.
         """
         X, y = self.X * self.new, self.y / (self.y.std() or 1.0)
         score, size = y @ X, np.maximum((X**2).sum(axis=0), _EXPLAINED)
@@ -96,8 +96,10 @@ def screen(panels: Sequence[Panel], basis: Basis, rows: int) -> tuple[Observed, 
         basis: the shared columns without observed covariates.
         rows: how many rows an ordinary member trains on.
     """
-    plain = lagged_columns(basis, rows) if basis.ahead else basis
-    farthest = max(1, min(plain.reach, rows // ROWS_PER_COLUMN))
+    # Terms are judged one row ahead. A basis that forecasts a whole day `ahead` is replaced by one of lags.
+    next_row = lagged_columns(basis, rows) if basis.ahead else basis
+    # No lag goes further back than the basis looks (its `reach`), or than a fifth of the rows.
+    farthest = max(1, min(next_row.reach, rows // ROWS_PER_COLUMN))
     lags = sorted(lag for lag in {*range(1, NEAR + 1), basis.frequency.season} if lag <= farthest)
     with_channels = [(panel, channels) for panel in panels if (channels := varying(panel))]
     if not with_channels:
@@ -106,15 +108,14 @@ def screen(panels: Sequence[Panel], basis: Basis, rows: int) -> tuple[Observed, 
     all_channels = dict.fromkeys(
         channel for _, channels_of_panel in with_channels for channel in channels_of_panel
     )
+    # A modality is one of a series' tables. HELD takes the reading that stands at the lag, or else the mean.
     terms = [ChannelTerm(modality, (name,), lag, HELD) for modality, name in all_channels for lag in lags]
-    wide = replace(plain, channels=(*plain.channels, *terms))
-    first_term = plain.past + len(plain.channels)
-    designs = [_rows(panel.newest(MOST_ROWS), wide) for panel, _ in with_channels]
-    enough = [
-        candidate_rows
-        for candidate_rows in designs
-        if candidate_rows.rows.sum() >= SAMPLES_PER_COLUMN * plain.width
-    ]
+    with_terms = replace(next_row, channels=(*next_row.channels, *terms))
+    first_term = next_row.past + len(next_row.channels)  # the target's past comes first, then the channels
+    designs = [_build_design(panel.newest(MOST_ROWS), with_terms) for panel, _ in with_channels]
+    # A design's `rows` mark the usable ones. A series counts if it has as many as an update would need.
+    fewest_rows = SAMPLES_PER_COLUMN * next_row.width
+    enough = [regression for regression in designs if regression.rows.sum() >= fewest_rows]
     chosen = select(enough, range(first_term, first_term + len(terms)), min(MOST_TERMS, most_observed(rows)))
     return covariates_of([terms[column - first_term] for column in chosen])
 
@@ -136,7 +137,7 @@ def select(designs: Sequence[Design], candidates: Sequence[int], most: int) -> l
     """
     if not designs or not candidates:
         return []
-    series, chosen = [_unexplained(rows, list(candidates)) for rows in designs], list[int]()
+    series, chosen = [_fit_others(regression, list(candidates)) for regression in designs], list[int]()
     while len(chosen) < min(most, len(candidates)):
         evidence = _evidence(series)
         best = int(np.argmax(evidence))
@@ -150,14 +151,16 @@ def select(designs: Sequence[Design], candidates: Sequence[int], most: int) -> l
     return chosen
 
 
-def _rows(panel: Panel, basis: Basis) -> Design:
+def _build_design(panel: Panel, basis: Basis) -> Design:
     aligned = align(panel)
     return design(aligned, basis, standardisation(aligned, Window(0, len(panel)), logarithm=basis.logarithm))
 
 
-def _unexplained(rows: Design, candidates: list[int]) -> _Unexplained:
-    X, y = rows.sample()
-    whole = _Unexplained(rows.times[rows.rows].astype(np.int64), y, X[:, candidates], np.zeros(len(y)))
+def _fit_others(regression: Design, candidates: list[int]) -> _Unexplained:
+    """Return what a fit on all columns but the candidates leaves."""
+    X, y = regression.sample()
+    times = regression.times[regression.rows].astype(np.int64)
+    whole = _Unexplained(times, y, X[:, candidates], np.zeros(len(y)))
     return whole.beside(np.delete(X, candidates, axis=1))
 
 

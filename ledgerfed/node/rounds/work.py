@@ -18,7 +18,7 @@ _T = TypeVar("_T")
 
 
 class PendingError(LedgerFedError):
-    """The work has begun and is not done; the agent goes on, and asks again at its next step."""
+    """Raised by code that needs a job's result too early; the agent goes on, and asks at its next step."""
 
 
 class Work(Protocol):
@@ -32,7 +32,10 @@ class Work(Protocol):
 
 
 class Threads:
-    """Gives each job a thread, which does not keep the process alive; `on_done` is called after each."""
+    """Gives each job a thread, which does not keep the process alive.
+
+    `on_done` is called after each job, to wake the agent. A job cannot be cancelled.
+    """
 
     def __init__(self, on_done: Callable[[], None] = lambda: None) -> None:
         self._on_done = on_done
