@@ -152,7 +152,7 @@ def simulate(
     country : str or dict, optional
         Whose public holidays are used, such as "DE" or "DE-BY"; or a country for each member.
     season : str or float, optional
-        A cycle that is not the calendar's, in rows or such as "47 minutes"; by default it is found.
+        A cycle besides those of the calendar, in rows or such as "47 minutes"; by default it is found.
     member_col : str, optional
         The column that names each series' member; by default each series is a member.
     n_members : int, optional

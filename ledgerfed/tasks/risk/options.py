@@ -28,7 +28,10 @@ class RiskPlan:
         5, "The least events, and non-events, behind an open update and any change of it.", least=1
     )
     min_units: int = setting(
-        2, "The least patients or machines behind an open update; with fewer, a member sends none.", least=1
+        2,
+        "The least patients or machines with an event, and without one; with fewer, a member sends no open "
+        "update.",
+        least=1,
     )
     publish_units: bool = setting(False, "Publish the centres and scales of your features.")
     regime: str = setting(
@@ -37,7 +40,8 @@ class RiskPlan:
         metavar="VARIABLE",
     )
     interactions: bool = setting(
-        False, "Add rules from boosted trees as features (RuleFit); their thresholds become public."
+        False,
+        "Add rules from boosted trees as features (RuleFit), under a ridge; their thresholds become public.",
     )
 
     def __post_init__(self) -> None:
@@ -88,7 +92,9 @@ class HiddenFit:
     """How a model is fitted under secure aggregation."""
 
     fit: str | None = setting(
-        None, '"descent" (default): repeated sums of gradients, with a test of each member; or "one-pass".'
+        None,
+        'Only with privacy "secure-sum". "descent" (default): repeated sums of clipped gradients with a '
+        'little noise, and a test of each member; or "one-pass".',
     )
     batches: int | None = setting(
         None, "Fit in one pass: each patient or machine enters one of so many secure aggregations."

@@ -14,7 +14,9 @@ class Controls:
     """What holds for all analyses of a plan."""
 
     min_cell: int = setting(5, "Smaller counts are redacted in what is released; members see them all.")
-    round_to: int = setting(ROUND_TO, "Released counts are rounded to a multiple of it.")
+    round_to: int = setting(
+        ROUND_TO, "Released counts are rounded to a multiple of it; those of curves to a coarser grid."
+    )
     rows_per_column: int = setting(10, "A model needs so many complete rows for each of its terms.")
     min_sites: int = setting(
         MIN_SITES, "Random intercepts, errors by site and heterogeneity need so many members with rows."

@@ -88,7 +88,9 @@ def simulate_statistics(
     n_members: int | None = None,
     **chosen: Any,
 ) -> Study:
-    """Simulate a multi-centre study, whose analyses equal those of the pooled rows, on this machine.
+    """Simulate a multi-centre study, whose analyses reproduce those of the pooled rows, on this machine.
+
+    Survival curves and Cox models with a common baseline come from a life table, and are approximate.
 
     Parameters
     ----------
@@ -104,7 +106,7 @@ def simulate_statistics(
         is taken from the frame. A text derives a column, as in {"old": "age >= 70"}.
     workspace : str or path, optional
         A new directory. Each analysis then runs among nodes on a chain, with the cryptography, in a folder of
-        its own there, for `ledgerfed results`, `serve` and `audit`.
+        its own there, the result's `workspace`, for `ledgerfed results`, `serve` and `audit`.
     on_progress : callable, optional
         Gets each round of an analysis as text; by default a terminal shows a progress bar.
     named : bool or list of str, default False
@@ -247,7 +249,9 @@ class Study(Controls):
     ) -> SurvivalCurves:
         """Estimate the Kaplan-Meier survival curve of each group.
 
-        With `weights_col` or a `propensity`, the curves are weighted, and have no log-rank test.
+        The curves come from a pooled life table with fine bins. A median is interpolated within its bin, and
+        can be off by a few per cent. With `weights_col` or a `propensity`, the curves are weighted, and have
+        no log-rank test.
 
         Parameters
         ----------
@@ -454,7 +458,7 @@ class Study(Controls):
             ties and robust errors.
         baseline : str, optional
             "member" stratifies by member, as does site_effects="fixed". With "common", all share one baseline
-            hazard, so that a term may be constant within a member.
+            hazard, so that a term may be constant within a member; that fit is approximate.
         strata : str or list of str, optional
             Further columns whose levels have baselines of their own.
         entry : str, optional

@@ -406,7 +406,8 @@ class Simulation:
         h : int, optional
             How many rows a window has; by default the `h` given to `simulate`.
         n_windows : int, optional
-            How many windows; by default as many as `compare` tests.
+            How many windows; by default as many as fit into the rows that `compare` tests. `compare`
+            forecasts from more cutoffs among those rows, so its errors differ.
         step_size : int, optional
             How many rows lie between two cutoffs; by default `h`.
         level : list of float, optional

@@ -107,7 +107,8 @@ class RiskSimulation:
     ) -> pd.DataFrame:
         """Predict the risk of each case.
 
-        A case with a member gets that member's personal model, and any other the global one.
+        A case whose row in `cases` names a member gets that member's personal model. Any other gets the
+        certified global model, and so do all if `cases` is left out. The column `model_kind` says which.
 
         Parameters
         ----------
@@ -274,9 +275,10 @@ class RiskSimulation:
         -------
         pandas.DataFrame
             `round`, the number of `admitted` updates, the `rejected` members, and the hash of the `model`.
-            `refused` says why each other member was not admitted, `step` how far the coefficients moved, and
-            `converged` whether the fit has ended. A fit by descent measures no `step`, and changes the model
-            only in its last round. It adds what each `sum` held, and how many `steps` are done.
+            `refused` says why each other member was not admitted, and `converged` whether the fit has ended.
+            `step` is the mean square of the coefficients' move, in the new model's standard errors; it can be
+            huge when the ridge rises. A fit by descent measures no `step`, and changes the model only in its
+            last round. It adds what each `sum` held, and how many `steps` are done.
         """
         decided, secure = self._federation.rounds.decided, self._federation.secure
         frame = round_table(decided, self.members).assign(

@@ -124,7 +124,8 @@ def simulate_risk(
     on_progress : callable, optional
         Gets each step as text; by default a terminal shows a progress bar.
     privacy : str, optional
-        "open", the default, or "secure-sum": only the sum of the members' updates is opened.
+        "open", the default, or "secure-sum": only the sum of the members' updates is opened. Its fit clips
+        gradients and adds a little noise, so its odds ratios differ from those of the pooled rows.
     publish_units : bool, optional
         Whether the founder publishes its means and spreads; by default only with open updates. Otherwise
         secure sums start from coarse ranges, and open updates need `units`.
