@@ -82,7 +82,7 @@ WINDOWS = ("commit", "force", "score", "certify", "challenge")
 FIXED = ("name", "basis", "width", "depth", "windows", "prior", "theta_scale", "precision_scale")
 FIXED += ("leaves_on_chain", "exchange", "privacy", "rules", "task", "charter")
 UNNAMED_TASKS = ("forecast", "risk", "network", "transformer")
-CARRIED = ("first_claim", "harm", "harmful", "waited")  # they outlast a round without an update
+HARM_RECORD = ("harm", "harmful", "waited")  # with the refitted loss, they outlast a round without an update
 MISSED = {"V3:withheld": 4, "V8:too-few-scores": 2, "unrevealed": 4}  # with their full penalties
 FIRST_RULES = {"forecasts": (2, 3), "risks": (4,), "secure sums": (5,), "networks": (6,), "plans": ()}
 FORMATS = [(f"ledgerfed-audit-bundle-{version}", "LFR-2") for version in (1, 2, 3, 4, 5)]
@@ -1300,6 +1300,7 @@ def check_course(turn, config, manifest, openings, blobs):
     """Check who was drawn for a network's round, and what its verdicts say for early stopping."""
     last = None if turn["last"] == EMPTY else document(blobs[turn["last"]])
     trainers = drawn_members(config, turn["number"], len(manifest["verdicts"]), last)
+    lasting = ("first_claim", *HARM_RECORD) if "scoring_loss" in config["training"] else ("first_claim",)
     for index, verdict in enumerate(manifest["verdicts"]):
         reason, who = verdict["reason"], f"member {index} in round {turn['number']}"
         if reason[:2] not in ("V1", "V2"):
@@ -1313,7 +1314,7 @@ def check_course(turn, config, manifest, openings, blobs):
             for old in last["verdicts"][index : index + 1] if last else ():
                 stalled = {name: value for name, value in old["measures"].items() if name == "stalled"}
                 carried = {"lapsed": 1} if has_lapsed(old) else stalled
-                carried |= {name: value for name, value in old["measures"].items() if name in CARRIED}
+                carried |= {name: value for name, value in old["measures"].items() if name in lasting}
             same(f"the verdict on {who}", [verdict["weight"], verdict["measures"]], [0, carried])
             earned = turn["reputations"][index][:2] if index < len(turn["reputations"]) else [0, 0]
             same(f"the reputation of {who}", manifest["reputations"][index][:2], earned)

@@ -1,14 +1,18 @@
 """Schedules, `on_round`, `patience` and `fraction` in a simulated network federation."""
 
+from itertools import pairwise
+
 import numpy as np
 import pytest
 from support.histories.second_verifier import verify_bundle
 from support.network.loop_clients import Overshooting, schedule
 from support.network.networks import accuracy, tiny_clients
+from support.network.sized_clients import Counting, Refitting
 
 import ledgerfed as lf
 from ledgerfed.data.safetensors import read_stored
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
+from ledgerfed.protocol.manifest import Reason
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 
@@ -133,6 +137,29 @@ def test_a_workspace_draws_aborts_and_stops_as_the_memory_does_and_both_verifier
     assert chain.best_round == memory.best_round is not None
     assert all(map(np.array_equal, chain.parameters(best=True), memory.parameters(best=True)))
     assert theirs[0].fits[-1] == ours[0].fits[-1]
+    bundle = tmp_path / "bundle.zip"
+    assert called("audit", "export", "--dir", str(tmp_path / "chain"), "-o", str(bundle)).code == 0
+    assert verify_bundle(bundle).failure is None
+
+
+@pytest.mark.ci
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("client", "repeated"),
+    [(Counting, {"first_claim"}), (Refitting, {"first_claim", "harm", "harmful", "waited"})],
+    ids=["plain loss", "refitted loss"],
+)
+def test_both_verifiers_know_what_a_member_keeps_while_it_is_not_drawn(tmp_path, client, repeated):
+    from support.harness.node_processes import called
+
+    fed = lf.simulate_network([*map(client, range(4))], 5, fraction=0.75, workspace=tmp_path / "chain")
+    after_a_score = [
+        verdict
+        for earlier, later in pairwise(fed.manifests())
+        for before, verdict in zip(earlier.verdicts, later.verdicts, strict=True)
+        if verdict.reason is Reason.NOT_DRAWN and "waited" in dict(before.measures)
+    ]
+    assert {name for verdict in after_a_score for name, _ in verdict.measures} == repeated
     bundle = tmp_path / "bundle.zip"
     assert called("audit", "export", "--dir", str(tmp_path / "chain"), "-o", str(bundle)).code == 0
     assert verify_bundle(bundle).failure is None
