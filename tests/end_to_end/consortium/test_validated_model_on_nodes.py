@@ -16,6 +16,7 @@ from support.federations.consortium import running
 from support.harness.chromium import visiting
 from support.harness.node_processes import called
 from support.harness.ports import reserved_port
+from support.harness.review_forms import confirm_codebook
 from support.harness.waiting import until
 from support.histories.second_verifier import refusal
 
@@ -119,6 +120,8 @@ def validate(sites, browser):
     assert "Validation(" not in sites.done(in_terminal, "study", "show", VALIDATION)
     sites.done(in_terminal, "study", "approve", VALIDATION, "--option", "named=true", "--yes")
     open_as_custodian(browser, sites, outsider, VALIDATION)
+    browser.press("Confirm its codebook")
+    confirm_codebook(browser)
     check_and_sign(browser, "Approve and sign", "approve-outside", "expose/#0")
 
     for name in sites.names:
