@@ -8,16 +8,19 @@ from __future__ import annotations
 import tomllib
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
+from ledgerfed.data.modalities.column_settings import column_settings
 from ledgerfed.data.modalities.durations import length_text
 from ledgerfed.data.modalities.encoder import Clock
 from ledgerfed.data.series.frequency import Rule
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.files import read_toml
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import settings_of
 from ledgerfed.options import settings_of as declared_settings
-from ledgerfed.sdk.codebook.entries import Codebook
+from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook
 from ledgerfed.sdk.drafting.choices import TaskChoices
 from ledgerfed.sdk.drafting.plan_writing import read_document
 from ledgerfed.sdk.drafting.task_settings import read_settings
@@ -31,6 +34,9 @@ from ledgerfed.tasks.risk.settings import RiskDecisions
 from ledgerfed.tasks.statistics.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
 from ledgerfed.tasks.statistics.successor import as_written
+
+_TIME: Final = "ds"
+"""What a mapping calls the column of times."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,8 +59,11 @@ class EarlierStudy:
 
     def listed_settings(self, codebook: Codebook | None) -> dict[str, Any]:
         """Return its settings, with those of this site's roles that researchers may see."""
-        listed = {entry.name for entry in codebook.listed()} if codebook else set()
-        return self.settings | {role: name for role, name in self.own_roles.items() if name in listed}
+        listed = codebook.listed() if codebook else ()
+        names = {entry.column: entry.name for entry in listed} | {entry.name: entry.name for entry in listed}
+        return self.settings | {
+            role: names[column] for role, column in self.own_roles.items() if column in names
+        }
 
     def task_choices(self, codebook: Codebook | None) -> TaskChoices:
         """Return the choices of a risk or forecast study."""
@@ -75,9 +84,8 @@ def read_earlier_study(home: Path, name: str) -> EarlierStudy:
             _risk_settings(decided) if isinstance(decided, RiskDecisions) else _forecast_settings(decided)
         )
         source = inherited_files(home, name).source
-        roles = {
-            role: column for role, column in (("time", source.time), ("series", source.series)) if column
-        }
+        columns = {"time": source.time or _find_mapped_time(source), "series": source.series}
+        roles = {role: column for role, column in columns.items() if column}
     return EarlierStudy(
         name=name, purpose=proposal.purpose, task=proposal.task, plan=plan, settings=settings, own_roles=roles
     )
@@ -95,6 +103,15 @@ def plan_document(draft: SavedDraft) -> dict[str, Any]:
     return document | {
         key: list(value) if isinstance(value, tuple) else value for key, value in draft.options().items()
     }
+
+
+def _find_mapped_time(source: Source) -> str | None:
+    """Return the heading that the site's mapping makes the time, as it does for a follow-up with a unit."""
+    if not source.mapping or not Path(source.mapping).is_file():
+        return None
+    document = read_toml(Path(source.mapping), "sign the study's mapping again")
+    by_heading = column_settings(document.get(OUTCOMES, {}), source.mapping)
+    return next((heading for heading, setting in by_heading.items() if setting.name == _TIME), None)
 
 
 def _risk_settings(decided: RiskDecisions) -> dict[str, Any]:
