@@ -143,7 +143,7 @@ class Plot:
         texts.append(
             _svg_text((self.left + self.width - _RIGHT) / 2, self.height - 6, self.x.title, "middle")
         )
-        texts.append(_svg_text(14, (_TOP + floor_at) / 2, self.y.title, "middle", upright=True))
+        texts.append(_svg_text(16, (_TOP + floor_at) / 2, self.y.title, "middle", upright=True))
         size = f'viewBox="0 0 {self.width} {self.height + _ROW * self._legend_rows}" width="{self.width}"'
         opening = f'<svg class="plot" {size} role="img"><title>{escape(visible(self.title))}</title>'
         return Markup("".join([opening, *grid._shapes, *self._shapes, *texts, "</svg>"]))
