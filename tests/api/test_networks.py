@@ -32,6 +32,7 @@ NOT_HERE = {
     **dict.fromkeys(("forecasts", "risks"), "certified weights"),
     **dict.fromkeys(("table1", "table1.csv"), "no table"),
     "sums": "open",
+    "linked-risks": "task linked",
     **dict.fromkeys(("provider", "signed-in"), "no provider"),
     "report.html": "follows the chain",
 }

@@ -216,7 +216,8 @@ def test_without_scripts_the_reference_shows_every_resource_with_what_it_may_be_
     for path, operations in served.client.get("/openapi.json").json()["paths"].items():
         (tag,) = next(iter(operations.values()))["tags"]
         if tag != "dashboard":
-            assert (path in text) == (tag not in ("risk", "sums", "networks", "studies", "site")), path
+            of_others = ("risk", "linked", "sums", "networks", "studies", "site")
+            assert (path in text) == (tag not in of_others), path
     assert re.search(r"verdict : \w[^(]+\(admitted, rejected, missing, not-drawn, absent, refused\)", text)
 
 
