@@ -113,14 +113,11 @@ def _bare(name: str) -> str:
 
 
 def _says_present(table: ModalityTable, name: str) -> bool:
-    return {text.lower() for text in coded(table.frame[name])[1]} <= {
-        "",
-        "1",
-        "x",
-        "y",
-        "yes",
-        "true",
-    }
+    """Return whether a column has nothing but marks such as 1 or "yes", and empty cells."""
+    column = table.frame[name]
+    if column.dtype.kind in "iuf":  # measurements may have millions of different values, too many to label
+        return bool(column.dropna().eq(1).all())
+    return {text.lower() for text in coded(column)[1]} <= {"", "1", "x", "y", "yes", "true"}
 
 
 def _are_several(cell: str) -> bool:
