@@ -1,6 +1,6 @@
 """Measures the Transformer's forecasts beside the linear task's, with the defaults of `ledgerfed.simulate`.
 
-    python benchmarks/network/network_forecasts.py DIRECTORY [NAME ...]
+    python benchmarks/network/network_forecasts.py DIRECTORY [NAME ...] [--scoring-loss plain] [--shuffle]
 
 It needs the extra `torch`. The directory has, each with a column `ds` and one for every series:
 - `flu.csv`, weekly influenza admissions (github.com/cdcepi/FluSight-forecast-hub, MIT);
@@ -33,6 +33,8 @@ from ledgerfed.data.gain import Losses, gain_over_time
 from ledgerfed.data.regression.design import back
 from ledgerfed.data.series import Panel
 from ledgerfed.data.tables.dataframe import read_series
+from ledgerfed.membership.vector_plan import NetworkPlan
+from ledgerfed.protocol.network_basis import PLAIN, REFITTED
 from ledgerfed.sdk.simulate import ROUNDS as LINEAR_ROUNDS
 from ledgerfed.tasks.forecast.log_transform import suits_logarithm
 from ledgerfed.tasks.forecast.model.forecaster import Forecaster, OwnModels
@@ -44,11 +46,13 @@ from ledgerfed.tasks.forecast.simulation.backtest import truth
 from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
 from ledgerfed.tasks.forecast.simulation.rounds import play
 from ledgerfed.tasks.network.clients.schedule import Schedule
+from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.transformer.model.forecast_client import ForecastClient, torch
 from ledgerfed.tasks.transformer.model.forecast_model import ForecastTransformer
 from ledgerfed.tasks.transformer.model.forecast_plan import ForecastPlan
 from ledgerfed.tasks.transformer.model.forecast_windows import trainable
 from ledgerfed.tasks.transformer.simulation.forecast import ROUNDS, play_transformer
+from ledgerfed.transport.links import Links
 
 MEMBERS = 6
 CUTOFFS = 4
@@ -125,19 +129,35 @@ def trained_alone(plan: ForecastPlan, panel: Panel) -> ForecastTransformer:
     return ForecastTransformer(plan, np.concatenate([tensor.ravel() for tensor in weights]))
 
 
-def line(name: str, case: Case, directory: Path) -> str:
-    """Return a case's row of the table."""
+def shuffle_member(rows: pd.DataFrame, member: str) -> pd.DataFrame:
+    """Return the rows with one member's values in random order, as after a wrong join on the time."""
+    values = rows["y"].to_numpy(copy=True)
+    is_member = (rows["unique_id"] == member).to_numpy()
+    values[is_member] = np.random.default_rng(0).permutation(values[is_member])
+    return rows.assign(y=values)
+
+
+def line(name: str, case: Case, directory: Path, *, scoring_loss: str, shuffle: bool) -> str:
+    """Return a case's row of the table; its figures leave a shuffled member out."""
     h, ahead = case.h, case.h + case.tested
-    table = read_series(case.rows(directory), h)
+    rows, faulty = case.rows(directory), None
+    if shuffle:
+        faulty = sorted(rows["unique_id"].unique())[1]
+        rows = shuffle_member(rows, faulty)
+    table = read_series(rows, h)
     panels, names = table.panels, [panel.name for panel in table.panels]
     logarithm = suits_logarithm([panel.head(len(panel) - ahead) for panel in panels])
     basis = chosen_basis(table, ahead, (), logarithm=logarithm)
     linear = play(panels, basis, ahead, {}, LINEAR_ROUNDS, lambda _: None, steps=h).model
     given = panels, basis, ahead, {}, ROUNDS, lambda _: None
-    played = play_transformer(*given, steps=h, owners=names, families={}, schedule=Schedule())
+    options = RoundOptions(NetworkPlan(scoring_loss=scoring_loss), Links())
+    played = play_transformer(
+        *given, steps=h, owners=names, families={}, schedule=Schedule(), round_options=options
+    )
     network, losses, weights, inside = played.shared, [], [], []
     assert isinstance(network, ForecastTransformer), played.given_up
-    for panel in panels:
+    honest = [panel for panel in panels if panel.name != faulty]
+    for panel in honest:
         own, seen, season = OwnModels(panel, basis, ahead, AUTO), len(panel) - ahead, panel.frequency.season
         season = season if season < seen else 1
         together, alone = Forecaster(own, basis, network).forecasts(h)
@@ -160,14 +180,15 @@ def line(name: str, case: Case, directory: Path) -> str:
             inside += ((low <= came) & (came <= high))[~np.isnan(came)].tolist()
     gain = gain_over_time(losses, "with Transformer", "linear federation", h)
     ends = gain.ratios() or (np.nan, np.nan)
-    refused = sum(not verdict.admitted for manifest in played.decided for verdict in manifest.verdicts)
+    verdicts = [verdict for manifest in played.decided for verdict in manifest.verdicts]
+    refused = sum(not verdict.admitted for verdict in verdicts if played.names[verdict.index] != faulty)
     cells = [
         *(name, str(h), *(f"{gain_over_time(losses, way, 'naive', h).ratio:.3f}" for way in WAYS)),
         f"{gain.ratio:.3f} ({ends[0]:.2f} to {ends[1]:.2f})",
         *(
             f"{np.mean(weights):.2f}",
             f"{np.mean(inside):.0%}",
-            f"{refused} of {MEMBERS * len(played.decided)}",
+            f"{refused} of {len(honest) * len(played.decided)}",
         ),
     ]
     return f"| {' | '.join(cells)} |\n"
@@ -178,6 +199,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("directory", type=Path)
     parser.add_argument("names", nargs="*", help="only the cases whose names contain one of these")
+    parser.add_argument("--scoring-loss", choices=(REFITTED, PLAIN), default=REFITTED)
+    parser.add_argument("--shuffle", action="store_true", help="put the second member's values out of order")
     given = parser.parse_args()
     torch.set_num_threads(1)
     headings = (
@@ -193,7 +216,10 @@ def main() -> None:
     for name, case in CASES.items():
         if any(part in name for part in given.names or [""]):
             with one_thread():
-                sys.stdout.write(line(name, case, given.directory))
+                row = line(
+                    name, case, given.directory, scoring_loss=given.scoring_loss, shuffle=given.shuffle
+                )
+            sys.stdout.write(row)
             sys.stdout.flush()
     sys.stdout.write(f"\n{time.process_time():.0f} s of CPU\n")
 
