@@ -86,8 +86,7 @@ def test_every_result_has_the_same_tables_and_curbs_the_byzantine_member(simulat
         assert " ".join(table).startswith(columns)
     assert verdicts["member"].tolist() == [*fed.members] * len(rounds)
     out = verdicts[verdicts["rejected"]]
-    rejected = set() if simulate is risk_transformer else {*byzantine}  # there the rule only clips it
-    assert {*out["member"]} == rejected == {*rounds["rejected"]} - {""}
+    assert {*out["member"]} == {*byzantine} == {*rounds["rejected"]} - {""}
     weights = verdicts.groupby("member")["weight"].mean()
     assert all(weights[name] < weights.drop(name).min() / 2 for name in byzantine)
     assert (out["verdict"] == (out["reason"] if simulate is network else "rejected")).all()
