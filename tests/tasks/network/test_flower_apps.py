@@ -27,6 +27,10 @@ from ledgerfed.tasks.network.clients.worker import WorkerClient
 
 NOISE = "LocalDpMod(clipping_norm=10, sensitivity=0.01, epsilon=1, delta=1e-5)"
 STRATEGY = "strategy = Halving()"
+WORKFLOW = (
+    "app = ServerApp()\n@app.main()\ndef main(grid, context):\n    parts = server_fn(context)\n"
+    "    DefaultWorkflow({})(grid, LegacyContext(context, parts.config, parts.strategy))\n"
+)
 
 
 def simulated(app, *arguments, **keywords):
@@ -201,18 +205,18 @@ def test_secure_aggregation_is_refused_on_either_side(tmp_path):
     client = edited(LEGACY_CLIENT, ("ClientApp(client_fn)", "ClientApp(client_fn, mods=[secaggplus_mod])"))
     with pytest.raises(FitError, match="mod secaggplus_mod hides the updates"):
         simulated(write_app(tmp_path, client, LEGACY_SERVER))
-    main = (
-        "app = ServerApp()\n@app.main()\ndef main(grid, context):\n    parts = server_fn(context)\n"
-        "    DefaultWorkflow({})(grid, LegacyContext(context, parts.config, parts.strategy))\n"
-    )
+    server = LEGACY_SERVER + WORKFLOW.format("SecAggPlusWorkflow(3, 2)")
     with pytest.raises(FitError, match="SecAggPlusWorkflow hides the updates"):
-        simulated(
-            write_app(tmp_path / "a", LEGACY_CLIENT, LEGACY_SERVER + main.format("SecAggPlusWorkflow(3, 2)"))
-        )
-    assert (
-        len(simulated(write_app(tmp_path / "b", LEGACY_CLIENT, LEGACY_SERVER + main.format(""))).manifests())
-        == 3
-    )
+        simulated(write_app(tmp_path / "a", LEGACY_CLIENT, server))
+
+
+@pytest.mark.ci
+@pytest.mark.torch
+def test_a_default_workflow_is_scored_before_its_first_round(tmp_path):
+    """Flower registers the nodes only once the workflow runs, and a strategy waits for them."""
+    fed = simulated(write_app(tmp_path, LEGACY_CLIENT, LEGACY_SERVER + WORKFLOW.format("")), timeout=60)
+    assert len(fed.manifests()) == 3
+    assert [note for note in fed.notes if "could not score" in note] == []
 
 
 @needs_flower

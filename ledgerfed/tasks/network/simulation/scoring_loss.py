@@ -10,6 +10,7 @@ from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.network_basis import PLAIN, REFITTED
 from ledgerfed.tasks.network.clients.first_model import first_vector
+from ledgerfed.tasks.network.clients.flower.learner import NO_LOSS
 from ledgerfed.tasks.network.clients.learner import REFITTED_LOSS
 from ledgerfed.tasks.network.simulation.members import SimulatedMembers
 
@@ -30,6 +31,8 @@ def with_scoring_loss(members: SimulatedMembers) -> tuple[NetworkPlan, tuple[str
         try:
             has_refitted_loss = REFITTED_LOSS in learner.evaluate(vector, 1).metrics
         except FitError as error:
+            if str(error) == NO_LOSS and plan.scoring_loss is None:  # the rounds say so, once for all members
+                return plan, tuple(notes)
             notes.append(f"{name!r} could not score the first model: {error}")
             continue
         if not has_refitted_loss and plan.scoring_loss == REFITTED:

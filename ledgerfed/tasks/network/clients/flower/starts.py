@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from flwr import app as flower
 from flwr.server import Server, SimpleClientManager
+from flwr.server.compat.grid_client_proxy import GridClientProxy
 from flwr.server.workflow import DefaultWorkflow
 from flwr.serverapp.strategy import Strategy
 
@@ -62,7 +63,8 @@ def watch_starts(starting: Callable[[Start], Terms]) -> None:
     def fit(server: Any, num_rounds: int, timeout: float | None) -> Any:
         if type(server) is not Server:
             raise _own_loop(type(server).__name__)
-        rounds = _start_legacy(starting, server.strategy, server.client_manager(), num_rounds)
+        _require_simple_manager(server.client_manager())
+        rounds = _start_legacy(starting, server.strategy, server.client_manager, num_rounds)
         return _SERVER_FIT(server, rounds, timeout)
 
     def call(workflow: Any, grid: Any, context: Any) -> None:
@@ -72,9 +74,12 @@ def watch_starts(starting: Callable[[Start], Terms]) -> None:
                 raise RefusedAppError(f"the app's {name} {SECURE_AGGREGATION}")
             if not name.startswith("default_"):
                 raise _own_loop(name)
+        _require_simple_manager(context.client_manager)
+        # The workflow registers nodes with its own manager only once it runs. Until then, a strategy that
+        # sampled from that one would wait for a day.
         config = context.config
         config.num_rounds = _start_legacy(
-            starting, context.strategy, context.client_manager, config.num_rounds
+            starting, context.strategy, partial(_manager_with_nodes, grid), config.num_rounds
         )
         _WORKFLOW_CALL(workflow, grid, context)
 
@@ -115,14 +120,27 @@ def _start(
     return start(**named)
 
 
-def _start_legacy(starting: Callable[[Start], Terms], strategy: Any, manager: Any, rounds: int) -> int:
-    mapped(strategy)
+def _require_simple_manager(manager: Any) -> None:
     if type(manager) is not SimpleClientManager:
         raise RefusedAppError(
             f"the app's {type(manager).__name__} chooses the clients, and the ledger draws them here; use "
             "SimpleClientManager"
         )
-    api, first = LegacyApi(), strategy.initialize_parameters(client_manager=manager)
+
+
+def _manager_with_nodes(grid: Any) -> Any:
+    """Return a new client manager in which the grid's present nodes are registered."""
+    manager = SimpleClientManager()
+    for node_id in grid.get_node_ids():
+        manager.register(GridClientProxy(node_id=node_id, grid=grid, run_id=grid.run.run_id))
+    return manager
+
+
+def _start_legacy(
+    starting: Callable[[Start], Terms], strategy: Any, get_manager: Callable[[], Any], rounds: int
+) -> int:
+    mapped(strategy)
+    api, first = LegacyApi(), strategy.initialize_parameters(client_manager=get_manager())
     terms = starting(
         Start(
             api=api,
@@ -131,7 +149,7 @@ def _start_legacy(starting: Callable[[Start], Terms], strategy: Any, manager: An
             first=None if first is None else api.as_record(first),
             central=strategy.evaluate,
             evaluation=lambda twin, model: type(twin).configure_evaluate(
-                twin, 1, api.parameters(model), manager
+                twin, 1, api.parameters(model), get_manager()
             ),
         )
     )
