@@ -121,6 +121,54 @@ def test_rules_9_still_admit_that_site():
     assert all(run.play().verdicts[0].weight > ONE // 5 for _ in range(8))
 
 
+class Flipper(Site):
+    """A site that sends the opposite of its update from the round `start` on."""
+
+    start, trained_rounds = 1, 0
+
+    def fit(self, parameters, config):
+        self.trained_rounds += 1
+        trained, examples, metrics = super().fit(parameters, config)
+        if self.trained_rounds >= self.start:
+            trained = [2 * old - new for old, new in zip(parameters, trained, strict=True)]
+        return trained, examples, metrics
+
+
+def play_beside_a_flipper(place, start):
+    """Return the outcomes of seven sites' three rounds from the first flip on."""
+    clients = [(Flipper if seed == place else Site)(seed) for seed in range(7)]
+    clients[place].start = start
+    run = refitted_run(clients)
+    return [run.play() for _ in range(start + 2)][-3:]
+
+
+def not_admitted(outcome):
+    return [verdict.index for verdict in outcome.verdicts if not verdict.admitted]
+
+
+@pytest.mark.parametrize("place", range(7))
+def test_a_sign_flip_is_rejected_from_the_first_round_whatever_the_lot(place):
+    assert [not_admitted(outcome) for outcome in play_beside_a_flipper(place, start=1)] == [[place]] * 3
+
+
+@pytest.mark.parametrize("place", range(7))
+def test_a_sign_flip_that_begins_later_is_scored_at_once_and_rejected_when_its_harm_adds_up(place):
+    first, *later = play_beside_a_flipper(place, start=3)
+    assert first.verdicts[place].score < -ONE // 50
+    assert [not_admitted(outcome) for outcome in later] == [[place]] * 2
+
+
+def test_decoys_that_point_against_the_others_leave_the_lot_a_place(monkeypatch):
+    against = {
+        index: Doubt(is_reversed=index > 4, is_long=False, is_large=False, climbed=0) for index in range(7)
+    }
+    monkeypatch.setattr("ledgerfed.tasks.network.clients.harm_scores.doubts", lambda *_: against)
+    run = refitted_run(sites(7, wrong=True))
+    outcomes = [run.play() for _ in range(4)]
+    assert all(any(outcome.verdicts[decoy].score is not None for decoy in (5, 6)) for outcome in outcomes)
+    assert rejected(outcomes[-1]) == [0]
+
+
 def test_of_two_sites_neither_is_rejected_and_the_warning_says_so():
     with pytest.warns(UserWarning, match="0 of its updates were rejected"):
         fed = lf.simulate_network(sites(2, wrong=True), 6)

@@ -2,7 +2,9 @@
 
 A plain loss rises when a member has another event rate, as it does when a member has wrong labels. A loss
 with a refitted offset for each output rises only for the second. Rules:
-1. All validators score the first SCORED updates of the round's lot (`consensus.vector.lot`).
+1. All validators score the first SCORED updates of the round's lot (`consensus.vector.lot`). One update that
+   points against the others goes first, unless it is rejected without a score. Otherwise a sign flip would
+   enter the model until the lot drew it. Only one does, so that decoys cannot keep the lot from the rest.
 2. A validator evaluates the round's model, and that model with each clipped update at its FedAvg share,
    up to LARGEST_SHARE.
 3. The **unit** is the first model's loss, taken as one to MOST_NULL_LOSSES null losses. Otherwise a
@@ -24,6 +26,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from math import isfinite, isqrt, nan
 from typing import Final
@@ -31,7 +34,7 @@ from typing import Final
 from ledgerfed.consensus import RoundInput
 from ledgerfed.consensus.round_input import Candidate, last_measures
 from ledgerfed.consensus.vector.apart import HOSTILE
-from ledgerfed.consensus.vector.doubts import doubts
+from ledgerfed.consensus.vector.doubts import Doubt, doubts
 from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.consensus.vector.harm import HARMFUL
 from ledgerfed.consensus.vector.lot import by_lot
@@ -87,7 +90,7 @@ def due_trials(given: RoundInput, seen: Survey) -> list[Trial]:
     against = doubts(given, seen)
     is_sparse = given.config.training is not None and given.config.training.top_k < ONE
     trials = []
-    for index in by_lot(given, pulls)[:SCORED]:
+    for index in _reversed_first(given, by_lot(given, pulls), against)[:SCORED]:
         record = last_measures(given, index)
         is_harmful = record.get(HARMFUL) and index not in exempt(given)
         share = min(LARGEST_SHARE, sizes[index] / sum(sizes.values()))
@@ -98,6 +101,15 @@ def due_trials(given: RoundInput, seen: Survey) -> list[Trial]:
             may_drift = not is_suspect and seen.bearings[index].cosine > HOSTILE
             trials.append(Trial(candidates[index], share, clipping=clips[index] / ONE, may_drift=may_drift))
     return trials
+
+
+def _reversed_first(given: RoundInput, order: Sequence[int], against: Mapping[int, Doubt]) -> list[int]:
+    """Return the lot's order, led by its first reversed update that only a score can reject (rule 1)."""
+    for index in order:
+        doubt = against[index]
+        if doubt.is_reversed and not doubt.is_no_descent and not last_measures(given, index).get(HARMFUL):
+            return [index, *(other for other in order if other != index)]
+    return list(order)
 
 
 def harm_score(first: Evaluated, before: Evaluated, after: Evaluated, trial: Trial) -> int:
