@@ -152,3 +152,12 @@ def test_a_bundle_of_another_federation_gives_no_tables_and_one_without_rounds_s
 def test_bad_input_gets_one_line(results, arguments, code, told):
     found, out, error = results(*arguments)
     assert (found, out, len(error.splitlines()), told in error) == (code, "", 1, True), error
+
+
+def test_a_workspace_of_several_federations_names_their_folders(results, tmp_path):
+    for analysis in ("cox", "table"):
+        (tmp_path / analysis).mkdir()
+        (tmp_path / analysis / FOUNDED).touch()
+    code, _, error = results("--dir", tmp_path)
+    assert code == 4
+    assert error.endswith(f"one of its folders that do: {tmp_path / 'cox'}, {tmp_path / 'table'}\n")

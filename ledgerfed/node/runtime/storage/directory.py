@@ -248,13 +248,20 @@ def founded(home: Path, rpc: str | None = None) -> FederationFile | None:
 
 def require_founded(home: Path, rpc: str | None = None) -> FederationFile:
     """Return the federation of a member, or of a demonstration; NotFoundError: there is none yet."""
+    from ledgerfed.membership.federation_file import FOUNDED
+
     file = founded(home, rpc)
-    if file is None:
-        raise NotFoundError(
-            f"{home} holds no federation yet; name the directory of a node, a demonstration or a simulation "
-            "with --dir"
-        )
-    return file
+    if file is not None:
+        return file
+    # A simulated study of statistics keeps each analysis' federation in a folder of its own.
+    folders = sorted(str(path.parent) for path in home.glob(f"*/{FOUNDED}"))
+    if folders:
+        names = ", ".join(folders)
+        raise NotFoundError(f"{home} holds no federation yet; give --dir one of its folders that do: {names}")
+    raise NotFoundError(
+        f"{home} holds no federation yet; name the directory of a node, a demonstration or a simulation "
+        "with --dir"
+    )
 
 
 def write_record(path: Path, record: Any) -> None:
