@@ -243,3 +243,11 @@ def test_a_run_that_was_killed_and_interrupted_ends_in_the_same_models(
     resumed = called(*command)
     assert resumed.code == 0, resumed.err
     assert resumed.document["rounds"][0]["model_hash"] == demonstration[1]["rounds"][0]["model_hash"]
+
+
+@pytest.mark.parametrize("options", [[], ["--details"], ["--port", "0"]])
+def test_a_consortium_names_the_options_that_it_cannot_use(monkeypatch, capsys, options) -> None:
+    monkeypatch.setattr("ledgerfed.cli.demo._tune_process", lambda: None)
+    monkeypatch.setattr("ledgerfed.cli.demo_consortium.run_consortium", lambda *_, **__: None)
+    assert run(["demo", "--consortium", *options]) == 0
+    assert ("--details and --port have no effect" in capsys.readouterr().err) == bool(options)
