@@ -158,6 +158,19 @@ def test_a_sign_flip_that_begins_later_is_scored_at_once_and_rejected_when_its_h
     assert [not_admitted(outcome) for outcome in later] == [[place]] * 2
 
 
+def test_the_second_sign_flipper_of_four_sites_stays_in_and_its_warning_says_why():
+    clients = [Site(0), Flipper(1), Site(2, rows=120), Flipper(3)]
+    for client in clients:
+        client.rate = 0.01  # too little harm for V8
+    run = refitted_run(clients)
+    warnings = harm_warnings([run.play() for _ in range(12)], str)
+    (rejected_flipper,) = not_admitted(run.last)
+    assert {warning.index: "It is not kept out" in warning.text for warning in warnings} == {
+        flipper: flipper != rejected_flipper for flipper in (1, 3)
+    }
+    assert all("point against the others', or up the loss" in warning.text for warning in warnings)
+
+
 def test_decoys_that_point_against_the_others_leave_the_lot_a_place(monkeypatch):
     against = {
         index: Doubt(is_reversed=index > 4, is_long=False, is_large=False, climbed=0) for index in range(7)

@@ -10,7 +10,8 @@ the *plain* loss, they have LAST_SCORE, the member's newest score.
 
 An honest member is rejected now and then, so a warning needs a pattern. Rules:
 - a round counts against a member if V7 or V8 rejected its update, or would have and excused it, or if its
-  running mean marks it as harmful;
+  running mean marks it as harmful, or if it keeps climbing the loss. The gates reject fewer than half of the
+  updates, so the last two can hold for an admitted one;
 - that does not hold if the update was spared as that of a member which may alone hold some class;
 - a round also counts if the update was so long that clipping left next to nothing to score;
 - a member is warned of if at least FEWEST rounds count against it, and either half of its RECENT ones or a
@@ -28,7 +29,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from ledgerfed.consensus.vector.doubts import CLIMBED
+from ledgerfed.consensus.vector.doubts import CLIMBED, PERSISTENT
 from ledgerfed.consensus.vector.findings import SET_ASIDE
 from ledgerfed.consensus.vector.harm import HARM, HARMFUL, LIMIT, MOST
 from ledgerfed.consensus.vector.plain.harm import HARMLESS, LAST_SCORE
@@ -63,6 +64,7 @@ _WHAT_TO_CHECK: Final = (
     "Check its labels or its target's unit, the scaling of its inputs and its learning rate; a client of its "
     "own must keep the order of classes, and train from the parameters that it gets"
 )
+_NOT_KEPT_OUT: Final = "It is not kept out, since it is exempt or too few updates would remain"
 _MAY_LIE_ELSEWHERE: Final = "A fault at a larger member can cause this too"
 _EXEMPT_IT: Final = Wording(
     "exempt it by name (`exempt=[NAME]`, or `ledgerfed config propose --exempt NAME`)",
@@ -209,7 +211,14 @@ def _is_harmful(verdict: Verdict) -> bool:
     if measures.get("spared"):  # it may be the sole holder of a class
         return False
     was_excused = measures.get("unlike")  # admitted, although V7 or V8 would reject it
-    return verdict.reason in STATISTICAL or bool(measures.get(HARMFUL) or was_excused)
+    is_marked = bool(measures.get(HARMFUL)) or _keeps_climbing(verdict)
+    return verdict.reason in STATISTICAL or is_marked or bool(was_excused)
+
+
+def _keeps_climbing(verdict: Verdict) -> bool:
+    """Return whether V7 finds against an update under the refitted loss, whatever its direction."""
+    measures = dict(verdict.measures)
+    return HARM in measures and measures[CLIMBED] >= PERSISTENT
 
 
 def _read_harm(verdict: Verdict) -> int:
@@ -227,7 +236,10 @@ def _describe_fate(verdicts: Sequence[Verdict]) -> str:
     rejected = sum(not verdict.admitted for verdict in verdicts)
     weighted = sum(verdict.weight > 0 for verdict in verdicts)
     newest = ", among them its newest" if verdicts[-1].weight else ""
-    return f"{rejected} of its updates were rejected, and {weighted} entered the model{newest}"
+    fate = f"{rejected} of its updates were rejected, and {weighted} entered the model{newest}"
+    if verdicts[-1].weight and HARM in dict(verdicts[-1].measures) and _is_harmful(verdicts[-1]):
+        return f"{fate}. {_NOT_KEPT_OUT}"
+    return fate
 
 
 def _write_warning(member: str, harm: float, bad_verdicts: Sequence[Verdict], when: str, fate: str) -> str:
@@ -240,10 +252,13 @@ def _write_warning(member: str, harm: float, bad_verdicts: Sequence[Verdict], wh
             "clipped. Check its learning rate and the scaling of its inputs"
         )
 
-    reversed_updates = sum(verdict.reason is Reason.REVERSED for verdict in bad_verdicts)
+    reversed_updates = sum(
+        verdict.reason is Reason.REVERSED or (verdict.admitted and _keeps_climbing(verdict))
+        for verdict in bad_verdicts
+    )
     if 2 * reversed_updates > len(bad_verdicts) or not harm:
-        finding = f"{member} sent updates that point against the others' {when}, with a harm of {harm:.1%}"
-        return f"{finding}; {fate}. {_WHAT_TO_CHECK}. {_MAY_LIE_ELSEWHERE}"
+        finding = f"{member} sent updates that point against the others', or up the loss, {when}"
+        return f"{finding}, with a harm of {harm:.1%}; {fate}. {_WHAT_TO_CHECK}. {_MAY_LIE_ELSEWHERE}"
 
     has_refitted_loss = HARM in dict(bad_verdicts[-1].measures)
     if has_refitted_loss:
