@@ -109,7 +109,7 @@ _IN_WORDS = {
     Reason.CONTRADICTS: "sent an update that contradicts the other members' outcomes",
     Reason.FALSE_PROOF: "signed a false proof that its hidden update is bounded",
     Reason.OFF_ROSTER: "is not in the sum, as too few holders had its shares in time",
-    Reason.REVERSED: "sent an update that points against the others'",
+    Reason.REVERSED: "sent an update that points against the others', or up the loss",
     Reason.EXCLUDED: "is left out of this fit, as its first update pointed against the others'",
     Reason.NOT_DRAWN: "was not drawn to train",
 }

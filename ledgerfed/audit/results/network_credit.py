@@ -55,8 +55,9 @@ REMEDIES: Final = {
 BLIND_FROM: Final = 5
 """So many rounds must have measured directions before the note BLIND is given."""
 BLIND: Final = (
-    "in none of {} rounds did the updates agree on a direction, as when members add noise for privacy. So "
-    "wrong labels or a reversed update may have gone unnoticed; test the model on data that you trust"
+    "in none of {} rounds did the updates agree on a direction, as when members add noise for privacy, or "
+    "half of them are faulty. So wrong labels or a reversed update may have gone unnoticed; test the model "
+    "on data that you trust"
 )
 AS_UNLIKE: Final = f"although its update disagreed with the others. Its data may just differ. {CHECK_LABELS}"
 """Follows "was admitted", for an update that `was_excused`."""

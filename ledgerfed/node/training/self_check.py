@@ -71,7 +71,8 @@ _VECTOR_ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
     ),
     Reason.COPY: (
         "it is the same difference as an earlier update",
-        "let fit start from the parameters that it is given",
+        "if the model has converged, set patience or more bits; else let fit start from the parameters that "
+        "it is given",
     ),
 }
 """The same for a neural network's update, a difference of weights that travels in parts (shards)."""
