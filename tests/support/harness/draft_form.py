@@ -13,6 +13,7 @@ from selenium.webdriver.support.select import Select
 
 from support.harness.waiting import until
 
+_IS_LOADED = "return document.readyState === 'complete' && document.querySelector('#draft') !== null"
 _FIND = """
 const [scope, label, last] = arguments, root = document.querySelector(scope);
 const titles = [...root.querySelectorAll("label > span:first-child, fieldset > legend")];
@@ -35,6 +36,7 @@ class DraftForm:
 
     def field(self, label, scope="#draft", *, last=False):
         """Return the control or the group of a label, after opening what folds it away."""
+        until(lambda: self.browser.execute_script(_IS_LOADED))  # a sign-in's redirects may still be under way
         control = self.browser.execute_script(_FIND, scope, label, last)
         assert control, f"{scope} has no field {label!r}:\n{self.browser.text(scope)}"
         return control
