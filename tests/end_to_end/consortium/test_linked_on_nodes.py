@@ -71,6 +71,16 @@ def hear_in_round(sites, name, study, event, number):
     )
 
 
+def wait_for_commitment(sites, name, study, number, *, author):
+    """Wait until a node has another's commitment; its author logs it before it has left."""
+
+    def has_arrived():
+        under_way = read_sight(linked.folder(sites, name, study).home).note.get("under_way") or {}
+        return under_way.get("round") == number and author in under_way["heard"]
+
+    until(has_arrived, sites.nodes[name].last_words, seconds=SECONDS)
+
+
 @contextmanager
 def reply_held_up(sites, name, study, files):
     """Take a hospital's table away after it has blinded its ids."""
@@ -194,7 +204,8 @@ def test_four_finish_when_one_is_killed_and_one_is_restored_from_before_its_repl
     sites.start("north", "up")
 
     with reply_held_up(sites, "west", "doubt", files):
-        hear_in_round(sites, "south", "doubt", "commit", REPLIES + 1)
+        for name in (SERVICE, "north", "west"):
+            wait_for_commitment(sites, name, "doubt", REPLIES + 1, author=2)
         sites.nodes["south"].kill()
     reply = stored_reply(sites, "south", "doubt")
     hear_in_round(sites, "north", "doubt", "open", REPLIES + 1)
