@@ -4,7 +4,8 @@ Rules:
 - a task gives its members as a run in memory, and says `Until` when they play; it gets `PlayedRounds`;
 - every round is reported once, whether it was certified or aborted;
 - no round follows once a network's training is finished (`consensus.finish`);
-- on a chain the same members are nodes, so the same models are certified;
+- on a chain the same members are nodes, so the same models are certified. Only a network's lot
+  (`consensus.vector.lot`) falls differently there, which can change a verdict or a weight;
 - nodes wait for ever for a batch that too few have, so secure sums are first counted in memory.
 
 Internal: it may change in any release.
