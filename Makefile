@@ -48,7 +48,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: dist gas bench-api bench-chain bench-fit bench-links bench-series screenshots clean
 .PHONY: bench-accuracy bench-network bench-rounds bench-studies bench-traffic bench-crowd test-locks lowest-imports
 .PHONY: test-ci ci-with-torch ci-without-torch test-changed bench-ratios
-.PHONY: docs bench-flower bench-drift bench-lines bench-reputation system-programs chromium
+.PHONY: docs bench-flower bench-drift bench-lines bench-reputation system-programs chromium test-faults fault-programs
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -96,6 +96,19 @@ chromium:
 	test -z "$$missing" || { echo "installing$$missing; as another user than root: sudo make chromium"; \
 		apt-get update --quiet > /dev/null && DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet \
 		--no-install-recommends chromium chromium-driver fonts-dejavu-core nginx openssl > /dev/null; }
+
+# Ten random faults on four real nodes: `make test-faults SEED=7`. FAULTS="snapshot:0 kill:2" plays named ones.
+# Full disks and packet faults need root, for namespaces of the run's own. ARGS=--help lists the kinds.
+test-faults: fault-programs $(VENV)/installed-test
+	@PATH="$$PATH:/usr/sbin" PYTHONPATH=.:tests $(BIN)/python -m support.faults $(or $(SEED),1) $(FAULTS) $(ARGS)
+
+# Debian's nftables and iproute2 drop packets; a small C library shifts a node's clock.
+fault-programs:
+	@for name in nft ip cc; do \
+		PATH="$$PATH:/usr/sbin" command -v $$name > /dev/null || missing="$$missing $$name"; done; \
+	test -z "$$missing" || { echo "installing$$missing; as another user than root: sudo make fault-programs"; \
+		apt-get update --quiet > /dev/null && DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet \
+		--no-install-recommends nftables iproute2 gcc libc6-dev > /dev/null; }
 
 # conda-forge has no squid, so these come from the system's packages.
 system-programs:

@@ -1,0 +1,14 @@
+"""Faults by seed on four real nodes, with invariants that are checked after each: `make test-faults SEED=1`.
+
+| file | job |
+|---|---|
+| `schedule.py` | draws the faults of a seed, or reads named ones |
+| `sites.py` | the nodes, their commands and their directories |
+| `machine.py` | namespaces, small disks, dropped packets and shifted clocks |
+| `studies.py` | the long network study, and one statistics study after the other |
+| `faults.py` | what each fault does |
+| `remedies.py` | the operator, who does only what `status` names |
+| `invariants.py` | what must hold, as checks on values |
+| `trial.py` | waits until the consortium has recovered, and applies the invariants |
+| `play.py` | plays a schedule, and reports |
+"""

@@ -1,0 +1,75 @@
+"""Plays the faults of a schedule, and prints a line for each. A failure says how to replay it."""
+
+# ruff: noqa: T201  # it reports to a terminal
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from pathlib import Path
+
+from support.faults.faults import FAULTS, await_moment
+from support.faults.remedies import Operator
+from support.faults.schedule import Fault, details_of
+from support.faults.sites import consortium_in
+from support.faults.studies import NETWORK
+from support.faults.trial import Trial
+from support.harness.waiting import PATIENCE
+
+
+def play(seed: int, faults: Sequence[Fault], folder: Path, patience: float = PATIENCE) -> bool:
+    """Return whether all invariants hold, in an empty folder. Some faults need `machine.isolate` first."""
+    kinds = {fault.kind for fault in faults}
+    with consortium_in(
+        folder,
+        has_disks="full-disk" in kinds,
+        has_clocks=any(kind.startswith("clock") for kind in kinds),
+        has_certificate="expired-certificate" in kinds,
+    ) as consortium:
+        trial, began = Trial(consortium, patience), time.monotonic()
+        played: list[Fault] = []
+        try:
+            consortium.found()
+            trial.studies.start_network()
+            was_idle = True
+            for fault in faults:
+                # One fault strikes each regression after it has finished; then the next is proposed.
+                if was_idle:
+                    trial.studies.start_regression()
+                was_idle = trial.studies.running == [NETWORK]
+                played.append(fault)
+                _strike(trial, fault, seed, position=len(played))
+            trial.check_end()
+        except AssertionError as failure:
+            _report_failure(trial, failure, seed, played)
+            return False
+    print(f"seed {seed} passed: all bundles verify, after {time.monotonic() - began:.0f} s", flush=True)
+    return True
+
+
+def _strike(trial: Trial, fault: Fault, seed: int, position: int) -> None:
+    site, rng = trial.sites[fault.site], details_of(seed, position)
+    trial.operator = Operator(trial.consortium, trial.studies)
+    moment = await_moment(trial, site, rng)
+    print(f"{position:2} {fault} {moment}", end="", flush=True)
+    for each in trial.sites:
+        each.note(f"fault {position}: {fault}")
+
+    details = FAULTS[fault.kind](trial, site, rng)
+    print(f", {details}" if details else "", end="", flush=True)
+    ended = time.monotonic()
+
+    trial.check_recovery(site)
+    done = f" ({'; '.join(trial.operator.done)})" if trial.operator.done else ""
+    print(f": all holds after {time.monotonic() - ended:.0f} s{done}", flush=True)
+
+
+def _report_failure(trial: Trial, failure: AssertionError, seed: int, played: Sequence[Fault]) -> None:
+    print(f"\nseed {seed} FAILED: {failure}")
+    print(f'replay: make test-faults SEED={seed} FAULTS="{" ".join(map(str, played))}"')
+    print(f"the operator did: {'; '.join(trial.operator.done) or 'nothing'}")
+    for site in trial.sites:
+        concerns = site.status()["concerns"]
+        print(f"{site.name} {'runs' if site.runs else 'has ended'}; concerns: {len(concerns)}")
+        for concern in concerns:
+            print(f"  {concern['kind']}: {concern['what']} {concern['remedy']}")
+    print(f"logs and directories: {trial.consortium.folder}", flush=True)

@@ -1,0 +1,247 @@
+"""Four real nodes with the default settings, set up by the commands that people type.
+
+Site k is the member `sK`. It works in the folder `sK`, where its node's directory has the default name, and
+its log is `sK.log`. Site 0 founds the consortium, and hosts the chain and the only port. Nodes and commands
+are forked from a preloaded process.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import threading
+import time
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, closing, contextmanager
+from pathlib import Path
+from typing import Any
+
+from support.faults import machine
+from support.faults.schedule import HOST, SITES
+from support.harness.command_line import Ended
+from support.harness.ports import reserved_port
+from support.harness.preloaded import PROGRAM, Copy, Preloaded, adopt_orphans
+from support.harness.processes import kill
+from support.harness.waiting import PATIENCE, until
+from support.lines.site_main import SETUP
+from support.transport.authorities import Authority
+
+ROOT = Path(__file__).parents[3]
+LOOPBACK = "127.0.0.1"
+POLL_SECONDS = 0.1
+
+Event = dict[str, Any]
+"""A JSON line of a node."""
+
+
+class Site:
+    """One member's machine.
+
+    Attributes:
+        source: the address from which it dials the host's port.
+        events: what its node has reported, in all its starts.
+        ballast: the file that fills its disk, while that is full.
+        backup: its newest backup, on another disk.
+    """
+
+    def __init__(self, number: int, folder: Path, program: Preloaded, port: int, *, has_clock: bool) -> None:
+        self.number, self.name, self.folder = number, f"s{number}", folder
+        self.directory, self.ballast = folder / "ledgerfed-node", folder / "ballast"
+        self.log, self.backup = folder.with_suffix(".log"), folder.with_suffix(".backup")
+        self.source = f"127.0.0.{10 + number}"
+        self.events: list[Event] = []
+        self._program, self._port, self._has_clock = program, port, has_clock
+        self._clock, self._page_port = folder.with_suffix(".clock"), reserved_port()
+        self._process: subprocess.Popen | None = None
+        folder.mkdir()
+        machine.shift_clock(self._clock, 0)
+
+    @property
+    def runs(self) -> bool:
+        return self._process is not None and self._process.poll() is None
+
+    def start(self, *command: str) -> None:
+        """Start the node, by default with `up`."""
+        assert not self.runs, f"the node of {self.name} runs already"
+        self.kill()
+        words = [*(command or ["up"]), "--json", "--page-port", self._page_port]
+        self._process = self._fork(words, subprocess.STDOUT)
+        self._reader = threading.Thread(target=self._read, name=f"the node of {self.name}", daemon=True)
+        self._reader.start()
+
+    def kill(self) -> None:
+        """End the node and its client as `kill -9` does, if they run."""
+        if self._process is not None:
+            kill(self._process)
+            self._reader.join(PATIENCE)
+
+    def run(self, *words: object, check: bool = True) -> Ended:
+        """Run a command to its end; with `check`, it must succeed."""
+        with self._fork(words, subprocess.PIPE) as process:
+            try:
+                out, err = process.communicate(timeout=PATIENCE)
+            finally:
+                kill(process)
+        if process.returncode:
+            self.note(f"exit code {process.returncode}: {err or out[:1000]}")
+        assert not (check and process.returncode), f"{self.name}: {words}: {out}{err}"
+        return Ended(process.returncode, out, err)
+
+    def status(self) -> dict[str, Any]:
+        """Return what `status --json` says. If that fails, its error is the only concern."""
+        ended = self.run("status", "--json", check=False)
+        if '"concerns"' in ended.out:
+            return ended.document
+        error = {
+            "kind": "status-fails",
+            "what": (ended.err or ended.out).strip(),
+            "remedy": "",
+            "stops": True,
+        }
+        return {"concerns": [error], "studies": []}
+
+    def reported(self, event: str, study: str | None = None, after: int = 0) -> list[Event]:
+        """Return the events of a kind and a study, without the first `after` of all events."""
+        return [line for line in self.events[after:] if (line["event"], line.get("study")) == (event, study)]
+
+    def wait(self, event: str) -> None:
+        """Wait for an event of the consortium."""
+        what = f"{event!r} in {self.log}"
+        until(lambda: self.reported(event), what, needs=[self._reader], pause=POLL_SECONDS)
+
+    def set_clock(self, seconds_ahead: int) -> None:
+        assert self._has_clock, "this run has no clocks to shift"
+        self.note(f"the clock is {seconds_ahead} s ahead")
+        machine.shift_clock(self._clock, seconds_ahead)
+
+    def copy_directory(self, target: Path) -> None:
+        """Copy the running node's directory as it stands at one moment, as a snapshot of its machine does."""
+        self._process.send_signal(signal.SIGSTOP)
+        try:
+            os.waitid(os.P_PID, self._process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+            machine.copy_folder(self.directory, target)
+        finally:
+            self._process.send_signal(signal.SIGCONT)
+
+    def back_up(self) -> None:
+        self.run("backup", self.backup)
+
+    def restore(self) -> None:
+        """Replace the directory by the newest backup, and leave the node stopped."""
+        self.kill()
+        shutil.rmtree(self.directory)
+        self.run("restore", self.backup)
+
+    def second_machine(self, folder: Path) -> Site:
+        """Return a further machine of this member, with an empty folder."""
+        return Site(self.number, folder, self._program, self._port, has_clock=self._has_clock)
+
+    def note(self, text: str) -> None:
+        """Add a line to the log, with the true time."""
+        with self.log.open("a") as log:
+            log.write(f"{time.strftime('%H:%M:%S')} {text.rstrip()}\n")
+
+    def _fork(self, words: Iterable[object], stderr: int) -> Copy:
+        arguments = [*map(str, words)]
+        self.note(f"$ ledgerfed {' '.join(arguments)}")
+        setup = {"source": self.source, "ports": [self._port]}
+        if self._has_clock:
+            setup["patch"] = machine.__file__, machine.follow_clock_file.__name__
+        own = {
+            SETUP: json.dumps(setup),
+            machine.CLOCK_VARIABLE: str(self._clock),
+            "no_proxy": LOOPBACK,
+            "LEDGERFED_BACKUP_PASSPHRASE": "the passphrase of a test",
+        }
+        return Copy(
+            self._program,
+            [*PROGRAM, *arguments],
+            cwd=self.folder,
+            env=os.environ | self._program.environment | own,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=stderr,
+            text=True,
+        )
+
+    def _read(self) -> None:
+        with self._process.stdout as output:
+            for text in output:
+                self.note(text)
+                if text.startswith('{"event"') and text.endswith("}\n"):  # a kill may cut a line
+                    self.events.append(json.loads(text))
+
+
+class Program(Preloaded):
+    """The preloaded `ledgerfed` of this checkout, whose copies all have the variables of `environment`."""
+
+    def __init__(self, **environment: str) -> None:
+        self.environment = environment | {
+            "PYTHONPATH": os.pathsep.join(map(str, (ROOT, ROOT / "api", ROOT / "tests"))),
+            "PYTHONDONTWRITEBYTECODE": "",  # else each copy compiles the modules that it imports
+            "OMP_NUM_THREADS": "1",
+            "OPENBLAS_NUM_THREADS": "1",
+        }
+        super().__init__("from support.lines.site_main import main; main()", **self.environment)
+
+
+class Consortium:
+    """The `sites` in a `folder`. With an `authority`, the host's `port` shows a certificate of it."""
+
+    def __init__(self, folder: Path, sites: list[Site], port: int, authority: Authority | None) -> None:
+        self.folder, self.sites, self.port, self.authority = folder, sites, port, authority
+        self.host = sites[HOST]
+
+    def found(self) -> None:
+        """Found the consortium, and return when all nodes run."""
+        address = f"{LOOPBACK}:{self.port}"
+        self.host.run("init", "--consortium", "--name", "faults", "--members", SITES, "--address", address)
+        own_keys = f'member = "{self.host.name}"'
+        if self.authority is not None:
+            certificate, key = self.issue_certificate()
+            own_keys += f'\ncertificate = "{certificate}"\ncertificate_key = "{key}"'
+        settings = self.host.folder / "federation.toml"
+        settings.write_text(re.sub("(?m)^member = .*", own_keys, settings.read_text()))
+        self.host.start()
+        self.host.wait("partners")
+
+        partners = [site for site in self.sites if site is not self.host]
+        names = [partner.name for partner in partners]
+        invited = self.host.run("invite", *names)
+        for partner in partners:
+            partner.start("join", re.search(rf"\b{partner.name}:lf\S+", invited.out + invited.err)[0])
+        for partner in partners:
+            partner.wait("asked")
+        self.host.run("approve", *names, "--yes")
+        for site in self.sites:
+            site.wait("started")
+
+    def issue_certificate(self, days: int = 30) -> tuple[Path, Path]:
+        """Write the port's certificate and key anew; with negative `days` it has expired."""
+        return self.authority.issue(LOOPBACK, days)
+
+
+@contextmanager
+def consortium_in(
+    folder: Path, *, has_disks: bool, has_clocks: bool, has_certificate: bool
+) -> Iterator[Consortium]:
+    """Yield a consortium that is to be founded, and end its processes afterwards."""
+    adopt_orphans()
+    port, environment, authority = reserved_port(), {}, None
+    if has_clocks:
+        environment["LD_PRELOAD"] = str(machine.build_clock_library(folder))
+    if has_certificate:
+        authority = Authority(folder, "authority")
+        environment["SSL_CERT_FILE"] = str(authority.file)
+    with ExitStack() as stack:
+        program = stack.enter_context(closing(Program(**environment)))
+        sites = [Site(k, folder / f"s{k}", program, port, has_clock=has_clocks) for k in range(SITES)]
+        for site in sites:
+            if has_disks:
+                stack.enter_context(machine.small_disk(site.folder))
+            stack.callback(site.kill)
+        yield Consortium(folder, sites, port, authority)

@@ -1,0 +1,96 @@
+"""The studies that faults strike, on generated data: one long network study, and logistic regressions."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pandas as pd
+import statsmodels.formula.api as smf
+
+from support.faults.sites import POLL_SECONDS, Consortium, Site
+from support.harness.waiting import until
+from support.lines import client
+from support.lines.studies import COLUMNS, patients
+
+NETWORK = "net"
+NETWORK_ROUNDS = 1000
+"""More than any run reaches."""
+TRAINING_SECONDS = 2
+"""The client sleeps so long in each round, which leaves the CPU to the other studies."""
+FORMULA = "died ~ age + dose"
+PLAN = f'{COLUMNS}analysis = [{{name = "odds", kind = "glm", family = "binomial", formula = "{FORMULA}"}}]\n'
+
+
+class Studies:
+    """The studies of a consortium; `regressions` has the names of those of statistics, the newest last."""
+
+    def __init__(self, consortium: Consortium) -> None:
+        self._folder, self._sites = consortium.folder, consortium.sites
+        self.regressions: list[str] = []
+
+    @property
+    def names(self) -> list[str]:
+        return [NETWORK, *self.regressions]
+
+    @property
+    def running(self) -> list[str]:
+        """The studies that have further rounds, the newest last."""
+        return [name for name in self.names if not self.has_finished(name)]
+
+    def has_finished(self, name: str) -> bool:
+        """Return whether any site has seen a study's end."""
+        return any(site.reported("converged", name) for site in self._sites)
+
+    def start_network(self) -> None:
+        self._start(NETWORK, self._sites[0], "--rounds", NETWORK_ROUNDS)
+
+    def start_regression(self) -> None:
+        """Start a further logistic regression; the sites take turns in proposing."""
+        proposer = self._sites[len(self.regressions) % len(self._sites)]
+        name = f"odds{len(self.regressions) + 1}"
+        plan = self._folder / "plan.toml"
+        plan.write_text(PLAN)
+        for site in self._sites:
+            patients(site, name).to_csv(self._table(site, name), index=False)
+        self.regressions.append(name)
+        self._start(name, proposer, "--task", "statistics", "--option", f"plan={plan}")
+
+    def inputs(self, site: Site, name: str) -> list[str]:
+        """Return the arguments with which a site names its own data or client for a study."""
+        if name != NETWORK:
+            return [str(self._table(site, name))]
+        options = {"values": 200, "site": site.number, "seconds": TRAINING_SECONDS}
+        return [f"--client={client.__file__}:Client", *(f"--option={k}={v}" for k, v in options.items())]
+
+    def pooled_coefficients(self, name: str) -> dict[str, float]:
+        """Return what statsmodels fits to all sites' rows of a regression."""
+        rows = pd.concat([pd.read_csv(self._table(site, name)) for site in self._sites], ignore_index=True)
+        return smf.logit(FORMULA, rows).fit(disp=False).params.to_dict()
+
+    def _table(self, site: Site, name: str) -> Path:
+        return self._folder / f"{name}-{site.name}.csv"
+
+    def _start(self, name: str, proposer: Site, *options: object) -> None:
+        """Propose and approve a study. Once it runs, each site makes a backup, as it would every night."""
+
+        def wait(site: Site, event: str) -> None:
+            what = f"{event!r} of the study {name} at {site.name}"
+            until(lambda: site.reported(event, name), what, pause=POLL_SECONDS)
+
+        def take_part(site: Site) -> None:
+            if site is not proposer:
+                wait(site, "proposed")
+                site.run("study", "approve", name, *self.inputs(site, name), "--yes")
+            wait(site, "started")
+            site.back_up()
+
+        proposer.run("study", "propose", name, *self.inputs(proposer, name), *options, "--purpose", "Faults")
+        at_all_sites(take_part, self._sites)
+
+
+def at_all_sites(work: Callable[[Site], object], sites: list[Site]) -> list:
+    """Return what `work` gives for each site; the sites work at the same time."""
+    with ThreadPoolExecutor(len(sites)) as pool:
+        return list(pool.map(work, sites))

@@ -1,0 +1,187 @@
+"""Waits until a consortium has recovered from a fault, and applies the invariants to what its sites have.
+
+A site's certificates are read twice a second from its node's `history.cache`, which has the same events as a
+bundle. So a round is on record even if it is lost a moment later. Real bundles are exported at the site that
+a fault struck, and at the end at all sites, where they are also verified.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+from pathlib import Path
+
+from ledgerfed.audit.bundle import open_archive
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.protocol.replay.events import LedgerEvent
+from ledgerfed.store.kept_history import FILE, KeptHistory
+from support.faults import invariants
+from support.faults.invariants import FINAL, LIVE, BrokenInvariantError, CertifiedRounds
+from support.faults.remedies import Operator
+from support.faults.sites import Consortium, Site
+from support.faults.studies import NETWORK, Studies, at_all_sites
+
+CONSORTIUM = "the consortium"
+"""Stands for a study's name where the consortium's own contract is meant."""
+WATCH_SECONDS = 0.5
+VISIT_SECONDS = 20
+"""So often the operator reads `status` at all sites, while something is awaited."""
+ENDED_VISIT_SECONDS = 3
+"""And so often where the node has ended."""
+RETRY_SECONDS = 5
+"""Between two tries of a check that runs commands."""
+
+
+class Trial:
+    """A consortium with its studies under faults; whatever is awaited may take `patience` seconds."""
+
+    def __init__(self, consortium: Consortium, patience: float) -> None:
+        self.consortium, self.sites, self.patience = consortium, consortium.sites, patience
+        self.studies = Studies(consortium)
+        self.operator = Operator(consortium, self.studies)
+        self._certified = CertifiedRounds()
+        self._stamps: dict[Path, tuple[int, int]] = {}
+
+    # Watching
+
+    def watch(self) -> None:
+        """Check what the nodes have kept and reported so far against invariants 1 and 2."""
+        for site in self.sites:
+            invariants.require_no_blame(site.name, site.events)
+            for study in (CONSORTIUM, *self.studies.names):
+                self._check_events(site, study, self._events_if_changed(site, study))
+
+    def watch_for(self, seconds: float, unless: Callable[[], object] = lambda: False) -> None:
+        """Let a fault last so long, `unless` something happens earlier."""
+        deadline = time.monotonic() + seconds
+        while time.monotonic() < deadline and not unless():
+            self.watch()
+            time.sleep(WATCH_SECONDS)
+
+    def _events_if_changed(self, site: Site, study: str) -> list[LedgerEvent]:
+        folder = site.directory if study == CONSORTIUM else site.directory / "studies" / study
+        cache = folder / FILE
+        if not cache.exists():
+            return []
+        stamp = cache.stat().st_ino, cache.stat().st_mtime_ns
+        if self._stamps.get(cache) == stamp:
+            return []
+        self._stamps[cache] = stamp
+        blocks = KeptHistory(folder, read_federation_file(folder / FOUNDED).federation).load()
+        return [event for _, events in blocks for event in events]
+
+    def _check_events(self, site: Site, study: str, events: Sequence[LedgerEvent]) -> None:
+        invariants.require_no_dispute(site.name, study, events)
+        self._certified.add(site.name, study, events)
+
+    # Waiting, with the operator's help
+
+    def eventually(self, check: Callable[[], None], pause: float = WATCH_SECONDS) -> None:
+        """Return once a check passes, while the operator follows `status`; else raise its last failure."""
+        began = time.monotonic()
+        visited = dict.fromkeys(self.sites, began)
+        while True:
+            self.watch()
+            try:
+                return check()
+            except BrokenInvariantError:
+                if time.monotonic() - began > self.patience:
+                    raise
+            for site in self.sites:
+                if time.monotonic() - visited[site] > (VISIT_SECONDS if site.runs else ENDED_VISIT_SECONDS):
+                    self.operator.attend(site, site.status()["concerns"])
+                    visited[site] = time.monotonic()
+            self.watch_for(pause)
+
+    def await_rounds(self, studies: Iterable[str]) -> None:
+        """Wait until each study has finished, or has certified a round to which all sites sent anew."""
+        seen = {site: len(site.events) for site in self.sites}
+
+        def require_round(study: str) -> None:
+            for site in self.sites:
+                sent = {line["round"] for line in site.reported("commit", study, after=seen[site])}
+                certified = {line["round"] for line in site.reported("certified", study, after=seen[site])}
+                if not (sent & certified or self.studies.has_finished(study)):
+                    raise BrokenInvariantError(LIVE, f"{study} certifies no round with {site.name}")
+
+        for study in studies:
+            self.eventually(partial(require_round, study))
+
+    def await_certificate(self) -> None:
+        """Wait until all sites have a further certified round of the network study."""
+        last = max(max(self._certified.rounds(site.name, NETWORK), default=0) for site in self.sites)
+
+        def require_certificate() -> None:
+            for site in self.sites:
+                if max(self._certified.rounds(site.name, NETWORK), default=0) <= last:
+                    raise BrokenInvariantError(LIVE, f"{site.name} has no round of {NETWORK} after {last}")
+
+        self.eventually(require_certificate)
+
+    # The checks after a fault, and at the end
+
+    def check_recovery(self, struck: Site) -> None:
+        """Check all invariants after a fault at a site."""
+        self.await_rounds(self.studies.running)
+        self.eventually(lambda: at_all_sites(self._require_sound_status, self.sites), RETRY_SECONDS)
+        for study in (NETWORK, *self.studies.regressions[-1:]):
+            self.eventually(partial(self._require_whole_bundle, struck, study), RETRY_SECONDS)
+        for study in filter(self.studies.has_finished, self.studies.regressions[-1:]):
+            self.eventually(partial(self._require_pooled, struck, study), RETRY_SECONDS)
+
+    def check_end(self) -> None:
+        """Let the last regression finish, and check every site's bundles and results."""
+        while len(self.studies.running) > 1:
+            self.await_rounds(self.studies.running[1:])
+        for site in self.sites:
+            for study in self.studies.names:
+                self.eventually(partial(self._require_whole_bundle, site, study), RETRY_SECONDS)
+            for study in self.studies.regressions:
+                self.eventually(partial(self._require_pooled, site, study), RETRY_SECONDS)
+        for site in self.sites:
+            site.kill()  # an audit needs no node, and is faster without
+        self.watch()
+        at_all_sites(self._require_verified, self.sites)
+
+    def _require_sound_status(self, site: Site) -> None:
+        had = {study: self._certified.rounds(site.name, study) for study in self.studies.names}
+        status = site.status()
+        if not site.runs:
+            raise BrokenInvariantError(LIVE, f"the node of {site.name} has ended")
+        for concern in status["concerns"]:
+            if concern["stops"]:
+                raise BrokenInvariantError(LIVE, f"the concern {concern['kind']} stays at {site.name}")
+        for study, rounds in had.items():
+            invariants.require_not_behind(site.name, study, rounds, status)
+
+    def _bundle(self, site: Site, study: str) -> Path:
+        return self.consortium.folder / f"{study}-{site.name}.zip"
+
+    def _require_whole_bundle(self, site: Site, study: str) -> None:
+        had = self._certified.rounds(site.name, study)
+        bundle = self._bundle(site, study)
+        bundle.unlink(missing_ok=True)
+        exported = site.run("audit", "export", "--study", study, "--output", bundle, check=False)
+        if not bundle.exists():
+            raise BrokenInvariantError(LIVE, f"{site.name} cannot export {study}: {exported.err.strip()}")
+        events = open_archive(bundle).history().events
+        self._check_events(site, study, events)
+        invariants.require_rounds_kept(site.name, study, had, events)
+
+    def _require_pooled(self, site: Site, study: str) -> None:
+        shown = site.run("results", "--study", study, "--json", check=False)
+        if shown.code or shown.document["state"] != "finished":
+            raise BrokenInvariantError(
+                LIVE, f"{site.name} has no results of {study}: {shown.err or shown.out}"
+            )
+        invariants.require_pooled(site.name, study, shown.document, self.studies.pooled_coefficients(study))
+
+    def _require_verified(self, site: Site) -> None:
+        for study in self.studies.names:
+            audit = site.run("audit", "verify", self._bundle(site, study), check=False)
+            if audit.code:
+                detail = (
+                    f"the bundle of {study} at {site.name} does not verify: {audit.out[-600:]}{audit.err}"
+                )
+                raise BrokenInvariantError(FINAL, detail)
