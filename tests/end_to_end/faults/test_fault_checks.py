@@ -105,6 +105,7 @@ def test_other_coefficients_than_the_pooled_ones_are_found(rows):
         ("node/devnet cannot be used; if it is damaged, move it away.", [Action(Verb.MOVE_AWAY, "devnet")]),
         ("Move /srv/node/devnet away.", [Action(Verb.MOVE_AWAY, "devnet")]),
         ("node/devnet is lost; move node away, and run `ledgerfed restore FILE`.", [Action(Verb.RESTORE)]),
+        ("Run `ledgerfed backup FILE`, then `ledgerfed restore FILE`.", [Action(Verb.RESTORE_NEW)]),
         ("`ledgerfed study start odds1` starts it.", [Action(Verb.RUN, "study start odds1")]),
         ("Mend that; `ledgerfed peers` shows the links.", []),
         ("Move it away.", []),

@@ -15,9 +15,8 @@ import tempfile
 from pathlib import Path
 
 from support.faults import machine
-from support.faults.faults import NEED_NAMESPACES
 from support.faults.play import play
-from support.faults.schedule import KINDS, draw_faults, parse_fault
+from support.faults.schedule import KINDS, NEED_NAMESPACES, draw_faults, parse_fault
 from support.harness.waiting import PATIENCE
 
 

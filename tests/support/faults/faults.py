@@ -271,4 +271,3 @@ FAULTS: dict[str, Callable[[Trial, Site, Random], str]] = {
         *(twin, expired_certificate),
     )
 }
-NEED_NAMESPACES = frozenset({"full-disk", "packet-loss", "deaf", "mute"})

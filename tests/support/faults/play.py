@@ -9,11 +9,14 @@ from pathlib import Path
 
 from support.faults.faults import FAULTS, await_moment
 from support.faults.remedies import Operator
-from support.faults.schedule import Fault, details_of
+from support.faults.schedule import CHANGE_FILES, GO_BACK, Fault, details_of
 from support.faults.sites import consortium_in
 from support.faults.studies import NETWORK
 from support.faults.trial import Trial
 from support.harness.waiting import PATIENCE
+
+REGRESSION_SHARE, REGRESSION_SHARE_GOING_BACK = 0.25, 0.75
+"""How often a fault gets a new regression to strike. One costs about as much as a fault with its checks."""
 
 
 def play(seed: int, faults: Sequence[Fault], folder: Path, patience: float = PATIENCE) -> bool:
@@ -30,12 +33,7 @@ def play(seed: int, faults: Sequence[Fault], folder: Path, patience: float = PAT
         try:
             consortium.found()
             trial.studies.start_network()
-            was_idle = True
             for fault in faults:
-                # One fault strikes each regression after it has finished; then the next is proposed.
-                if was_idle:
-                    trial.studies.start_regression()
-                was_idle = trial.studies.running == [NETWORK]
                 played.append(fault)
                 _strike(trial, fault, seed, position=len(played))
             trial.check_end()
@@ -49,6 +47,12 @@ def play(seed: int, faults: Sequence[Fault], folder: Path, patience: float = PAT
 def _strike(trial: Trial, fault: Fault, seed: int, position: int) -> None:
     site, rng = trial.sites[fault.site], details_of(seed, position)
     trial.operator = Operator(trial.consortium, trial.studies)
+
+    share = REGRESSION_SHARE_GOING_BACK if fault.kind in GO_BACK else REGRESSION_SHARE
+    wants_regression = rng.random() < share or position == 1
+    if wants_regression and trial.studies.running == [NETWORK]:
+        trial.studies.start_regression()
+
     moment = await_moment(trial, site, rng)
     print(f"{position:2} {fault} {moment}", end="", flush=True)
     for each in trial.sites:
@@ -58,7 +62,10 @@ def _strike(trial: Trial, fault: Fault, seed: int, position: int) -> None:
     print(f", {details}" if details else "", end="", flush=True)
     ended = time.monotonic()
 
-    trial.check_recovery(site)
+    trial.check_recovery()
+    if fault.kind in CHANGE_FILES:
+        trial.check_bundles([site], [NETWORK, trial.studies.regressions[-1]])
+    trial.check_results([site], trial.studies.regressions)
     done = f" ({'; '.join(trial.operator.done)})" if trial.operator.done else ""
     print(f": all holds after {time.monotonic() - ended:.0f} s{done}", flush=True)
 

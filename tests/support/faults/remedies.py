@@ -2,7 +2,7 @@
 
 Rules:
 - it can start the node, make room, renew the certificate, move a named file or folder away, restore the
-  newest backup, and run a `ledgerfed` command that stands in backticks;
+  newest backup or a new one, and run a `ledgerfed` command that stands in backticks;
 - it never gives up a certified round or a study, whatever a concern offers;
 - it does one thing at a time, in the order of the text, and tries the next only if the concern stays.
 """
@@ -37,6 +37,7 @@ class Verb(StrEnum):
     RENEW = "renew the certificate"
     MOVE_AWAY = "move away"
     RESTORE = "restore the backup"
+    RESTORE_NEW = "make a backup, and restore it"
     RUN = "run ledgerfed"
 
 
@@ -68,17 +69,17 @@ def actions_named(concern: Mapping[str, Any], directory: Path) -> list[Action]:
         if paths and paths[0].name != BEHIND:
             places[match.start()] = Action(Verb.MOVE_AWAY, str(paths[0]))
     for match in re.finditer(r"`ledgerfed ([^`]+)`", text):
-        if action := _action_of_command(match[1]):
+        if action := _action_of_command(match[1], text_before=text[: match.start()]):
             places[match.start()] = action
     return [places[place] for place in sorted(places)]
 
 
-def _action_of_command(command: str) -> Action | None:
+def _action_of_command(command: str, text_before: str) -> Action | None:
     if _GIVES_UP.search(command) or _ONLY_READS.search(command):
         return None
     name = command.split()[0]
     if name == "restore":
-        return Action(Verb.RESTORE)
+        return Action(Verb.RESTORE_NEW if "`ledgerfed backup" in text_before else Verb.RESTORE)
     if _PLACEHOLDER.search(command):
         return None
     return Action(Verb.START) if name == "up" else Action(Verb.RUN, command)
@@ -136,6 +137,11 @@ class Operator:
                 (site.directory / action.target).rename(aside / Path(action.target).name)
                 site.start()
             case Verb.RESTORE:
+                site.restore()
+                site.start()
+            case Verb.RESTORE_NEW:
+                site.kill()
+                site.back_up()
                 site.restore()
                 site.start()
             case Verb.RUN:

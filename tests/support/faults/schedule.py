@@ -20,6 +20,9 @@ FAMILIES = (
 )
 """A seed plays the families in a random order, and draws one kind of each."""
 KINDS = tuple(kind for family in FAMILIES for kind in family)
+NEED_NAMESPACES = frozenset({"full-disk", "packet-loss", "deaf", "mute"})
+GO_BACK = frozenset({"snapshot", "snapshot-restart-all", "restore", "clock-restore"})
+CHANGE_FILES = GO_BACK | {"damaged-chain", "damaged-database", "damaged-blob"}
 HOST_SHARE = 0.5
 """The host has the chain and the only port, so a fault there tests most."""
 

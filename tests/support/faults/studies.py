@@ -17,7 +17,7 @@ from support.lines.studies import COLUMNS, patients
 NETWORK = "net"
 NETWORK_ROUNDS = 1000
 """More than any run reaches."""
-TRAINING_SECONDS = 2
+TRAINING_SECONDS = 4
 """The client sleeps so long in each round, which leaves the CPU to the other studies."""
 FORMULA = "died ~ age + dose"
 PLAN = f'{COLUMNS}analysis = [{{name = "odds", kind = "glm", family = "binomial", formula = "{FORMULA}"}}]\n'

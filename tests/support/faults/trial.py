@@ -1,8 +1,8 @@
 """Waits until a consortium has recovered from a fault, and applies the invariants to what its sites have.
 
 A site's certificates are read twice a second from its node's `history.cache`, which has the same events as a
-bundle. So a round is on record even if it is lost a moment later. Real bundles are exported at the site that
-a fault struck, and at the end at all sites, where they are also verified.
+bundle. So a round is on record even if it is lost a moment later. An export costs seconds, so real bundles
+are made where a fault has changed files, and at the end at all sites, where they are also verified.
 """
 
 from __future__ import annotations
@@ -121,24 +121,29 @@ class Trial:
 
     # The checks after a fault, and at the end
 
-    def check_recovery(self, struck: Site) -> None:
-        """Check all invariants after a fault at a site."""
+    def check_recovery(self) -> None:
+        """Wait until the studies go on, and `status` shows all earlier rounds and nothing that stops."""
         self.await_rounds(self.studies.running)
         self.eventually(lambda: at_all_sites(self._require_sound_status, self.sites), RETRY_SECONDS)
-        for study in (NETWORK, *self.studies.regressions[-1:]):
-            self.eventually(partial(self._require_whole_bundle, struck, study), RETRY_SECONDS)
-        for study in filter(self.studies.has_finished, self.studies.regressions[-1:]):
-            self.eventually(partial(self._require_pooled, struck, study), RETRY_SECONDS)
+
+    def check_bundles(self, sites: list[Site], studies: Iterable[str]) -> None:
+        """Wait until the sites export whole bundles of the studies, and check these."""
+        for study in studies:
+            export = partial(self._require_whole_bundle, study=study)
+            self.eventually(partial(at_all_sites, export, sites), RETRY_SECONDS)
+
+    def check_results(self, sites: list[Site], regressions: Iterable[str]) -> None:
+        """Wait until the sites show the results of those regressions that have finished, and check them."""
+        for study in filter(self.studies.has_finished, regressions):
+            compare = partial(self._require_pooled, study=study)
+            self.eventually(partial(at_all_sites, compare, sites), RETRY_SECONDS)
 
     def check_end(self) -> None:
         """Let the last regression finish, and check every site's bundles and results."""
-        while len(self.studies.running) > 1:
+        while self.studies.running != [NETWORK]:
             self.await_rounds(self.studies.running[1:])
-        for site in self.sites:
-            for study in self.studies.names:
-                self.eventually(partial(self._require_whole_bundle, site, study), RETRY_SECONDS)
-            for study in self.studies.regressions:
-                self.eventually(partial(self._require_pooled, site, study), RETRY_SECONDS)
+        self.check_bundles(self.sites, self.studies.names)
+        self.check_results(self.sites, self.studies.regressions)
         for site in self.sites:
             site.kill()  # an audit needs no node, and is faster without
         self.watch()
