@@ -33,6 +33,8 @@ _DATABASE: Final = re.compile(r"sql|postgres|oracle|db|\+", re.IGNORECASE)
 _OPTIONS: Final = re.compile(r"[?#;&].*", re.DOTALL)
 _KEY_CHARACTERS: Final = 8
 """Shorter parts of a path or a query are words such as `v2` and `eth`, which messages have anyway."""
+_UNMAPPED: Final = re.compile("failed to map segment|cannot map zero-fill pages|Cannot allocate memory")
+"""What the loader of shared libraries says when the process has no address space left."""
 
 
 def listed_urls(text: str) -> tuple[str, ...]:
@@ -214,3 +216,17 @@ class WaitTimeoutError(LedgerFedError):
 
     code = "timeout"
     exit_code = 8
+
+
+def lack_of_memory(error: BaseException) -> LedgerFedError | None:
+    """Return the error to report if the process has run out of memory; None for any other `error`."""
+    is_unmapped = isinstance(error, ImportError) and _UNMAPPED.search(str(error))
+    if isinstance(error, MemoryError) or is_unmapped:
+        return LedgerFedError(
+            "there is too little memory; give this process at least 1 GB, more for large tables and "
+            "networks, and no limit on its address space (`ulimit -v`)"
+        )
+    # Whoever fails to import a library may raise an error of their own, which says to install it.
+    if isinstance(error.__cause__, ImportError):
+        return lack_of_memory(error.__cause__)
+    return None

@@ -34,7 +34,7 @@ from ledgerfed.cli.peers import peers
 from ledgerfed.cli.policy import policy_app
 from ledgerfed.cli.predict import model, predict
 from ledgerfed.cli.pretrained import pretrained
-from ledgerfed.cli.process import INTERRUPTED
+from ledgerfed.cli.process import INTERRUPTED, INTERRUPTION
 from ledgerfed.cli.progress import plain_warnings
 from ledgerfed.cli.relay import relay
 from ledgerfed.cli.results import results
@@ -54,7 +54,7 @@ from ledgerfed.cli.upgrade import upgrade
 from ledgerfed.cli.validate import study_validate, validate
 from ledgerfed.cli.withdraw import withdraw
 from ledgerfed.compat.commands import add_released_spellings
-from ledgerfed.errors import ConfigurationError, LedgerFedError, without_secrets
+from ledgerfed.errors import ConfigurationError, LedgerFedError, lack_of_memory, without_secrets
 from ledgerfed.files import disk_full
 
 EPILOG = (
@@ -194,16 +194,21 @@ def run(arguments: Sequence[str] | None = None) -> int:
         for line in (*error.hints, f"  {error.command}"):
             say(without_secrets(line))
     except LedgerFedError as error:
-        return _fail(str(error), error.exit_code)
+        cause = lack_of_memory(error) or error
+        return _fail(str(cause), cause.exit_code)
     except (KeyboardInterrupt, typer.Abort):
         code = INTERRUPTED
+    except (MemoryError, ImportError) as error:
+        if (lack := lack_of_memory(error)) is None:
+            raise
+        return _fail(str(lack), lack.exit_code)
     except OSError as error:
         if (full := disk_full(error)) is not None:
             return _fail(str(full), full.exit_code)
         what = f"cannot use {error.filename}: {error.strerror}; make it accessible, or choose another place"
         return _fail(str(error) if error.filename is None else what, ConfigurationError.exit_code)
     if code == INTERRUPTED:  # typer makes this code of a Ctrl-C, and says nothing
-        return _fail("interrupted; the same command goes on where it stopped", INTERRUPTED)
+        return _fail(INTERRUPTION, INTERRUPTED)
     return int(code or 0)
 
 

@@ -6,7 +6,7 @@ import os
 import signal
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Final
 
@@ -15,6 +15,8 @@ from ledgerfed.cli.serve import silent_page
 from ledgerfed.node.runtime.control import Control, Stopped
 
 INTERRUPTED: Final = 130
+INTERRUPTION: Final = "interrupted; the same command goes on where it stopped"
+_STDERR: Final = 2
 
 
 def run_in_terminal(
@@ -24,7 +26,9 @@ def run_in_terminal(
     if tell.as_json:
         log_as_json()
     control = Control(
-        tell, running=until_told, dashboard=partial(silent_page, tell=tell, browser=browser, port=port)
+        tell,
+        running=partial(until_told, on_second=_exit_at_once),
+        dashboard=partial(silent_page, tell=tell, browser=browser, port=port),
     )
     try:
         with private_files():
@@ -44,14 +48,34 @@ def private_files() -> Iterator[None]:
         os.umask(before)
 
 
+def _interrupt() -> None:
+    raise KeyboardInterrupt
+
+
+def _exit_at_once() -> None:
+    """End the process as a crash would, which a node survives.
+
+    An exception would cut the shutdown short, and Python would then wait for ever for the links' threads.
+    """
+    with suppress(OSError):  # a closed stream must not keep the process alive
+        os.write(_STDERR, f"ledgerfed: {INTERRUPTION}\n".encode())  # the signal may have interrupted a print
+    os._exit(INTERRUPTED)
+
+
 @contextmanager
-def until_told(event: threading.Event | None = None) -> Iterator[threading.Event]:
-    """Yield an event, by default a new one, that SIGINT and SIGTERM set; a second signal interrupts."""
+def until_told(
+    event: threading.Event | None = None, *, on_second: Callable[[], None] = _interrupt
+) -> Iterator[threading.Event]:
+    """Yield an event, by default a new one, that SIGINT and SIGTERM set; a second one calls `on_second`."""
     stop = event or threading.Event()
+    was_told = False
 
     def told(*_: object) -> None:
-        if stop.is_set():
-            raise KeyboardInterrupt
+        nonlocal was_told
+        # The second signal may come while the first one's handler holds the event's lock.
+        if was_told or stop.is_set():
+            on_second()
+        was_told = True
         stop.set()
 
     before = {number: signal.signal(number, told) for number in (signal.SIGINT, signal.SIGTERM)}
