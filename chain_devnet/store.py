@@ -19,7 +19,7 @@ from chain_devnet.block import Block, Header, Log, Receipt
 from chain_devnet.pool import PoolDelta, Waiting
 from chain_devnet.transaction import Transaction, decode_transaction
 from ledgerfed.errors import NewerStoreError, StoreError
-from ledgerfed.files import disk_full
+from ledgerfed.files import disk_full, is_damage
 
 STORE_VERSION = 4
 FILE_NAME = "chain.sqlite"
@@ -91,12 +91,15 @@ class ChainStore:
 
         Raises:
             NewerVersionError: a later release wrote it; it is left as it is.
-            StoreError: in use by another process, of an unknown version, or not a chain database.
+            StoreError: in use by another process, of an unknown version, damaged, or not a chain database.
         """
         self._where = "memory" if directory is None else str(directory)
         self._durable, self._file = durable, None if directory is None else directory / FILE_NAME
         # The upper nodes of the state trie are read for every block.
         self._nodes: OrderedDict[bytes, bytes] = OrderedDict()
+        # SQLite would take a file that has lost all its bytes for a new one.
+        if self._is_empty():
+            raise self._damaged("its file is empty")
         try:
             if directory is not None:
                 directory.mkdir(parents=True, exist_ok=True)
@@ -115,7 +118,13 @@ class ChainStore:
             self._prepare()
         except sqlite3.Error as error:
             self._sql.close()
-            raise self._failed(error, self._explain(error)) from error
+            failure = self._failed(error, self._explain(error))
+            if self._file is not None and self._is_empty():  # it was made just now, as on a full disk
+                self._file.unlink()
+            raise failure from error
+        except UnicodeDecodeError as error:  # SQLite's complaint quotes the damaged bytes of the schema
+            self._sql.close()
+            raise self._damaged("its schema cannot be read") from error
         except StoreError:
             self._sql.close()
             raise
@@ -140,6 +149,12 @@ class ChainStore:
                 "choose another directory"
             )
         self._sql.execute("COMMIT")
+        # Else a damaged page would show only as a failure of whichever request reads it first.
+        if self._sql.execute("PRAGMA quick_check(1)").fetchall() != [("ok",)]:
+            raise self._damaged("SQLite's check of its pages fails")
+
+    def _is_empty(self) -> bool:
+        return self._file is not None and self._file.is_file() and not self._file.stat().st_size
 
     def _require_not_newer(self) -> None:
         version = self._sql.execute("PRAGMA user_version").fetchone()[0]
@@ -150,7 +165,15 @@ class ChainStore:
             )
 
     def _failed(self, error: Exception, otherwise: str) -> StoreError:
+        if is_damage(error):
+            return self._damaged(error)
         return disk_full(error, self._file) or StoreError(otherwise)
+
+    def _damaged(self, finding: object) -> StoreError:
+        return StoreError(
+            f"the chain in {self._where} is damaged ({finding}); move that folder away: the members of a "
+            "federation give their host the blocks back, and any other chain begins anew"
+        )
 
     def _explain(self, error: sqlite3.Error) -> str:
         if "locked" in str(error):

@@ -24,6 +24,7 @@ _NO_ROOM: Final = {
     errno.EFBIG: "the disk is full for this process (file size limit)",
 }
 _SQLITE_FULL, _SQLITE_IOERR, _SQLITE_CANTOPEN = 13, 10, 14
+_SQLITE_CORRUPT, _SQLITE_NOTADB = 11, 26
 _PROBE_BYTES: Final = 1 << 16
 _TOML_HINTS: Final = {
     "Invalid value": 'a text needs straight quotes, as in "control"',
@@ -67,6 +68,11 @@ def disk_full(error: BaseException, path: Path | None = None) -> DiskFullError |
         "keep all of ledgerfed's files, make room or enlarge the disk, and run the same command again",
         number,
     )
+
+
+def is_damage(error: BaseException | None) -> bool:
+    """Return whether an error is SQLite's finding that a file is damaged, or no database at all."""
+    return getattr(error, "sqlite_errorcode", 0) & 0xFF in (_SQLITE_CORRUPT, _SQLITE_NOTADB)
 
 
 def _why_no_growth(database: Path) -> int | None:

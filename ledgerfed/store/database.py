@@ -21,15 +21,29 @@ from sqlalchemy.exc import TimeoutError as PoolTimeoutError
 from sqlalchemy.pool import ConnectionPoolEntry
 
 from ledgerfed.errors import StoreError, shown_url, without_secrets
-from ledgerfed.files import disk_full
+from ledgerfed.files import disk_full, is_damage
+from ledgerfed.store.study_folders import consortium_home
 
 BUSY_MILLISECONDS = 30_000
+RESTORE = "`ledgerfed restore"
+"""Stands in the message on a node's damaged database, and so tells it from a study's other failures."""
 _POOL = {"pool_size": 8, "max_overflow": 40}  # a FastAPI thread pool has 40 threads
 
 
 def sqlite_url(path: Path) -> URL:
     """Return the URL of a SQLite file; as text, a `?` or `%` in the path would mean something else."""
     return URL.create("sqlite", database=str(path))
+
+
+def damaged_database(path: Path, finding: object) -> StoreError:
+    """Return the error for a damaged SQLite file. A node's has the journal, which must not just be moved."""
+    home, what = consortium_home(path.parent), f"the database {path} is damaged ({finding})"
+    if not (home / "key.json").exists():
+        return StoreError(f"{what}; put a copy of it back, or move it away to begin with an empty one")
+    return StoreError(
+        f"{what}; with the node stopped, run `ledgerfed backup FILE --dir {home}`, which leaves it out, move "
+        f"{home} away, and run {RESTORE} FILE --dir {home}`"
+    )
 
 
 class Database:
@@ -160,6 +174,8 @@ def _explained(engine: Engine) -> Iterator[None]:
             said = without_secrets(said, url)
         elif error.orig and (full := disk_full(error.orig, Path(engine.url.database or ""))):
             raise full from error
+        elif is_damage(error.orig):
+            raise damaged_database(Path(engine.url.database or ""), said) from error
         cause = said.strip().splitlines() or [type(error.orig).__name__]
         raise StoreError(f"the database {shown_url(url)} refused: {cause[0]}") from error
     except PoolTimeoutError as error:

@@ -8,9 +8,10 @@ from typing import Self
 from ledgerfed.errors import StoreError
 from ledgerfed.files import disk_full
 from ledgerfed.store.blobs import BlobStore
-from ledgerfed.store.database import Database, sqlite_url
+from ledgerfed.store.database import Database, damaged_database, sqlite_url
 from ledgerfed.store.directory_version import mark_current, require_known
 from ledgerfed.store.journal import Journal
+from ledgerfed.store.kept_history import FILE as HISTORY
 from ledgerfed.store.migrated_copy import MigratedCopy, is_read_only
 from ledgerfed.store.migrations import upgrade
 from ledgerfed.store.outbox import Outbox
@@ -48,6 +49,11 @@ class Store:
         self.close()
 
 
+def is_emptied(database: Path) -> bool:
+    """Return whether a node that has run has a database of no bytes, which SQLite takes for a new one."""
+    return database.is_file() and not database.stat().st_size and database.with_name(HISTORY).exists()
+
+
 def open_store(directory: Path, database_url: str | None = None) -> Store:
     """Open the store under `directory`; create it, or update its schema, if necessary.
 
@@ -80,6 +86,8 @@ def open_store(directory: Path, database_url: str | None = None) -> Store:
         raise disk_full(error, directory) or StoreError(
             f"the directory {directory} cannot be made: {error.strerror}; choose another"
         ) from error
+    if database_url is None and is_emptied(directory / DATABASE_FILE):
+        raise damaged_database(directory / DATABASE_FILE, "it is empty")
     database = Database(database_url or sqlite_url(directory / DATABASE_FILE))
     try:
         try:

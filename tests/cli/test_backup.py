@@ -9,17 +9,21 @@ import shutil
 import unicodedata
 import zipfile
 from collections.abc import Iterator
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from support.harness.command_line import Ended
+from support.harness.damage import DAMAGES, damage
 from support.harness.node_processes import called
 from support.harness.waiting import until
 
 from chain_devnet import DevnetServer
+from chain_devnet.store import ChainStore
 from ledgerfed.cli.passphrase import VARIABLE
 from ledgerfed.data.tables.source import Source
+from ledgerfed.errors import StoreError
 from ledgerfed.ledger.chain import block_number, read_header
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.node.runtime.storage.backup_cipher import PIECE_BYTES
@@ -29,6 +33,7 @@ from ledgerfed.node.runtime.storage.member_record import remembered as member_da
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.store import open_store
 from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
+from ledgerfed.store.kept_history import FILE as HISTORY
 from ledgerfed.store.last_backup import last_backup
 from ledgerfed.store.privacy import keep_private
 from ledgerfed.transport import Links
@@ -230,3 +235,31 @@ def test_a_directory_whose_key_is_in_a_keystore_gets_none(tmp_path: Path) -> Non
     with open_store(tmp_path):
         _says(called("key", "show", "--dir", str(tmp_path)), 4, "no new key", "--keystore")
     assert not (tmp_path / "key.json").exists()
+
+
+@pytest.mark.parametrize("how", DAMAGES)
+def test_the_remedy_for_a_damaged_journal_gives_a_restored_one(home: Path, how: str, caplog) -> None:
+    with open_store(home) as store:
+        for step in range(40):
+            store.journal.record(FEDERATION, 2, 6, f"commit:{step}", bytes(8000))
+    (home / HISTORY).touch()
+    damage(home / "ledgerfed.sqlite", how)
+    remedy = f"`ledgerfed backup FILE --dir {home}`.*`ledgerfed restore FILE --dir {home}`"
+    with pytest.raises(StoreError, match=remedy), open_store(home) as store:
+        store.journal.steps(FEDERATION, "commit:")
+    file = _backed_up(home)
+    assert "lacks the damaged journal" in caplog.text
+    home.rename(home.with_name("away"))
+    assert called("restore", str(file), "--dir", str(home)).code == 0
+    with open_store(home) as store:
+        assert store.journal.awaits_start()
+
+
+def test_a_damaged_chain_replaces_no_backup(home: Path) -> None:
+    with closing(ChainStore(home / OWN_CHAIN)) as chain:
+        chain.set_meta({f"key {number}": "value" * 20 for number in range(2000)})
+    file = _backed_up(home)
+    whole = file.read_bytes()
+    damage(home / OWN_CHAIN / "chain.sqlite", "garbage")
+    _says(called("backup", str(file), "--dir", str(home)), 2, "is damaged", f"move {home / OWN_CHAIN} away")
+    assert file.read_bytes() == whole

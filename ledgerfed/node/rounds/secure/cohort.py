@@ -40,6 +40,7 @@ OTHER_ROWS: Final = (
 IN_DOUBT: Final = (
     "this node's directory is newer than the member's earlier answers, so it cannot tell whether the rows "
     "are the same; restore a later backup, or, if no row has changed, start it with the option same_rows=true"
+    " (in a study: `ledgerfed study approve NAME TABLE --option same_rows=true`)"
 )
 NOT_AGREED: Final = (
     "the roster says that this member agrees to a restart without it, and its options do not; to agree, "

@@ -35,8 +35,9 @@ from ledgerfed.errors import (
     LedgerFedError,
     NewerVersionError,
     NotFoundError,
+    StoreError,
 )
-from ledgerfed.files import disk_full, is_same_file, replace_file, sync_file
+from ledgerfed.files import disk_full, is_damage, is_same_file, replace_file, sync_file
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.modality_tables import Places, resolved_places
 from ledgerfed.node.runtime.own_port import usual_address
@@ -64,6 +65,7 @@ from ledgerfed.store.last_backup import note_backup
 from ledgerfed.store.moved_rounds import FILE as MOVED_ROUNDS
 from ledgerfed.store.site_record import RESTORE, note
 from ledgerfed.store.study_folders import STUDIES
+from ledgerfed.store.workspace import is_emptied
 from ledgerfed.transport.peers_note import FILE as PEERS
 
 FIRST_RELEASED: Final = 2
@@ -263,7 +265,7 @@ def _studies_in(home: Path) -> list[Path]:
 
 
 def _files_of_studies(folders: Iterable[Path], scratch: Path) -> Iterator[tuple[str, Path]]:
-    """Yield the files of studies as `_files` does; a damaged journal costs no other file."""
+    """Yield the files of studies as `_files` does; one whose task cannot be loaded is told of."""
     for folder in folders:
         has_run = (folder / FOUNDED).exists()  # another member's proposal loads no task
         tasks = tasks_of(folder) if has_run else DirectoryTasks(folder, ())
@@ -271,13 +273,11 @@ def _files_of_studies(folders: Iterable[Path], scratch: Path) -> Iterator[tuple[
             lacks = "the backup lacks any hidden files and stored models of the study %s: %s"
             _log.warning(lacks, folder.name, tasks.failure)
         own_scratch = Path(tempfile.mkdtemp(dir=scratch))
-        for name, path in _files(tasks, own_scratch, may_be_damaged=True):
+        for name, path in _files(tasks, own_scratch):
             yield f"{STUDIES}/{folder.name}/{name}", path
 
 
-def _files(
-    tasks: DirectoryTasks, scratch: Path, *, may_be_damaged: bool = False
-) -> Iterator[tuple[str, Path]]:
+def _files(tasks: DirectoryTasks, scratch: Path) -> Iterator[tuple[str, Path]]:
     """Yield the name of each file to keep, relative to the node's directory, and where to read it."""
     home = tasks.home
     tops = (top for top in sorted(home.iterdir()) if top.name not in _LEFT_OUT)
@@ -286,14 +286,18 @@ def _files(
     plain = lasting | dict(_below(home, tasks.files()))
     yield from plain.items()
     if (home / DATABASE).exists():
-        try:
-            yield DATABASE, _copied(home / DATABASE, scratch)
-        except sqlite3.DatabaseError as error:
-            if not may_be_damaged or isinstance(error, sqlite3.OperationalError):  # such as a full disk
-                raise
-            _log.warning("the backup lacks the damaged journal %s: %s", home / DATABASE, error)
+        # `restore` then marks an empty journal, as it would that of a backup from before the first round.
+        if (journal := _copied_if_whole(home / DATABASE, scratch, _copied)) is None:
+            _log.warning("the backup lacks the damaged journal %s", home / DATABASE)
+        else:
+            yield DATABASE, journal
     if (home / CHAIN).exists():
-        yield CHAIN, _copied_exclusive(home / CHAIN, scratch)
+        if (blocks := _copied_if_whole(home / CHAIN, scratch, _copied_exclusive)) is None:
+            raise StoreError(
+                f"{home / CHAIN} is damaged, so no backup was written; with the node stopped, move "
+                f"{home / OWN_CHAIN} away, and the members give the blocks back at its next start"
+            )
+        yield CHAIN, blocks
     yield from ((name, path) for name, path in _newest_model(tasks) if name not in plain)
     for name, draft in _below(home, [home / "blobs" / DRAFTS]):
         if not draft.name.startswith(".") and name not in plain:
@@ -336,6 +340,21 @@ def _newest_model(tasks: DirectoryTasks) -> Iterator[tuple[str, Path]]:
         path = f"blobs/{name[:2]}/{name[2:4]}/{name}"
         if (home / path).exists():
             yield path, home / path
+
+
+def _copied_if_whole(database: Path, scratch: Path, copied: Callable[[Path, Path], Path]) -> Path | None:
+    """Return the copy of a SQLite database; None if it is damaged, which copying alone may not notice."""
+    if is_emptied(database):
+        return None
+    try:
+        copy = copied(database, scratch)
+        with closing(sqlite3.connect(copy)) as connection:
+            is_whole = connection.execute("PRAGMA integrity_check(1)").fetchall() == [("ok",)]
+    except sqlite3.DatabaseError as error:
+        if not is_damage(error):  # such as a full disk
+            raise
+        return None
+    return copy if is_whole else None
 
 
 def _copied(database: Path, scratch: Path) -> Path:
