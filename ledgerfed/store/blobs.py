@@ -1,10 +1,16 @@
-"""Stores blobs as files named by their keccak-256 hash, which is checked on reading."""
+"""Stores blobs as files named by their keccak-256 hash, which is checked on reading.
+
+A file that fails the check is moved into the folder DAMAGED. From then on the blob counts as missing, and the
+file there asks the node to fetch it (`node.runtime.storage.blob_repair`).
+"""
 
 from __future__ import annotations
 
+import logging
 import os
 import shutil
 import zlib
+from contextlib import suppress
 from pathlib import Path
 
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
@@ -13,9 +19,22 @@ from ledgerfed.protocol.hashing import keccak, require_hash
 from ledgerfed.store.loose_blobs import LooseBlobs
 
 MAX_BLOB_BYTES = 1 << 26
-DRAFTS = "drafts"
+DRAFTS, DAMAGED = "drafts", "damaged"
 LONG_BYTES, MOST_CHECKSUMS = 1 << 16, 1 << 14
 """A long blob is hashed once. Later readings compare its CRC-32, which finds damage several times as fast."""
+_log = logging.getLogger(__name__)
+
+
+class DamagedBlobError(NotFoundError):
+    """A blob's file has just failed its check. Callers treat it as missing; the fault is the store's."""
+
+    code = StoreError.code
+    exit_code = StoreError.exit_code
+
+
+def damaged_blobs(directory: Path) -> set[bytes]:
+    """Return the digests of the blobs that the store in a directory has found damaged, and still lacks."""
+    return {bytes.fromhex(file.name) for file in (directory / DAMAGED).glob("[0-9a-f]" * 64)}
 
 
 class BlobStore:
@@ -62,7 +81,19 @@ class BlobStore:
                 if not self._holds(path, data):
                     refused = StoreError(f"the blob {digest.hex()} cannot be written: {error.strerror}")
                     raise disk_full(error, path) or refused from error
+        self._forget_damage(digest)
         self._remember(digest, data)
+
+    def _set_aside(self, digest: bytes) -> None:
+        path, aside = self._path(digest), self._directory / DAMAGED
+        _log.warning("the file %s is damaged; the node fetches it again from another member", path)
+        with suppress(OSError):  # in a read-only store it stays, and each reading finds it damaged
+            aside.mkdir(exist_ok=True)
+            replace_file(path, aside / path.name)
+
+    def _forget_damage(self, digest: bytes) -> None:
+        with suppress(OSError):  # mostly there is no such file
+            os.unlink(os.sep.join((str(self._directory), DAMAGED, digest.hex())))
 
     def _remember(self, digest: bytes, data: bytes) -> None:
         if len(data) > LONG_BYTES:
@@ -74,8 +105,8 @@ class BlobStore:
         """Return the blob with this digest.
 
         Raises:
-            NotFoundError: the blob is not in the store.
-            StoreError: the file's content does not match its name.
+            NotFoundError: the blob is not in the store, or its file is damaged.
+            StoreError: the disk refuses.
         """
         path = self._name(digest)
         try:
@@ -90,9 +121,8 @@ class BlobStore:
         if len(data) > LONG_BYTES and self._checksums.get(digest) == zlib.crc32(data):
             return data
         if keccak(data) != digest:
-            raise StoreError(
-                f"the file {path} does not hold what its name says; move it away and fetch the blob again"
-            )
+            self._set_aside(digest)
+            raise DamagedBlobError(f"the blob {digest.hex()} is damaged here; let the node fetch it again")
         self._remember(digest, data)
         return data
 
@@ -123,6 +153,7 @@ class BlobStore:
 
     def delete(self, digest: bytes) -> None:
         """Delete a blob if it is here; StoreError: the disk refuses."""
+        self._forget_damage(digest)
         try:
             self._path(digest).unlink(missing_ok=True)
         except OSError as error:

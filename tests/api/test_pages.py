@@ -24,6 +24,7 @@ from support.harness.waiting import PATIENCE, until
 
 from ledgerfed.errors import ChainUnreachableError
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.store.blobs import damaged_blobs
 from ledgerfed.store.records import RoundRecord
 from ledgerfed.transport.web_server import web_server
 
@@ -165,13 +166,14 @@ def test_a_member_has_its_reputation_and_what_became_of_its_updates(show):
 
 
 @pytest.mark.slow
-def test_a_damaged_document_takes_only_the_page_of_its_round(serve):
+def test_a_damaged_document_counts_as_missing_and_takes_no_page(serve):
     served = serve()
     damaged = served.chain.now.certified[-1]
     name = damaged.manifest.hex()
     (served.workspace / "blobs" / name[:2] / name[2:4] / name).write_bytes(b"")
     paths = ("/", "/rounds", "/members/1", "/metrics", f"/rounds/{damaged.round}")
-    assert [served.client.get(path).status_code for path in paths] == [200, 200, 200, 200, 503]
+    assert [served.client.get(path).status_code for path in paths] == [200] * len(paths)
+    assert damaged_blobs(served.workspace / "blobs") == {damaged.manifest}
 
 
 def test_the_trail_tells_each_event_in_a_sentence_and_can_be_narrowed(show):

@@ -9,6 +9,7 @@ from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.store import BlobStore
 from ledgerfed.store import blobs as blob_files
+from ledgerfed.store.blobs import damaged_blobs
 
 
 def test_a_blob_is_found_by_its_keccak(tmp_path: Path) -> None:
@@ -26,14 +27,26 @@ def test_putting_twice_keeps_one_file(tmp_path: Path) -> None:
     assert digests(blobs) == [keccak(b"payload")]
 
 
-def test_a_damaged_blob_is_never_returned_and_putting_it_again_heals_it(tmp_path: Path) -> None:
+def test_a_damaged_blob_is_never_returned_and_putting_it_again_heals_it(tmp_path: Path, caplog) -> None:
     blobs = BlobStore(tmp_path)
     digest = blobs.put(b"payload")
     next(tmp_path.glob("??/??/*")).write_bytes(b"paylord")
-    with pytest.raises(StoreError, match="does not hold what its name says"):
+    with pytest.raises(NotFoundError, match="is damaged here"):
         blobs.get(digest)
+    assert (blobs.has(digest), damaged_blobs(tmp_path)) == (False, {digest})
+    assert f"{digest.hex()} is damaged" in caplog.text
     blobs.put(b"payload")
-    assert blobs.get(digest) == b"payload"
+    assert (blobs.get(digest), damaged_blobs(tmp_path)) == (b"payload", set())
+
+
+def test_a_damaged_blob_that_is_deleted_is_no_longer_asked_for(tmp_path: Path) -> None:
+    blobs = BlobStore(tmp_path)
+    digest = blobs.put(b"payload")
+    next(tmp_path.glob("??/??/*")).write_bytes(b"")
+    with pytest.raises(NotFoundError):
+        blobs.get(digest)
+    blobs.delete(digest)
+    assert damaged_blobs(tmp_path) == set()
 
 
 def test_a_file_that_cannot_be_replaced_is_fine_if_it_holds_the_blob(tmp_path: Path, monkeypatch) -> None:
@@ -75,5 +88,5 @@ def test_damage_to_a_long_blob_is_found_after_it_was_read_whole(tmp_path) -> Non
     digest = store.put(data)
     assert store.get(digest) == data
     next(tmp_path.rglob(digest.hex())).write_bytes(data[:-1] + b"!")
-    with pytest.raises(StoreError, match="does not hold what its name says"):
+    with pytest.raises(NotFoundError, match="is damaged here"):
         store.get(digest)

@@ -34,6 +34,7 @@ from ledgerfed.node.runtime.node_setup import NodeSetup, Run
 from ledgerfed.node.runtime.own_task import Failures, OwnTask
 from ledgerfed.node.runtime.rounds import Connected, Rounds, ledger_of, require_same_federation
 from ledgerfed.node.runtime.running import Again, Duty, DutyStep, Running
+from ledgerfed.node.runtime.storage.blob_repair import BlobRepair
 from ledgerfed.node.runtime.storage.directory import Startup
 from ledgerfed.node.runtime.studies.agreement import agreement_duty
 from ledgerfed.node.runtime.studies.runner import StudyRunner
@@ -121,7 +122,7 @@ class _NodeProcess:
             stack.enter_context(self.studies.running(connected, links))
             if not wants_full_windows(self.home, self.run.full_windows):
                 stack.enter_context(self.chain.waivers_sent(links))
-            duties = (endpoint_duty, self.condition.duty, *self.duties, agreement_duty, _anchoring)
+            duties = (endpoint_duty, self.condition.duty, *self.duties, agreement_duty, _anchoring, _repair)
             rounds = Rounds(
                 connected=connected,
                 task=self.task,
@@ -206,6 +207,12 @@ def _anchoring(running: Running) -> Iterator[DutyStep]:
     second = partial(AnchorChain, url, store=running.store.outbox)
     with Anchoring(running.agent.node, second).running() if url else nullcontext():
         yield lambda: None
+
+
+def _repair(running: Running) -> AbstractContextManager[DutyStep]:
+    """Replace the damaged blobs of the node's own store; each study's lane does that for its store."""
+    repair = BlobRepair(running.home, running.transport, running.agent.index, running.control.tell)
+    return nullcontext(repair.look)
 
 
 def _announcing(announce: Announce, _: Running) -> AbstractContextManager[DutyStep]:

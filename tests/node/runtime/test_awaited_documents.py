@@ -5,9 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
+from ledgerfed.errors import NotFoundError
 from ledgerfed.node.rounds.round_marks import DOCUMENTED, WANTED
 from ledgerfed.node.runtime.storage import awaited_documents
-from ledgerfed.node.runtime.storage.awaited_documents import await_documents
+from ledgerfed.node.runtime.storage.awaited_documents import await_documents, awaiting_repair
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.store import open_store
 from ledgerfed.store.wakeups import watching
@@ -52,3 +53,24 @@ def test_a_node_that_gets_no_further_is_given_up(store, monkeypatch, caplog):
 def test_nothing_is_asked_of_a_node_that_does_not_run(store):
     await_documents(store, ROUNDS)
     assert has(store, WANTED) == [False, False]
+
+
+def damaged(store, data):
+    digest = store.blobs.put(data)
+    next(store.directory.rglob(digest.hex())).write_bytes(bytes(len(data)))
+    return digest
+
+
+def test_a_damaged_blob_is_awaited_from_the_node(store, monkeypatch):
+    node_runs(monkeypatch)
+    digest = damaged(store, b"evidence")
+    with watching(store.directory, lambda: store.blobs.put(b"evidence")):
+        assert awaiting_repair(store, store.blobs.get)(digest) == b"evidence"
+
+
+def test_without_a_node_a_damaged_blob_is_missing_and_the_remedy_is_told_once(store, caplog):
+    fetch = awaiting_repair(store, store.blobs.get)
+    for digest in (damaged(store, b"evidence"), damaged(store, b"model")):
+        with pytest.raises(NotFoundError):
+            fetch(digest)
+    assert caplog.text.count("let this site's node and another member's run") == 1

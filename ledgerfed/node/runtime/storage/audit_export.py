@@ -28,7 +28,7 @@ from ledgerfed.ledger.views import Standing
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.rounds.history import after, require_deployment
-from ledgerfed.node.runtime.storage.awaited_documents import await_documents
+from ledgerfed.node.runtime.storage.awaited_documents import await_documents, awaiting_repair
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.shard_sources import ShardSources
 from ledgerfed.node.runtime.storage.workspace import chain_of, connect
@@ -215,9 +215,10 @@ def _stored(
     unread = FederationState(ledger.federation, contract=ledger.contract)
     told, lacking, has_waited = _read_chain(ledger, deployed_in, unread), None, False
     certified = standing_certificates(told[1])
+    document, shard = awaiting_repair(store, store.blobs.get), awaiting_repair(store, sources.get)
     while True:
         try:
-            history = _history(ledger, told, store.blobs.get, sources.get, sources.has)
+            history = _history(ledger, told, document, shard, sources.has)
         except _LackingError as error:
             if not has_waited:
                 later = [event for event in certified if event.round >= error.certified.round]

@@ -19,6 +19,7 @@ from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.node.rounds.chain_view import ChainView
 from ledgerfed.node.rounds.messages import BALLOT
 from ledgerfed.node.runtime.control import Control
+from ledgerfed.node.runtime.storage.blob_repair import BlobRepair
 from ledgerfed.node.runtime.studies import evidence_holders
 from ledgerfed.node.runtime.studies.contract_state import ContractState
 from ledgerfed.node.runtime.studies.evidence_server import serve_evidence
@@ -56,6 +57,7 @@ class StudyLane:
         )
         self._ballots: dict[int, bytes] = {}
         self._inquiry: threading.Thread | None = None
+        self.repair = BlobRepair(record.folder, self.transport, self.index, control.tell)
         serve_evidence(record.folder, self.transport, self.index, self.contract)
 
     def close(self) -> None:

@@ -139,6 +139,7 @@ class StudyNode:
             return
         if self._lane is not None:
             self._lane.answer_command()
+            self._lane.repair.look()
         votes = file_stamp(self._folder / ballot_box.OWN)
         seen = record, self._shared.members(), votes
         if self.thread.is_alive():
