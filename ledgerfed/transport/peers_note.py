@@ -63,6 +63,17 @@ def read_note(home: Path) -> tuple[int, dict[str, Any]]:
     return max(0, int(time.time()) - document["at"]), document
 
 
+def note_error(home: Path, message: str) -> None:
+    """Add to the note that the node has just ended on an error; OSError: the disk refuses."""
+    now = int(time.time())
+    try:
+        _, document = read_note(home)
+    except (OSError, ValueError, KeyError, TypeError):  # it has written none yet, or that is damaged
+        document = {"at": now, "url": None, "peers": []}
+    document |= {"stopped": True, "error": message, "error_at": now}
+    write_whole(home / FILE, json.dumps(document).encode())
+
+
 def sitting_out(note: Mapping[str, Any]) -> str | None:
     """Return a sentence on why the node of a note sends no update, None if it does."""
     found = note.get("under_way", {}).get("sits_out")

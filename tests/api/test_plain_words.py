@@ -18,6 +18,7 @@ from ledgerfed.display.wording import plain_of
 from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.tasks.statistics.data_use import data_use
 from ledgerfed.tasks.statistics.init import drafted_plan
+from ledgerfed.transport.peers_note import note_error
 from ledgerfed.transport.web_server import listen, web_server
 
 OF_A_TERMINAL = {
@@ -127,6 +128,22 @@ def test_a_stopped_node_is_a_matter_for_it_and_only_a_custodian_gets_the_command
     banner = read(app, "custodian", "/banner")
     assert "Ask your IT to start it again" in banner.text
     assert "ledgerfed up starts it again" in banner.for_it
+
+
+def test_the_error_on_which_the_node_ended_is_only_for_it(home, app):
+    note = home / "peers.json"
+    before = note.read_bytes()
+    note_error(home, "/srv/node/devnet is damaged; move it away")
+    try:
+        banner = read(app, "custodian", "/banner")
+        of_researcher = client_of(app, "--role", "researcher", by_cookie=True).get("/banner").text
+    finally:
+        note.write_bytes(before)
+    assert "ended on an error" in banner.text
+    assert find_terminal_words({"/banner": banner}) == []
+    assert "/srv/node/devnet is damaged" in banner.for_it
+    assert "node does not run" in of_researcher.replace("&#39;", "'")
+    assert "/srv" not in of_researcher
 
 
 def test_without_a_site_file_the_operator_keeps_commands_and_keys(home, tmp_path):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 
@@ -15,6 +16,7 @@ from ledgerfed.membership.modality_tables import spelled
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.node.runtime.control import Control
+from ledgerfed.node.runtime.health.last_error import noting_error
 from ledgerfed.node.runtime.members.addresses import add_peers
 from ledgerfed.node.runtime.node import run_node
 from ledgerfed.node.runtime.node_setup import Run
@@ -75,10 +77,13 @@ def start_node(
     if listen is not None:
         peer_url(listen)
     with held(directory):
-        require_key_kept(directory)
+        # The refusal of an argument says nothing about the node, so it is not noted.
+        with noting_error(directory):
+            require_key_kept(directory)
+            startup = remembered(directory)
         if peers:
             add_peers(directory, peers)
-        startup, port = remembered(directory), port or PortOptions()
+        port = port or PortOptions()
         if startup is None and port.are_for_listening:
             raise ConfigurationError(
                 f"--bind and --certificate are for partners; set them under [own] in {file}"
@@ -119,7 +124,8 @@ def start_node(
             remember(directory, startup)
         if keep_unusual:
             startup = replace(startup, source=replace(startup.source, keep_unusual=True))
-        run_node(directory, startup, run, control)
+        with noting_error(directory):
+            run_node(directory, startup, run, control)
 
 
 def _require_no_partners_options(
@@ -146,13 +152,16 @@ def _start_founder(
 ) -> None:
     from ledgerfed.node.runtime.founder import run_founder  # it deploys contracts, which a partner never does
 
-    founder = read_founder(file)
+    # A file that is not there may be a mistyped --file or --dir.
+    with noting_error(home) if file.exists() else nullcontext():
+        founder = read_founder(file)
     if private and founder.private is False:
         raise ConfigurationError(f"{file} says `private = false`; remove that line, or --private")
     settle_founders_privacy(home, private or founder.private, file)
     if rpc is None and (rpc := _founded_on(home, founder)) is not None and public_rpc is None:
         public_rpc = _last_told(home, founder)
-    run_founder(home, file, rpc, run, control, keep_unusual=keep_unusual, public_rpc=public_rpc)
+    with noting_error(home):
+        run_founder(home, file, rpc, run, control, keep_unusual=keep_unusual, public_rpc=public_rpc)
 
 
 def _founded_on(home: Path, founder: Founder) -> str | None:

@@ -45,12 +45,13 @@ from ledgerfed.node.runtime.studies.overview import (
 )
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.replay.words import Names, namer
+from ledgerfed.store.database import RESTORE
 from ledgerfed.store.drift_note import read_drift_note
 from ledgerfed.store.mail_state import read_state
 from ledgerfed.store.names import read_names
 from ledgerfed.store.port_note import read_port_note
 from ledgerfed.store.site_setup import has_setup
-from ledgerfed.store.study_folders import is_study, study_folders
+from ledgerfed.store.study_folders import consortium_home, is_study, study_folders
 from ledgerfed.transport import peers_note
 from ledgerfed.transport.certificate import Certificate
 
@@ -218,6 +219,8 @@ def _of_study(
             f"Mend that; the node tries again by itself. `ledgerfed study approve {name} TABLE` corrects "
             "where your files are."
         )
+        if RESTORE in reason:  # the study's journal is damaged, which neither of those mends
+            reason, remedy = _split_remedy(reason)
         found += (
             _for_reader(Concern(STUDY_FAILS, f"It fails here: {reason}.", remedy, stops=True), at_home),
         )
@@ -382,6 +385,10 @@ def _of_contract(
     node = read_sight(home)
     terms = tuple(_terms(home))
     of_federation = concerns(node, chain, standing, motions, name=namer(read_names(home)), now=time.time())
+    ended = read_sight(consortium_home(home)) if is_study(home) else node
+    if ended is not None and ended.error and not ended.runs:
+        others = (one for one in of_federation if one.kind != NODE_STOPPED)
+        of_federation = (_for_reader(_ended_on_error(ended), at_home), *others)
     of_drift = (_for_reader(concern, at_home) for concern in _of_drift(home))
     found = (*terms, *of_federation, *unread, *of_drift)
     if node is not None and node.runs:
@@ -390,6 +397,22 @@ def _of_contract(
         is_told |= node.standing is not None and node.standing.finish is not None
         found += tuple(_of_this_member(node.note, at_home=at_home, is_told=is_told, is_needed=bool(roster)))
     return tuple(one for one in found if one.kind not in _OF_ROUNDS) if is_bare(home) else found
+
+
+def _ended_on_error(node: NodeSight) -> Concern:
+    ended = f"This member's node ended on an error {span(time.time() - node.error_at)} ago"
+    why, remedy = _split_remedy(node.error)
+    what = Wording(f"{ended}: {why}.", f"{ended}.", is_for_it=True)
+    return Concern(
+        NODE_STOPPED, what, f"{remedy} Then `ledgerfed up` starts it again.", stops=True, since=node.error_at
+    )
+
+
+def _split_remedy(message: str) -> tuple[str, str]:
+    """Return what an error's message says has happened, and its remedy as a sentence."""
+    why, _, remedy = message.rstrip(".").partition("; ")
+    remedy = remedy or "mend that"
+    return why, f"{remedy[:1].upper()}{remedy[1:]}."
 
 
 def concerns(
@@ -644,8 +667,8 @@ def _of_this_member(
             remedy = "Every sum needs this member, so the plan waits for it."
         yield concern(NODE_SITS_OUT, why, remedy)
     for failure in (note.get("link_failures") or {}).values():
-        why, _, remedy = failure.partition("; ")
-        yield concern(LINK_FAILS, f"A link fails: {why}", f"{remedy[:1].upper()}{remedy[1:]}.")
+        why, remedy = _split_remedy(failure)
+        yield concern(LINK_FAILS, f"A link fails: {why}", remedy)
     if unread := note.get("unread"):
         remedy = "Mend the file or the database; the node reads it again by itself."
         yield concern(DATA_UNREADABLE, f"This member's data cannot be read: {unread}", remedy)

@@ -180,7 +180,8 @@ class NodeSight:
     `objection` says why the terms in force, or the site's limits, keep the member from sending. The node
     saw the newest certified round first at the Unix time `certified_at`; 0 if it has not noted that.
     The members of a network that are `exempted_by_owner` got their exemption without a vote.
-    The round waits for a `takeover` if its relayer is not heard.
+    The round waits for a `takeover` if its relayer is not heard. The node ended on an `error` at the Unix
+    time `error_at`, and has not run well since.
     """
 
     age: int
@@ -199,6 +200,8 @@ class NodeSight:
     certified_at: int = 0
     exempted_by_owner: tuple[int, ...] = ()
     takeover: Takeover | None = None
+    error: str = ""
+    error_at: int = 0
 
 
 def read_sight(home: Path) -> NodeSight | None:
@@ -222,6 +225,8 @@ def read_sight(home: Path) -> NodeSight | None:
             certified_at=int(note.get("certified_at", 0)),
             exempted_by_owner=tuple(map(int, note.get("exempted_by_owner", ()))),
             takeover=Takeover(**note["takeover"]) if note.get("takeover") else None,
+            error=str(note.get("error", "")),
+            error_at=int(note.get("error_at", 0)),
         )
     except (OSError, ValueError, KeyError, TypeError, AttributeError):  # a node writes it anew
         return None

@@ -73,6 +73,7 @@ class StateReporter:
         self._judged: object = None
         self._exempted_by_owner = [] if before is None else [*before.exempted_by_owner]
         self.failure, self.is_out = "", before is not None and before.is_out
+        self._error, self._error_at = ("", 0) if before is None else (before.error, before.error_at)
         self._written: object = None
         self._has_ended = False
         self._turnout: Turnout | None = None
@@ -132,6 +133,7 @@ class StateReporter:
             self._unread = agent.node.reporter.hindrances.get(OLD_ROWS, (0, ""))[1]
             self._objection = agent.node.reporter.hindrances.get(TERMS, (0, ""))[1]
             self._held_back = agent.node.reporter.hindrances.get(HELD_BACK, (0, ""))[1]
+            self._error, self._error_at = "", 0
             self._changed.set()
 
         self._watch.url = running.setup.rpc
@@ -196,6 +198,8 @@ class StateReporter:
                 "certified_at": self._certified_at,
                 "is_finished": self._is_finished,
                 "failure": self.failure,
+                "error": self._error,
+                "error_at": self._error_at,
                 "objection": self._objection,
                 "is_out": self.is_out,
                 "unread": self._unread,

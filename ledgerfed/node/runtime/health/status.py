@@ -14,7 +14,7 @@ from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.ledger.endpoint import endpoints
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
 from ledgerfed.node.runtime.chain.access import chain_host
-from ledgerfed.node.runtime.health.concerns import Concern, concerns_in
+from ledgerfed.node.runtime.health.concerns import Concern, concerns_in, span
 from ledgerfed.node.runtime.health.standing import NodeSight, read_sight
 from ledgerfed.node.runtime.health.weak_points import Dependencies, weak_points
 from ledgerfed.node.runtime.storage.directory import KEY, remembered, require_home
@@ -52,13 +52,16 @@ class Status:
 
 def read_status(home: Path) -> Status:
     """Return the status of a node's directory; NotFoundError: it belongs to no federation yet."""
+    node = read_sight(home)
     if not (home / FOUNDED).exists():
+        if node is not None and node.error:
+            ended = f"its node ended on an error {span(time.time() - node.error_at)} ago"
+            raise NotFoundError(f"{home} is in no federation yet, and {ended}: {node.error}")
         require_home(home)
         raise NotFoundError(
             f"the federation of {home} is not founded yet; `ledgerfed up` says who is awaited"
         )
     file = read_federation_file(home / FOUNDED)
-    node = read_sight(home)
     return Status(
         file=file,
         node=node,
