@@ -17,7 +17,7 @@ from chain_devnet.config import ChainConfig
 from chain_devnet.errors import InvalidBlockError, TransactionRejectedError
 from chain_devnet.fees import next_base_fee
 from chain_devnet.filters import Filters
-from chain_devnet.importing import AHEAD_SECONDS, decode_block
+from chain_devnet.importing import decode_block
 from chain_devnet.mempool import Mempool, Taken
 from chain_devnet.pool import PoolContent, PoolLimits, Waiting
 from chain_devnet.settings import Settings
@@ -29,6 +29,8 @@ from chain_devnet.watches import Watches
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 
 Clock = Callable[[], int]
+LAST_SECOND = 1 << 34
+"""Of a block that is taken back. Every platform can show the times up to it, in the year 2514, as dates."""
 
 _log = logging.getLogger(__name__)
 
@@ -257,14 +259,15 @@ class Chain:
     def extend(self, raws: Sequence[bytes]) -> None:
         """Take RLP blocks that this chain made once and has lost; each is made again and must come out equal.
 
+        The clock has no say: it may have been wrong then, or be wrong now.
+
         Raises:
             InvalidBlockError: a block does not follow the newest one, or its execution gives another; those
                 before it were taken.
         """
         for header, transactions in map(decode_block, raws):
             with self.lock:
-                now = self._now(header.number) + AHEAD_SECONDS
-                if not self._after(self._head.header) < header.timestamp <= now:
+                if not self._after(self._head.header) < header.timestamp <= LAST_SECOND:
                     raise InvalidBlockError(
                         f"block {header.number} has time {header.timestamp}, which cannot be"
                     )

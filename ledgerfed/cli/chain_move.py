@@ -34,7 +34,8 @@ def move(
         typer.Option(
             metavar="NAME",
             help="For that member alone: neither wait for this member's copy of the chain, nor use it. "
-            "Rounds of studies that only it has are lost. Repeatable.",
+            "Rounds of studies that only it has are lost. Repeatable. Any member can name itself, with the "
+            "present host: it gives up its certified rounds that `status` shows as lacking.",
         ),
     ] = None,
 ) -> None:
@@ -45,7 +46,7 @@ def move(
 
     Example: ledgerfed chain move south --at south.example.org:9100
     """
-    from ledgerfed.node.runtime.chain.move import NO_SEAT, THERE, VOTED, WITHDRAWN, vote_for_host
+    from ledgerfed.node.runtime.chain.move import GIVEN_UP, NO_SEAT, THERE, VOTED, WITHDRAWN, vote_for_host
     from ledgerfed.node.runtime.members.governance import unless_running
     from ledgerfed.store.study_folders import consortium_home
 
@@ -59,13 +60,16 @@ def move(
         THERE: [f"the chain is with {name} already"],
         WITHDRAWN: [f"the chain is with {name}; this member's vote for another host is withdrawn"],
         NO_SEAT: [f"this member has no seat on the committee; the chain moves once {needed} have voted"],
+        GIVEN_UP: [f"this member gives up its certified rounds that the chain of {name} lacks"],
     }[cast.state]
     if cast.at is not None:
         verb = f"dials {name}" if cast.listen is None else "listens"
         lines.append(f"this member's node {verb} at {cast.at} from now on; it needs no restart")
     if cast.listen is not None and (cast.state == VOTED or listen is not None):
         lines.append(f"after a move, the others must be able to reach this machine at {cast.listen}")
-    if cast.without:
+    if cast.state == GIVEN_UP:
+        lines.append("its node records them, keeps their blocks, and goes on; `ledgerfed status` names them")
+    elif cast.without:
         names = ", ".join(cast.without)
         lines.append(f"the node goes on without the copies of {names}; rounds that only they have are lost")
     if cast.is_cut_off:
@@ -73,6 +77,6 @@ def move(
             f"this node reaches the others only through the present host. If that is lost, every member, "
             f"{name} too, runs: ledgerfed chain move {name} --at HOST:PORT, with an address of {name}"
         )
-    if cast.state == VOTED:
+    if cast.state in (VOTED, GIVEN_UP):
         lines += unless_running(consortium_home(directory))
     emit(asdict(cast), as_json=as_json, lines=lines)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -57,6 +58,8 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
             {"kind": point.kind, "what": point.what, "remedy": point.remedy} for point in found.weak_points
         ],
     }
+    if found.given_up:
+        document["given_up"] = [{"time": decision.time, "what": decision.what} for decision in found.given_up]
     if roster := found.file.config.roster:
         pairs = zip(found.file.names, roster, strict=False)
         document["roster"] = [{"member": name, **stake.document()} for name, stake in pairs]
@@ -270,6 +273,10 @@ def _lines(
 def _sections(found: Status) -> Iterator[str]:
     if found.node is not None or found.concerns:
         yield from _section("Now", found.concerns, "Nothing holds the federation up.")
+    if found.given_up:
+        yield from ("", "Given up:")
+    for decision in found.given_up:
+        yield f"- On {datetime.fromtimestamp(decision.time, UTC):%Y-%m-%d}, this site {decision.what}."
     yield from _section("Single points of failure", found.weak_points, "None that this node can see.")
 
 

@@ -37,22 +37,28 @@ class BlockCopy:
             self._sql = sqlite3.connect(directory / FILE, check_same_thread=False)
             self._require_known()
             self._sql.execute("PRAGMA journal_mode = WAL")
-            self._sql.execute("PRAGMA synchronous = NORMAL")
             self._sql.execute("CREATE TABLE IF NOT EXISTS block (number INTEGER PRIMARY KEY, packed BLOB)")
-            self._count = int(self._sql.execute("SELECT count(*) FROM block").fetchone()[0])
+            (newest,) = self._sql.execute("SELECT max(number) FROM block").fetchone()
+            self._count = 0 if newest is None else int(newest) + 1
             self._first = b"".join(self._rows(0, 1))
 
     def __len__(self) -> int:
         return self._count
 
-    def append(self, blocks: Sequence[bytes]) -> None:
-        """Add the blocks that follow the newest one, all or none."""
+    def append(self, blocks: Sequence[bytes], *, durable: bool = False) -> None:
+        """Add the blocks that follow the newest one, as `replace_from` does."""
+        self.replace_from(self._count, blocks, durable=durable)
+
+    def replace_from(self, count: int, blocks: Sequence[bytes], *, durable: bool = False) -> None:
+        """Put these blocks after the first `count`, in one step; if `durable`, it survives a power cut."""
         with self._using():
-            self._first = self._first or blocks[0]
-            rows = ((number, self._pack(number, raw)) for number, raw in enumerate(blocks, self._count))
+            first = self._first if count else b"".join(blocks[:1])
+            rows = ((number, _pack(number, raw, first)) for number, raw in enumerate(blocks, count))
+            self._sql.execute(f"PRAGMA synchronous = {'FULL' if durable else 'NORMAL'}")
             with self._sql:
+                self._sql.execute("DELETE FROM block WHERE number >= ?", (count,))
                 self._sql.executemany("INSERT INTO block VALUES (?, ?)", rows)
-            self._count += len(blocks)
+            self._count, self._first = count + len(blocks), first
 
     def read(self, first: int, count: int) -> list[bytes]:
         """Return up to `count` blocks from number `first` on."""
@@ -61,11 +67,7 @@ class BlockCopy:
 
     def cut(self, count: int) -> None:
         """Forget all but the first `count` blocks."""
-        with self._using():
-            with self._sql:
-                self._sql.execute("DELETE FROM block WHERE number >= ?", (count,))
-            self._count = min(self._count, count)
-            self._first = self._first if count else b""
+        self.replace_from(min(self._count, count), ())
 
     def close(self) -> None:
         """Release the file."""
@@ -88,10 +90,6 @@ class BlockCopy:
         ):
             yield zlib.decompressobj(zdict=self._first if number else b"").decompress(packed)
 
-    def _pack(self, number: int, raw: bytes) -> bytes:
-        packer = zlib.compressobj(zdict=self._first if number else b"")
-        return packer.compress(raw) + packer.flush()
-
     @contextmanager
     def _using(self) -> Iterator[None]:
         with self._lock:
@@ -105,3 +103,8 @@ class BlockCopy:
                     f"{self._directory} cannot be used: {error}; look at its rights and the free space; "
                     "if it is damaged, move it away, and the node copies the chain again"
                 ) from error
+
+
+def _pack(number: int, raw: bytes, first: bytes) -> bytes:
+    packer = zlib.compressobj(zdict=first if number else b"")
+    return packer.compress(raw) + packer.flush()

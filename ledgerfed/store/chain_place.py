@@ -15,13 +15,13 @@ from ledgerfed.store.study_folders import consortium_home
 OWN_CHAIN: Final = "devnet"
 """The folder in which a workspace keeps a chain of its own."""
 BEHIND: Final = "chain.behind"
-"""Stands beside that chain while it may lack blocks that the members know."""
+"""Stands beside that chain while it is known to be old, so that the host waits for the members' copies."""
 FORMER_CHAIN: Final = "devnet.before-move-"
 """With a move's number, the folder in which a former host keeps its chain; nothing reads it."""
 FILE: Final = "chain.url"
-PLACE, BALLOT, WAIVER = "chain.place", "chain.vote", "chain.waiver"
+PLACE, BALLOT, WAIVER, WAIT = "chain.place", "chain.vote", "chain.waiver", "chain.waits"
 VERSION: Final = 1
-"""Of those three files."""
+"""Of those four files."""
 _Record = TypeVar("_Record")
 
 
@@ -61,6 +61,14 @@ class Waiver:
 
     former: tuple[bytes, ...] = ()
     without: tuple[bytes, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class HostWait:
+    """Why a host did not make blocks yet at a Unix `time`, as a sentence that begins with "waiting"."""
+
+    reason: str
+    time: int
 
 
 def remember_chain(directory: Path, url: str) -> None:
@@ -104,10 +112,15 @@ def read_waiver(directory: Path) -> Waiver | None:
     return _read(directory / WAIVER, waiver)
 
 
-def keep(directory: Path, record: ChainPlace | Ballot | Waiver) -> None:
-    """Store where the chain is, the member's vote, or its waiver; it is on disk when this returns."""
+def read_host_wait(directory: Path) -> HostWait | None:
+    """Return what the host last waited for; None unless it waits, or was killed while it did."""
+    return _read(consortium_home(directory) / WAIT, lambda reason, time: HostWait(str(reason), int(time)))
+
+
+def keep(directory: Path, record: ChainPlace | Ballot | Waiver | HostWait) -> None:
+    """Store where the chain is, the member's vote, waiver or wait; it is on disk when this returns."""
     text = json.dumps({"version": VERSION, **asdict(record)}, default=bytes.hex, indent=1)
-    name = {ChainPlace: PLACE, Ballot: BALLOT, Waiver: WAIVER}[type(record)]
+    name = {ChainPlace: PLACE, Ballot: BALLOT, Waiver: WAIVER, HostWait: WAIT}[type(record)]
     write_whole(directory / name, text.encode(), private=True)
 
 

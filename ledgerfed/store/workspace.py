@@ -10,6 +10,7 @@ from ledgerfed.files import disk_full
 from ledgerfed.store.blobs import BlobStore
 from ledgerfed.store.database import Database, damaged_database, sqlite_url
 from ledgerfed.store.directory_version import mark_current, require_known
+from ledgerfed.store.heard_log import HeardLog
 from ledgerfed.store.journal import Journal
 from ledgerfed.store.kept_history import FILE as HISTORY
 from ledgerfed.store.migrated_copy import MigratedCopy, is_read_only
@@ -27,6 +28,7 @@ class Store:
     """A program's permanent data: `database`, `blobs`, `outbox` and `journal`, under `directory`.
 
     `states` has the indexed federations as they are now, `shares` the secrets of the present secure sum.
+    `heard` is the part of the journal with what others have signed in this round.
     """
 
     def __init__(self, directory: Path, database: Database) -> None:
@@ -35,6 +37,7 @@ class Store:
         self.blobs = BlobStore(directory / "blobs")
         self.outbox = Outbox(database, directory / LOCKS)
         self.journal = Journal(database)
+        self.heard = HeardLog(directory)
         self.shares = ShareStore(directory / SHARES)
         self.states = States()
 

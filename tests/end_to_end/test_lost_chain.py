@@ -21,8 +21,10 @@ from ledgerfed.ledger.funding import fund
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.node.runtime.chain.recovery import SCRATCH, bring_back, catch_up
-from ledgerfed.node.runtime.chain.replica import BLOCKS, ChainCopy, Part, question
+from ledgerfed.node.runtime.chain.chain_copy import ChainCopy
+from ledgerfed.node.runtime.chain.recovery import bring_back
+from ledgerfed.node.runtime.chain.replica import BLOCKS, Part, question
+from ledgerfed.node.runtime.chain.trials import SCRATCH, catch_up
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.store.block_copy import BlockCopy
 from ledgerfed.store.chain_place import BEHIND, OWN_CHAIN

@@ -25,6 +25,8 @@ _ASK_THEM: Final = "Ask those sites to check their nodes; the study then goes on
 _REMEDIES: Final = {
     kinds.DISK_FULL: "Ask your IT to make room on it.",
     kinds.NODE_STOPPED: "Ask your IT to start it again.",
+    kinds.ROUNDS_LACKING: "Its certified results stay. Tell your IT.",
+    kinds.HOST_WAITS: "Ask the other sites to start their nodes, and tell your IT.",
     kinds.CHAIN_AWAY: "No study can go on without it. Ask your IT to find out who runs it.",
     kinds.CERTIFICATE_EXPIRES: "Ask your IT to renew it.",
     kinds.LINK_FAILS: "Ask your IT to check the connection.",
@@ -53,6 +55,8 @@ _REMEDIES: Final = {
 }
 _OF_NAMES_AND_NUMBERS: Final = (
     kinds.NODE_STOPPED,
+    kinds.ROUNDS_LACKING,
+    kinds.HOST_WAITS,
     kinds.QUORUM_MISSING,
     kinds.MEMBERS_UNHEARD,
     kinds.TOO_FEW_UPDATES,

@@ -18,6 +18,9 @@ if TYPE_CHECKING:
     from ledgerfed.node.runtime.node_setup import Run
     from ledgerfed.node.runtime.running import Running
 
+CLOCKS_DIFFER_SECONDS = 600
+"""Has no effect: a host takes blocks back whatever its clock says."""
+
 
 @contextmanager
 def held(home: Path) -> Iterator[None]:

@@ -179,6 +179,7 @@ class NodeAgent:
         try:
             node.follow()  # the ledger's new events
             node.listener.listen()  # the peers' messages, into the notebook
+            self._recovery.keep_heard()
             # The proof of a fault has a deadline, so it goes before the task, whose downloads can be long.
             if not node.chain.obstacle:
                 self._challenger.send_due_proof()

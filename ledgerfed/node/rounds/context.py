@@ -4,7 +4,7 @@ Trainer, validator and relayer need the same key, network and knowledge of the r
 to the outside, and `NodeContext` builds the shared parts on them. At each step of the node,
 `NodeContext.follow` reads the new events of the *ledger*, the federation's contract, and then:
 
-1. stops the node if the ledger does not list its key;
+1. stops the node if the ledger does not list its key, or lacks a round that is final here;
 2. adopts the configuration of a new *epoch*, a run of rounds with the same members and rules. The ledger has
    only its hash, so the document may have to be fetched from a peer;
 3. resets the parts if another round has begun. Within a round, it checks the collected messages (the
@@ -28,6 +28,7 @@ from ledgerfed.node.rounds.chain_view import ChainView
 from ledgerfed.node.rounds.consenting import Consenting
 from ledgerfed.node.rounds.evidence_pool import Notebook
 from ledgerfed.node.rounds.fetching import Fetcher
+from ledgerfed.node.rounds.finality import Finality
 from ledgerfed.node.rounds.history import History
 from ledgerfed.node.rounds.inbox import Inbox
 from ledgerfed.node.rounds.listening import Listener
@@ -51,6 +52,7 @@ if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
     from ledgerfed.membership.consent import TermsFile
     from ledgerfed.store.blobs import BlobStore
+    from ledgerfed.store.heard_log import HeardLog
     from ledgerfed.store.journal import Journal
     from ledgerfed.store.kept_history import KeptHistory
     from ledgerfed.store.shares import ShareStore
@@ -83,6 +85,11 @@ class Ports:
     terms : TermsFile, optional
         What the member has agreed to disclose. Without it, the member can accept no change of the
         configuration that discloses more.
+    finality : Finality, optional
+        Guards the certified rounds of an embedded chain. Without it, the node follows any reorganisation.
+    heard : HeardLog, optional
+        Keeps what the others have signed in this round. Without it, a node that has restarted cannot tell
+        that to one that has lost its journal.
     """
 
     signer: Signer
@@ -94,6 +101,8 @@ class Ports:
     shares: ShareStore | None = None
     work: Work | None = None
     terms: TermsFile | None = None
+    finality: Finality | None = None
+    heard: HeardLog | None = None
 
 
 class NodeContext:
@@ -140,6 +149,7 @@ class NodeContext:
             ports.ledger.federation, block=deployed_in - 1, contract=ports.ledger.contract
         )
         self._history = History(unread, ports.history)  # replays the ledger's events to its state
+        self._has_rewound = False
         transport, blobs = ports.transport, ports.blobs
         # A job in a thread wakes the node when it ends.
         self.work: Work = ports.work or (
@@ -173,13 +183,17 @@ class NodeContext:
             ConfigurationError, VerificationError: this is not the node's federation.
         """
         view, rewound = self._history.read(self.ports.ledger)  # `rewound`: the chain has changed branch
-        require_member(view, self.index, self.ports.signer.address)  # step 1
+        self._has_rewound |= rewound  # it is kept until a state is adopted
+        if self.ports.finality is not None:  # step 1
+            self.ports.finality.require(view)
+        require_member(view, self.index, self.ports.signer.address)
         has_new_rules = False
         if view.epoch.transcript != self._adopted_epoch:
             has_new_rules = self._adopt_rules(view)  # step 2
         self.chain.head = view.block
         with self.inbox.reading:  # a lock: another thread reads the notebook to answer peers
-            self._adopt_view(view, rewound)  # step 3
+            self._adopt_view(view, self._has_rewound)  # step 3
+            self._has_rewound = False
             if has_new_rules and self.inbox.notebook.config is not self.chain.config:
                 # The rules came after their first round began, so its notebook was made under the old ones.
                 self.inbox.notebook = Notebook(self.chain.config, view)

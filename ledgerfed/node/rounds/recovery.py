@@ -14,6 +14,8 @@ Rules:
   nor the node's own chain endpoint are behind, and if they have read all messages that the node sent them. No
   answer does not count. The first nodes of a new federation are told that there is nothing, and begin at
   once;
+- a validator keeps in its journal what it has heard the others sign in this round, and answers from that too.
+  So its answer holds also if all nodes have restarted;
 - it asks again in an epoch that is not confirmed: the chain endpoint may have made it up
   (`node.rounds.witnesses`);
 - it signs nothing new in a round in which it has signed something that its journal lacks: a leaf, a receipt,
@@ -36,8 +38,9 @@ from typing import TYPE_CHECKING
 from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError
 from ledgerfed.node.rounds.archive import Archive
 from ledgerfed.node.rounds.chain_view import ChainView
+from ledgerfed.node.rounds.heard import HeardStatements, signed_in, take_statements, write_statements
 from ledgerfed.node.rounds.inbox import Inbox
-from ledgerfed.node.rounds.messages import WORD, Statement
+from ledgerfed.node.rounds.messages import WORD
 from ledgerfed.node.rounds.publishing import Publisher
 from ledgerfed.node.rounds.relayer import acknowledged
 from ledgerfed.node.rounds.reporting import IN_DOUBT, SIT_OUT, Reporter
@@ -46,7 +49,6 @@ from ledgerfed.node.rounds.signing import Signing
 from ledgerfed.node.rounds.trainer import COMMIT, SEEN
 from ledgerfed.node.rounds.validator import SCORES, SIGNED
 from ledgerfed.node.rounds.witnesses import Witnesses
-from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.quorum import quorum
@@ -54,6 +56,7 @@ from ledgerfed.protocol.update import Exchange
 
 if TYPE_CHECKING:
     from ledgerfed.node.rounds.context import NodeContext
+    from ledgerfed.store.heard_log import HeardLog
     from ledgerfed.store.journal import Restored
     from ledgerfed.transport import InProcessTransport
 
@@ -80,6 +83,7 @@ class Recovery:
         reporter: tells the member why the node signs nothing.
         transport: carries the question, a `WORD` request with the asker's transcript, and its answers.
         witnesses: knows the validators that count, how many more must answer, and which epochs are confirmed.
+        heard: the part of the journal with what others have signed.
 
     Attributes:
         sits_out: whether the node stays silent until another round begins, whoever answers.
@@ -95,6 +99,7 @@ class Recovery:
         reporter: Reporter,
         transport: InProcessTransport,
         witnesses: Witnesses,
+        heard: HeardLog | None = None,
     ) -> None:
         self._chain = chain
         self._inbox = inbox
@@ -113,6 +118,7 @@ class Recovery:
         # If the journal is from a backup: the last round in which the lost node may have signed, and whether
         # the chain was restored too (`with_chain`).
         self._restored: Restored | None = None
+        self._heard = HeardStatements(chain, heard)
         self._transport.serve(self._chain.index, WORD, self._answer_peer)
 
     @classmethod
@@ -127,7 +133,13 @@ class Recovery:
             reporter=node.reporter,
             transport=node.ports.transport,
             witnesses=witnesses,
+            heard=node.ports.heard,
         )
+
+    def keep_heard(self) -> None:
+        """Write the notebook's new signed statements to the journal; call it once messages are read."""
+        with self._inbox.reading:
+            self._heard.keep(self._inbox.notebook)
 
     def check(self) -> None:
         """Set `silent` while the key may have signed something in this round that the journal lacks."""
@@ -218,10 +230,13 @@ class Recovery:
             return False
         self._last_asked_in = self._chain.head
         answered: set[int] = set()
+        validators = set(self._chain.view.committee) - {self._chain.index}
         for peer, answer in self._collect_answers(question):
             if self._take_answer(peer, answer):
                 answered.add(peer)
-            if not self._witnesses.missing(answered):
+            # One validator alone may have heard something, so a validator takes every answer that comes.
+            may_stop = self._chain.is_light(self._transport) or answered >= validators
+            if may_stop and not self._witnesses.missing(answered):
                 break
         missing = self._witnesses.missing(answered)
         if not missing:
@@ -257,16 +272,10 @@ class Recovery:
 
     def _take_answer(self, peer: int, answer: bytes) -> bool:
         """Add a peer's answer to the notebook; return whether it is valid."""
-        notebook = self._inbox.notebook
         if len(answer) > self._inbox.max_evidence_bytes():
             return False
         try:
-            fragment, *statements = answer.split(b"\n")
-            notebook.merge(RoundEvidence.from_bytes(fragment), peer)
-            for statement in map(Statement.from_bytes, statements):
-                # Its signature shows which of the two kinds it is; the other call drops it.
-                notebook.take_receipt(statement)
-                notebook.take_certificate(statement)
+            take_statements(self._inbox.notebook, answer, peer)
         except InvalidValueError:
             return False
         return True
@@ -274,23 +283,13 @@ class Recovery:
     def _answer_peer(self, asker: int, transcript: bytes) -> bytes:
         """Return what a starting peer has signed this round, as far as this node knows.
 
-        The first line has its leaf and score commitment, and each further one a receipt or a signature of an
-        outcome. The answer is empty if the peer sees another transcript, or a message of it is still unread.
+        The answer is empty if the peer sees another transcript, or a message of it is still unread.
         """
         self._publisher.repeat_for(asker)
         with self._inbox.reading:
             notebook = self._inbox.notebook
             if transcript != notebook.view.transcript or self._transport.has_unread(asker, self._chain.index):
                 return b""
-            leaf, commitment = notebook.leaves.get(asker), notebook.commitments.get(asker)
-            fragment = notebook.fragment(
-                leaves=(leaf,) if leaf else (), commitments=(commitment,) if commitment else ()
-            )
-            receipts = [receipt for receipt in tuple(notebook.receipts.values()) if receipt.signer == asker]
-            signed = dict(notebook.certificates.get(asker, {}))
-        certificates = [
-            Statement(fragment.round, asker, asker, subject, signature)
-            for subject, signature in signed.items()
-        ]
-        statements = [statement.to_bytes() for statement in (*receipts, *certificates)]
-        return b"\n".join([fragment.to_bytes(), *statements])
+            if not self._heard.are_loaded:  # the node has just started
+                return b""
+            return write_statements(notebook, signed_in(notebook, signer=asker))

@@ -22,6 +22,7 @@ Rules:
 - the outcome is computed here, never taken from the proposer;
 - the validator signs one outcome on a given transcript. The evidence is in its journal on disk before the
   signature leaves, so after a restart it signs the same again, and never another;
+- where certified rounds are final, it signs outcomes of a round on one branch only (`node.rounds.finality`);
 - a proposal that lacks scores which this validator received in time is not signed, unless f + 1 validators
   have signed it: then an honest one found it complete. In time means a block before proposers stop waiting.
   They then ask every validator for its evidence, so one that reveals late, or only to a few, cannot divide
@@ -43,6 +44,7 @@ from ledgerfed.errors import InvalidValueError, NotFoundError, RoundAbortedError
 from ledgerfed.node.rounds.chain_view import ChainView
 from ledgerfed.node.rounds.evidence_pool import UNSIGNED
 from ledgerfed.node.rounds.fetching import Fetcher
+from ledgerfed.node.rounds.finality import Finality, SignedBranch
 from ledgerfed.node.rounds.inbox import Inbox, read_evidence
 from ledgerfed.node.rounds.messages import SIGNATURE, Statement
 from ledgerfed.node.rounds.privacy import mode_of
@@ -90,6 +92,7 @@ class Validator:
         blobs: the store from which any peer can fetch bytes by their hash.
         task: scores updates on the member's data.
         pacing: for a network, says how long to wait for updates; without it, a fraction of the window.
+        finality: is there if certified rounds are final on this chain.
     """
 
     def __init__(
@@ -104,7 +107,9 @@ class Validator:
         blobs: BlobStore,
         task: NodeTask,
         pacing: Pacing | None = None,
+        finality: Finality | None = None,
     ) -> None:
+        self._branch = SignedBranch(chain, signing, finality)
         self._pacing = pacing
         self._chain = chain
         self._inbox = inbox
@@ -135,6 +140,7 @@ class Validator:
             blobs=node.ports.blobs,
             task=task,
             pacing=task.pacing,
+            finality=node.ports.finality,
         )
 
     @property
@@ -187,6 +193,10 @@ class Validator:
         self._reveal_scores()
         if self._timing.should_wait(ahead=1):  # proposers still wait in the next block
             self._heard_in_time = frozenset(self._inbox.notebook.reveals)
+        if self._branch.is_another():
+            reason = "this validator has signed an outcome of this round on a branch that the chain has left"
+            self._reporter.note("wait", f"{reason}, and signs no other", self._scored_at)
+            return
         if self._certified is None:
             self._judge_proposals()
         if self._certified is not None:
@@ -324,6 +334,7 @@ class Validator:
         self._fetcher.shards.loose.note(outcome.model.shards, outcome.round)
         for data in (document, outcome.manifest().to_bytes(), encode_model(outcome.model), *outcome.shards):
             self._blobs.put(data)
+        self._branch.bind()
         in_journal = self._signing.remembered(CERTIFICATE, self._chain.view.transcript, lambda: document)
         if in_journal == document:  # else the journal has already bound this validator to other evidence
             self._certified = outcome

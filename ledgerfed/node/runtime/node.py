@@ -160,6 +160,7 @@ class _NodeProcess:
             ledger=ledger,
             transport=links,
             index=index,
+            finality=self.chain.finality,
         )
         return connected, links
 

@@ -17,6 +17,7 @@ from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.consent import TermsFile
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
 from ledgerfed.node.rounds import NodeAgent, NodeService, Ports
+from ledgerfed.node.rounds.finality import Finality
 from ledgerfed.node.rounds.privacy import mode_of
 from ledgerfed.node.rounds.service import missing_rounds
 from ledgerfed.node.rounds.step_schedule import StepSchedule, hurried_pause
@@ -45,7 +46,10 @@ from ledgerfed.transport.node_transport import NodeTransport
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Connected:
-    """The member `index` of the contract of the directory `home`, with its store, chain and links open."""
+    """The member `index` of the contract of the directory `home`, with its store, chain and links open.
+
+    Only an embedded chain has `finality`.
+    """
 
     home: Path
     setup: NodeSetup
@@ -55,6 +59,7 @@ class Connected:
     ledger: LedgerGateway
     transport: NodeTransport
     index: int
+    finality: Finality | None = None
 
 
 @dataclass(kw_only=True)
@@ -128,6 +133,8 @@ class Rounds:
             history=KeptHistory(home, file.federation),
             shares=store.shares,
             terms=TermsFile(home),
+            finality=given.finality,
+            heard=store.heard,
         )
         agent = NodeAgent(
             config=file.config,

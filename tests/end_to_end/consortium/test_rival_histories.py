@@ -2,38 +2,30 @@
 
 import re
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
+from support.chain.bare_rounds import ADDRESSES, HASH, Copy, certify, configuration, deployed
 
 from chain_devnet import DevnetServer
-from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.events import certificate_topic
 from ledgerfed.ledger.funding import fund
 from ledgerfed.ledger.gateway import LedgerGateway
-from ledgerfed.ledger.keys import demo_key
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.node.runtime.chain import recovery
+from ledgerfed.node.runtime.chain import member_copies, recovery, trials
 from ledgerfed.node.runtime.chain.forks import Entry, Kind, RivalsError, Told, judge
 from ledgerfed.node.runtime.chain.replica import Part, hand_out, question
 from ledgerfed.node.runtime.progress import CallbackReporter
-from ledgerfed.protocol.configuration import Windows
-from ledgerfed.protocol.hashing import keccak, to_hex
-from ledgerfed.protocol.transition import Certify
-from ledgerfed.protocol.typed_data import certificate_digest
+from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store import open_store
 from ledgerfed.store.chain_place import OWN_CHAIN, Waiver, keep, read_waiver
-from ledgerfed.tasks.consortium.task import ConsortiumSettings
 from ledgerfed.transport import Peer
 
-KEYS = [demo_key(47, index) for index in range(7)]
-ADDRESSES = [key.address for key in KEYS]
 HOST, LIARS, PAIR = 1, (5, 6), (3, 4)
 """Member 0, the former host, is lost."""
 MOVE = "ledgerfed chain move m1"
-HASH = keccak(b"anything")
 
 
 def entry(name, block, signers=(), kind=Kind.CERTIFICATE):
@@ -96,43 +88,6 @@ def test_a_deployment_is_kept_on_more_than_one_members_word(reach, started, kept
     assert judged(told, started=started).kept == {0: kept}
 
 
-@dataclass
-class Copy:
-    """Raw blocks, as a member hands them out."""
-
-    blocks: list
-
-    def __len__(self):
-        return len(self.blocks)
-
-    def read(self, first, count):
-        return self.blocks[first : first + count]
-
-
-def configuration(size):
-    plain = ConsortiumSettings(name="trial", members=size).configuration(size, 1.0)
-    return replace(plain, windows=Windows(commit=20, force=1, score=20, certify=20, challenge=1))
-
-
-def deployed(url, members):
-    addresses = tuple(ADDRESSES[member] for member in members)
-    return deploy(url, KEYS[members[0]], configuration(len(members)), addresses, HASH, HASH)
-
-
-def certify(ledger, members):
-    def relayer():
-        ledger.wait_for_block(ledger.state().end)
-        return KEYS[ADDRESSES.index(ledger.relayer())]
-
-    number = ledger.state().round
-    ledger.seal(relayer(), number, ledger.transcript(), HASH, len(members))
-    ledger.scores(relayer(), number, ledger.transcript(), HASH)
-    after = Certify(number, HASH, HASH, HASH).after(ledger.transcript())
-    digest = certificate_digest(ledger.federation, number, after)
-    signatures = [KEYS[member].sign_digest(digest) for member in members]
-    ledger.certify(KEYS[members[0]], number, HASH, HASH, HASH, signatures)
-
-
 @pytest.fixture(scope="module")
 def branches(tmp_path_factory):
     """The consortium's file, and chains that begin alike: with the pair's study, or the liars' work."""
@@ -140,7 +95,7 @@ def branches(tmp_path_factory):
         url, chain, copies = server.url, server.chain, {}
 
         def note(name):
-            copies[name] = Copy([*map(chain.raw_block, range(chain.head.header.number + 1))])
+            copies[name] = Copy.of(chain)
 
         def study(members, rounds):
             contract = deployed(url, members).federation.contract
@@ -178,7 +133,7 @@ def made_from(branches, directory, held, **keywords):
         return Part.from_bytes(hand_out(copies[held[member - 1]], HOST, question(first)))
 
     lengths = {member: ask(member, 1 << 40) for member in range(1, len(held) + 1)}
-    return recovery.catch_up(directory / "chain", file, lengths, ask, 1 << 40, host=HOST, **keywords)
+    return trials.catch_up(directory / "chain", file, lengths, ask, host=HOST, **keywords)
 
 
 @pytest.mark.integration
@@ -219,8 +174,8 @@ def test_a_new_host_says_whom_it_waits_for_and_goes_on_as_its_member_decides(bra
         request_all=lambda *asked: [(member, network.request(member, *asked)) for member in held],
         require_sound=lambda: None,
     )
-    for name in ("TELL_SECONDS", "MOVE_PATIENCE_SECONDS"):
-        monkeypatch.setattr(recovery, name, -1)
+    monkeypatch.setattr(member_copies, "TELL_SECONDS", -1)
+    monkeypatch.setattr(recovery, "MOVE_PATIENCE_SECONDS", -1)
     keep(tmp_path, Waiver(former=(ADDRESSES[0],)))
     said = []
 
@@ -238,6 +193,6 @@ def test_a_new_host_says_whom_it_waits_for_and_goes_on_as_its_member_decides(bra
     assert said[1].endswith(
         f"`{MOVE} --without m2 --without m5 --without m6` or `{MOVE} --without m2 --without m3 --without m4`"
     )
-    with closing(recovery.History(tmp_path / OWN_CHAIN, file.federation.contract)) as chain:
+    with closing(trials.History(tmp_path / OWN_CHAIN, file.federation.contract)) as chain:
         assert len(chain) == len(copies["two liars"])
     assert read_waiver(tmp_path) is None

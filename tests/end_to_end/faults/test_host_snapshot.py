@@ -6,7 +6,7 @@ import pytest
 from support.faults.play import play
 from support.faults.schedule import HOST, Fault
 
-pytestmark = [pytest.mark.slow, pytest.mark.ci]
+pytestmark = [pytest.mark.slow, pytest.mark.ci, pytest.mark.threat("C9", "K9")]
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="nodes are forked from a preloaded process")

@@ -206,6 +206,7 @@ class World:
                 store.journal,
                 store.blobs,
                 shares=store.shares,
+                heard=store.heard,
             )
             task = self.tasks.get(index)
             if task is None:

@@ -10,10 +10,11 @@ import rlp
 
 from chain_devnet import DevnetServer
 from chain_devnet.block import encode_block
-from ledgerfed.errors import InvalidValueError
-from ledgerfed.ledger.rpc import JsonRpc, RpcError
-from ledgerfed.node.runtime.chain import replica as chain_copy
-from ledgerfed.node.runtime.chain.replica import ChainCopy, Part, question
+from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.node.runtime.chain import replica
+from ledgerfed.node.runtime.chain.chain_copy import ChainCopy
+from ledgerfed.node.runtime.chain.replica import Part, question
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.store.block_copy import BlockCopy
 
@@ -48,38 +49,22 @@ def test_a_copy_follows_the_chain_and_goes_on_after_a_restart(founder: DevnetSer
     assert part.blocks[0] == encode_block(newest.header, ())
 
 
-def test_a_copy_is_given_up_for_a_longer_chain_only(
-    founder: DevnetServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(chain_copy, "AT_ONCE", 4)
+def test_a_copy_takes_no_blocks_of_another_branch_however_long(founder: DevnetServer, tmp_path: Path) -> None:
     copy = ChainCopy(JsonRpc(founder.url), BlockCopy(tmp_path))
-    founder.chain.mine(3)
     before = founder.chain.snapshot()
     founder.chain.mine(6)
-    for _ in range(3):
-        _follow(copy, founder)
-    lost = _handed_out(copy)
-    assert lost.count == 10
+    _follow(copy, founder)
+    kept = _handed_out(copy)
     founder.chain.revert(before)
     founder.chain.increase_time(60)
-    founder.chain.mine(6)
-    _follow(copy, founder)
-    assert _handed_out(copy) == lost
-    founder.chain.mine()
-    for _ in range(5):
-        _follow(copy, founder)
-    assert _handed_out(copy).newest == founder.chain.head.hash
+    founder.chain.mine(20)
+    assert not copy.follow(20)
+    assert _handed_out(copy) == kept
 
 
-def test_a_chain_that_hands_out_no_blocks_is_asked_once(
-    founder: DevnetServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(RpcError, "unavailable", True)
-    copy = ChainCopy(JsonRpc(founder.url), BlockCopy(tmp_path))
-    copy.follow(3)  # it has one block
-    founder.chain.mine(3)
-    _follow(copy, founder)
-    assert _handed_out(copy).count == 0
+def test_a_chain_that_does_not_hand_out_its_blocks_is_an_error(founder: DevnetServer, tmp_path: Path) -> None:
+    with pytest.raises(NotFoundError, match="does not hand out its blocks from 0 on"):
+        ChainCopy(JsonRpc(founder.url), BlockCopy(tmp_path)).follow(3)  # it has one block
 
 
 def test_an_answer_has_a_bounded_number_of_blocks(
@@ -89,9 +74,9 @@ def test_an_answer_has_a_bounded_number_of_blocks(
     copy = ChainCopy(JsonRpc(founder.url), BlockCopy(tmp_path))
     _follow(copy, founder)
     assert not _handed_out(copy).is_short(21)
-    monkeypatch.setattr(chain_copy, "PART_BLOCKS", 5)
+    monkeypatch.setattr(replica, "PART_BLOCKS", 5)
     assert len(_handed_out(copy, 10).blocks) == 5
-    monkeypatch.setattr(chain_copy, "PART_BYTES", 1500)
+    monkeypatch.setattr(replica, "PART_BYTES", 1500)
     part = _handed_out(copy, 10)
     assert len(part.blocks) == 3
     assert not part.is_short(11)

@@ -22,6 +22,7 @@ from ledgerfed.ledger.keys import LocalSigner
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.ledger.transactions import next_nonce, receipt_of, sign
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
+from ledgerfed.node.runtime.chain.chain_copy import ChainCopy
 from ledgerfed.node.runtime.chain.embedded import (
     EARLIER_ID,
     EMBEDDED_ID,
@@ -32,7 +33,6 @@ from ledgerfed.node.runtime.chain.embedded import (
 )
 from ledgerfed.node.runtime.chain.hosting import Hosting
 from ledgerfed.node.runtime.chain.recovery import clear_for_founding, replay, set_aside
-from ledgerfed.node.runtime.chain.replica import ChainCopy
 from ledgerfed.node.runtime.storage.workspace import chain_of, connect
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, to_hex

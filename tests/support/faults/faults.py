@@ -173,22 +173,34 @@ def clock_restore(trial: Trial, site: Site, rng: Random) -> str:
 
 
 def snapshot(trial: Trial, site: Site, rng: Random) -> str:
-    return _revert_to_snapshot(trial, site, rng, restarted=[site])
+    reverted = _revert_to_snapshot(trial, site, rng, stopped=[site])
+    _start(trial, [site], rng)
+    return reverted
 
 
 def snapshot_restart_all(trial: Trial, site: Site, rng: Random) -> str:
-    return _revert_to_snapshot(trial, site, rng, restarted=trial.sites)
+    reverted = _revert_to_snapshot(trial, site, rng, stopped=trial.sites)
+    _start(trial, trial.sites, rng)
+    return reverted
 
 
-def _revert_to_snapshot(trial: Trial, site: Site, rng: Random, restarted: list[Site]) -> str:
+def snapshot_alone(trial: Trial, site: Site, rng: Random) -> str:
+    """The others are away when the site comes back. A host then makes blocks on its old chain."""
+    reverted = _revert_to_snapshot(trial, site, rng, stopped=trial.sites)
+    site.start()
+    lasted = _last(trial, rng)
+    _start(trial, [other for other in trial.sites if other is not site], rng)
+    return f"{reverted}, alone {lasted}"
+
+
+def _revert_to_snapshot(trial: Trial, site: Site, rng: Random, stopped: list[Site]) -> str:
     with tempfile.TemporaryDirectory(dir=trial.consortium.folder) as copy:
         site.copy_directory(Path(copy))
         trial.await_certificate()
         moment = await_moment(trial, site, rng)
-        _switch_off(trial, restarted)
+        _switch_off(trial, stopped)
         shutil.rmtree(site.directory)
         machine.copy_folder(Path(copy), site.directory)
-    _start(trial, restarted, rng)
     return f"reverted {moment}"
 
 
@@ -267,7 +279,7 @@ FAULTS: dict[str, Callable[[Trial, Site, Random], str]] = {
     fault.__name__.replace("_", "-"): fault
     for fault in (
         *(kill, kill_two, kill_all, full_disk, packet_loss, deaf, mute, clock, clock_restart, clock_restore),
-        *(snapshot, snapshot_restart_all, restore, damaged_chain, damaged_database, damaged_blob),
-        *(twin, expired_certificate),
+        *(snapshot, snapshot_restart_all, snapshot_alone, restore),
+        *(damaged_chain, damaged_database, damaged_blob, twin, expired_certificate),
     )
 }

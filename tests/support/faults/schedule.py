@@ -12,7 +12,7 @@ FAMILIES = (
     ("packet-loss",),
     ("deaf", "mute"),
     ("clock", "clock-restart", "clock-restore"),
-    ("snapshot", "snapshot-restart-all"),
+    ("snapshot", "snapshot-restart-all", "snapshot-alone"),
     ("restore",),
     ("damaged-chain", "damaged-database", "damaged-blob"),
     ("twin",),
@@ -21,7 +21,7 @@ FAMILIES = (
 """A seed plays the families in a random order, and draws one kind of each."""
 KINDS = tuple(kind for family in FAMILIES for kind in family)
 NEED_NAMESPACES = frozenset({"full-disk", "packet-loss", "deaf", "mute"})
-GO_BACK = frozenset({"snapshot", "snapshot-restart-all", "restore", "clock-restore"})
+GO_BACK = frozenset({"snapshot", "snapshot-restart-all", "snapshot-alone", "restore", "clock-restore"})
 CHANGE_FILES = GO_BACK | {"damaged-chain", "damaged-database", "damaged-blob"}
 HOST_SHARE = 0.5
 """The host has the chain and the only port, so a fault there tests most."""

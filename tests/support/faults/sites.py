@@ -46,6 +46,7 @@ class Site:
         events: what its node has reported, in all its starts.
         ballast: the file that fills its disk, while that is full.
         backup: its newest backup, on another disk.
+        patch: file and name of a function that changes its program from the next start on.
     """
 
     def __init__(self, number: int, folder: Path, program: Preloaded, port: int, *, has_clock: bool) -> None:
@@ -54,6 +55,7 @@ class Site:
         self.log, self.backup = folder.with_suffix(".log"), folder.with_suffix(".backup")
         self.source = f"127.0.0.{10 + number}"
         self.events: list[Event] = []
+        self.patch = (machine.__file__, machine.follow_clock_file.__name__) if has_clock else None
         self._program, self._port, self._has_clock = program, port, has_clock
         self._clock, self._page_port = folder.with_suffix(".clock"), reserved_port()
         self._process: subprocess.Popen | None = None
@@ -149,8 +151,8 @@ class Site:
         arguments = [*map(str, words)]
         self.note(f"$ ledgerfed {' '.join(arguments)}")
         setup = {"source": self.source, "ports": [self._port]}
-        if self._has_clock:
-            setup["patch"] = machine.__file__, machine.follow_clock_file.__name__
+        if self.patch is not None:
+            setup["patch"] = self.patch
         own = {
             SETUP: json.dumps(setup),
             machine.CLOCK_VARIABLE: str(self._clock),

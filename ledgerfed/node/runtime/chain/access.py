@@ -4,27 +4,32 @@ Rules for the embedded chain, whose host a quorum can replace (`runtime.chain.vo
 - a node that learns of a move leaves the former host's chain for good. Only then does it hand its copy to the
   new host, so no round that it signs later can be missing there;
 - a former host stops its chain, keeps it aside, and goes on with a copy like any member;
-- the new host makes no block before it has the best history of the members' copies (`runtime.chain.replica`).
+- a host makes no block before it has asked the members for their copies (`runtime.chain.recovery`). It does
+  that again when one of them appeals;
+- no node takes part on a chain that lacks one of its certified rounds (`runtime.chain.finality`). It stays
+  among the others meanwhile, hands out its copy, and can vote.
 """
 
 from __future__ import annotations
 
-import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from dataclasses import replace
 from functools import partial
+from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, Self
 
-from ledgerfed.errors import ChainAwayError, LedgerFedError, shown_url
+from ledgerfed.errors import ChainAwayError, ChainUnreachableError, LedgerFedError, NotFoundError, shown_url
 from ledgerfed.ledger.block_feed import Polling
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.ledger.shared_rpc import SharedRpc
 from ledgerfed.membership.federation_file import own_index
 from ledgerfed.membership.founder_file import Founder
+from ledgerfed.node.runtime.chain.appeals import APPEAL, Appeals, appeal
+from ledgerfed.node.runtime.chain.chain_copy import ChainCopy
 from ledgerfed.node.runtime.chain.embedded import (
     ANSWER_SECONDS,
     BLOCK_SECONDS,
@@ -35,8 +40,9 @@ from ledgerfed.node.runtime.chain.embedded import (
     known_place,
     move_at,
 )
+from ledgerfed.node.runtime.chain.finality import FinalityGuard
 from ledgerfed.node.runtime.chain.move import ChainNotes, chain_address, name_of
-from ledgerfed.node.runtime.chain.replica import BLOCKS, Blocks, ChainCopy, after_move, hand_out
+from ledgerfed.node.runtime.chain.replica import BLOCKS, Blocks, after_move, hand_out
 from ledgerfed.node.runtime.chain.waiver_links import exchanging
 from ledgerfed.node.runtime.chain.waiving import Waiving
 from ledgerfed.node.runtime.control import Control, Pause
@@ -72,6 +78,8 @@ if TYPE_CHECKING:
     from ledgerfed.node.runtime.chain.hosting import Hosting
 
 POLL_SECONDS: Final = 0.5
+COMPARE_SECONDS: Final = 2.0
+"""Between two looks at a chain that lacks blocks of this node."""
 AWAKE: Final = "chain awake"
 """Asks the host not to let the chain rest; it does not say for which study."""
 
@@ -87,8 +95,8 @@ class ChainAccess:
         self._notes: ChainNotes | None = None
         self._url_tried = ""
         self._addresses: AddressWatch | None = None
-        self._follower: ChainCopy | None = None
-        self._copying = threading.Lock()
+        self._guard: FinalityGuard | None = None
+        self._appeals = Appeals()
         self._rpc: SharedRpc | None = None
         self.waiving = Waiving()
 
@@ -139,6 +147,8 @@ class ChainAccess:
         port = opened_port(self._home, setup.signer, setup.url, "give another --listen, or --bind")
         with port, self._awaited(setup) as url:
             self._rpc = SharedRpc(url, may_feed=self._place is not None, polling=polling)
+            if self._guard is not None:
+                self._guard.copy = self._chain_copy(self._rpc)
             try:
                 yield url
             finally:
@@ -148,6 +158,11 @@ class ChainAccess:
     def rpc(self) -> SharedRpc | None:
         """The one connection of all contracts to an embedded chain that was `reached`; else None."""
         return self._rpc
+
+    @property
+    def finality(self) -> FinalityGuard | None:
+        """What guards the certified rounds of an embedded chain that was `reached`; else None."""
+        return self._guard
 
     @contextmanager
     def _awaited(self, setup: NodeSetup) -> Iterator[str]:
@@ -163,42 +178,39 @@ class ChainAccess:
             self._control.pause(POLL_SECONDS)
             raise Again from None
         finally:
+            if self._guard is not None:  # a study's thread may outlast the connection
+                self._guard.is_in_doubt = True
             self._close_copy()
 
     @contextmanager
     def duty(self, running: Running) -> Iterator[DutyStep]:
-        """Keep the copy of the embedded chain up and hand it out, or tend the chain; and follow its moves."""
+        """Hand out the embedded chain's blocks, tend the chain if it runs here, and follow its moves."""
         setup, agent = running.setup, running.agent
         place, hosting = self._place, self._hosting
         remember_chain(self._home, setup.rpc)
         if place is None:
             yield lambda: None
             return
-        rpc = self._rpc or JsonRpc(setup.rpc)
-        copy = None if hosting is not None else ChainCopy(rpc, self._opened_copy())
-        blocks = self._opened_copy() if hosting is None else hosting
-        _hand_out(running.transport, agent.index, blocks, place)
-        if hosting is not None:
-            running.transport.serve(agent.index, AWAKE, self._stay_awake)
+        self._answer_on(running.transport, agent.index, place)
         self._notes = ChainNotes(
             self._home, setup.signer, running.transport, index=agent.index, tell=self._control.tell
         )
 
+        looked_at = -1
+
         def look() -> None:
-            if copy is not None:
-                self._align(copy)
-                self._follower = copy
-                self.keep_blocks(agent.view.block)
+            nonlocal looked_at
             if hosting is not None:
                 hosting.look(agent, has_released_member=running.transport.has_released_member)
+            elif self._guard is not None and looked_at == agent.view.block:
+                self._guard.require_length(running.ledger.rpc)
+            looked_at = agent.view.block
             self._follow_moves(away=False)
 
         try:
             yield look
         finally:
             self._notes = None
-            with self._copying:
-                self._follower = None
 
     def waivers_sent(self, links: ZenohTransport) -> AbstractContextManager[None]:
         """Exchange waivers with the host meanwhile, on an embedded chain of the new kind."""
@@ -206,12 +218,6 @@ class ChainAccess:
             return nullcontext()
         skipping = None if self._hosting is None else self._hosting.skipping()
         return exchanging(self.waiving, links, links.index, self._place.host, skipping)
-
-    def keep_blocks(self, head: int) -> None:
-        """Copy the embedded chain up to a block that this node, or one of its studies, has seen."""
-        with self._copying:
-            if self._follower is not None:
-                self._follower.follow(head)
 
     def keep_awake(self, links: ZenohTransport) -> None:
         """Keep the embedded chain from resting for a while, wherever it runs; for any thread."""
@@ -223,6 +229,24 @@ class ChainAccess:
                 else:
                     links.request_bulk(host, AWAKE, b"", links.index, POLL_SECONDS)
 
+    def _answer_on(self, transport: NodeTransport, index: int, place: ChainPlace) -> None:
+        """Hand out the blocks of the chain or the copy; a host also takes the members' other requests."""
+        hosting = self._hosting
+        blocks: Blocks = self._opened_copy() if hosting is None else hosting
+        for protocol in (BLOCKS, after_move(place.number)):
+            transport.serve(index, protocol, partial(hand_out, blocks))
+        if hosting is None:
+            return
+
+        def hear_appeal(member: int, newest: bytes) -> bytes:
+            if not hosting.knows(newest):
+                self._appeals.hear(member)
+                transport.wake(index)
+            return b""
+
+        transport.serve(index, APPEAL, hear_appeal)
+        transport.serve(index, AWAKE, self._stay_awake)
+
     def _stay_awake(self, _sender: int, _data: bytes) -> bytes:
         if (hosting := self._hosting) is not None:
             hosting.stay_awake()
@@ -233,7 +257,7 @@ class ChainAccess:
         self._follow_moves(away=True)
 
     def _follow_moves(self, *, away: bool) -> None:
-        """Raise Again if the chain has moved, or is away and has another URL now, or the node has."""
+        """Raise Again if the chain has moved or lacks blocks, or if it or the node has another address."""
         if self._notes is None or self._place is None:
             return
         before = self._place
@@ -242,6 +266,8 @@ class ChainAccess:
             self._stop_hosting()
             raise Again
         if away and self._place.url != self._url_tried:
+            raise Again
+        if self._appeals.are_due or (self._guard is not None and self._guard.is_in_doubt):
             raise Again
         self._follow_addresses()
 
@@ -262,59 +288,104 @@ class ChainAccess:
         return first_place(setup.file, setup.rpc)
 
     def _await_host(self, setup: NodeSetup, place: ChainPlace) -> str:
-        """Return the URL of the present host's chain once it answers; that host may be this node.
+        """Return the URL of the present host's chain, once it answers and has this node's certified rounds.
 
-        Meanwhile the node hears the others and hands out its copy: the host may be waiting for just that.
+        That host may be this node. Meanwhile the node hears the others and hands out its copy: the host may
+        be waiting for just that.
         """
+        guard = self._guard = self._guard or FinalityGuard(self._home, self._control.tell)
+        compared_at = -inf
         with ExitStack() as network:
             meeting: _Meeting | None = None
-            while not self._is_host(setup, place):
+            while True:
+                # 1. Find the chain, or run it. To ask the members, a host needs links of its own.
                 self._follow_addresses()
-                self._retire(place)
-                if url := _answering(place, setup):
-                    self._place, self._url_tried = place, place.url
-                    return url
-                for why in filter(None, map(last_failure, dict.fromkeys((setup.rpc, place.url)))):
-                    self._control.tell.once("waiting", why)
+                url: str | None
+                if not self._is_host(setup, place):
+                    self._retire(place)
+                    url = _answering(place, setup)
+                elif self._hosting is None or self._appeals.are_due:
+                    network.close()
+                    meeting, place = None, self._serve(setup, place)
+                    continue
+                else:
+                    url = self._hosting.own_url
+
+                # 2. Compare it with what this node has.
+                if url is None:
+                    for why in filter(None, map(last_failure, dict.fromkeys((setup.rpc, place.url)))):
+                        self._control.tell.once("waiting", why)
+                elif time.monotonic() - compared_at >= COMPARE_SECONDS:
+                    if self._admits(guard, url):
+                        self._follow(place)
+                        return url
+                    compared_at = time.monotonic()
+                    if meeting is not None and self._hosting is None:
+                        appeal(meeting.transport, place.host, self._opened_copy())
+
+                # 3. Wait among the others.
                 if meeting is None:
-                    self._tell_waiting(setup, place)
+                    if url is None:
+                        self._tell_waiting(setup, place)
                     meeting = _Meeting(self._home, setup, self._control, network)
-                place = meeting.step(place, self._opened_copy())
-        self._close_copy()
-        return self._serve(setup, place)
+                self._answer_on(meeting.transport, meeting.index, place)
+                before, place = place, meeting.step(place, self._opened_copy)
+                if place.number != before.number:
+                    self._stop_hosting()
+
+    def _admits(self, guard: FinalityGuard, url: str) -> bool:
+        """Return whether the chain at a URL has this node's certified rounds; False if it does not say."""
+        rpc = JsonRpc(url)
+        try:
+            return guard.admits(rpc, self._chain_copy(rpc))
+        except (ChainUnreachableError, NotFoundError) as error:
+            self._control.tell.once("waiting", f"the chain cannot be compared with this node's yet: {error}")
+            return False
+
+    def _follow(self, place: ChainPlace) -> None:
+        """Note that the node follows the chain at a place from now on."""
+        self._place, self._url_tried = replace(place, built=True), place.url
+        if not place.built:
+            keep(self._home, self._place)
+            host = name_of(require_founded(self._home), place.host)
+            self._control.tell("moved", f"following the chain of {host}", host=host, move=place.number)
 
     def _is_host(self, setup: NodeSetup, place: ChainPlace) -> bool:
         """Return whether this node runs the chain, or has made it after a move."""
         may_host = self._hosting is not None or place.number > 0
         return may_host and place.built and place.host == setup.signer.address
 
-    def _serve(self, setup: NodeSetup, place: ChainPlace) -> str:
-        """Run the chain that a move has brought here, unless it runs; return its URL for this node."""
-        if self._hosting is None:
-            from ledgerfed.node.runtime.chain.hosting import Hosting
-            from ledgerfed.node.runtime.chain.recovery import bring_back
+    def _serve(self, setup: NodeSetup, place: ChainPlace) -> ChainPlace:
+        """Ask the members and run the chain: one that a move has brought here, or again after an appeal."""
+        from ledgerfed.node.runtime.chain.hosting import Hosting
+        from ledgerfed.node.runtime.chain.member_copies import HEARING_SECONDS
+        from ledgerfed.node.runtime.chain.recovery import bring_back
 
-            home, tell = self._home, self._control.tell
-            ballot = read_ballot(home)
-            address = chain_address(home, setup.url, "" if ballot is None else ballot.listen)
-            hosting = Hosting(home, address, number=place.number, file=setup.file, signer=setup.signer)
-            name = name_of(setup.file, place.host)
-            hosting.require_port(f"name another with `ledgerfed chain move {name} --listen HOST:PORT`")
-            bring_back(
-                home,
-                address=setup.url,
-                links=setup.links or Links(),
-                signer=setup.signer,
-                tell=tell,
-                pause=self._control.pause,
-            )
-            hosting.start()
-            self._hosting = hosting
-            place = replace(place, url=hosting.url)
-            keep(home, place)
-            tell("moved", f"this node runs the chain, at {address}", host=name, move=place.number)
-        self._place, self._url_tried = place, place.url
-        return self._hosting.own_url
+        home, tell = self._home, self._control.tell
+        ask = partial(
+            bring_back, home, setup.url, setup.links or Links(), setup.signer, tell, self._control.pause
+        )
+        self._close_copy()
+        if self._hosting is not None:
+            tell("catching up", "a member has blocks that this chain lacks; it stops while all are asked")
+            self._hosting.stop()
+            ask(seconds=HEARING_SECONDS)
+            self._appeals.are_due = False
+            self._hosting.start()
+            return place
+
+        ballot = read_ballot(home)
+        address = chain_address(home, setup.url, "" if ballot is None else ballot.listen)
+        hosting = Hosting(home, address, number=place.number, file=setup.file, signer=setup.signer)
+        name = name_of(setup.file, place.host)
+        hosting.require_port(f"name another with `ledgerfed chain move {name} --listen HOST:PORT`")
+        ask()
+        hosting.start()
+        self._hosting = hosting
+        place = replace(place, url=hosting.url)
+        keep(home, place)
+        tell("moved", f"this node runs the chain, at {address}", host=name, move=place.number)
+        return place
 
     def _retire(self, place: ChainPlace) -> None:
         """Turn a chain that this node ran before a move into its copy, and keep it aside."""
@@ -324,19 +395,6 @@ class ChainAccess:
             aside = set_aside(self._home, place.number, self._opened_copy())
             self._control.tell("moving", f"this node's chain has stopped, and is kept in {aside}")
 
-    def _align(self, copy: ChainCopy) -> None:
-        """After a move, give up the copied blocks that the new host's chain lacks."""
-        place, tell = self._place, self._control.tell
-        if place is None or place.built:
-            return
-        aside = self._home / FOLDER / f"dropped-in-move-{place.number}.rlp"
-        if dropped := copy.align(aside):
-            tell("moved", f"the new chain lacks {dropped} blocks with transactions; they are kept in {aside}")
-        self._place = replace(place, built=True)
-        keep(self._home, self._place)
-        host = name_of(require_founded(self._home), place.host)
-        tell("moved", f"following the chain of {host}", host=host, move=place.number)
-
     def _tell_waiting(self, setup: NodeSetup, place: ChainPlace) -> None:
         if place.url or not place.number:
             where = f"the chain of {name_of(setup.file, place.host)} does not answer at"
@@ -345,6 +403,10 @@ class ChainAccess:
             self._control.tell("waiting", said)
         elif place.host != setup.signer.address:
             self._control.tell("waiting", f"waiting until {name_of(setup.file, place.host)} runs the chain")
+
+    def _chain_copy(self, rpc: JsonRpc) -> ChainCopy | None:
+        """Return what keeps the copy up with an endpoint; None at the host, which has the chain itself."""
+        return ChainCopy(rpc, self._opened_copy()) if self._hosting is None else None
 
     def _opened_copy(self) -> BlockCopy:
         if self._copy is None:
@@ -358,20 +420,21 @@ class ChainAccess:
 
     def _stop_hosting(self) -> None:
         hosting, self._hosting = self._hosting, None
+        self._appeals.are_due = False
         if hosting is not None:
             hosting.stop()
 
 
 class _Meeting:
-    """A node among the others while there is no chain; its links last as long as `network`."""
+    """A node among the others while it follows no chain; its links last as long as `network`."""
 
     def __init__(self, home: Path, setup: NodeSetup, control: Control, network: ExitStack) -> None:
         file, signer = setup.file, setup.signer
         self._home, self._setup, self._control = home, setup, control
-        self._index = own_index([peer.address for peer in file.members], file, signer.address)
+        self.index = own_index([peer.address for peer in file.members], file, signer.address)
         transport = ZenohTransport(
             federation=file.federation,
-            index=self._index,
+            index=self.index,
             signer=signer,
             peers=file.members,
             session=new_session(),
@@ -379,13 +442,12 @@ class _Meeting:
             bind=setup.bind,
             links=setup.links,
         )
-        self._transport = network.enter_context(transport)
-        self._notes = ChainNotes(home, signer, self._transport, index=self._index, tell=control.tell)
+        self.transport = network.enter_context(transport)
+        self._notes = ChainNotes(home, signer, self.transport, index=self.index, tell=control.tell)
 
-    def step(self, place: ChainPlace, copy: BlockCopy) -> ChainPlace:
+    def step(self, place: ChainPlace, copy: Callable[[], BlockCopy]) -> ChainPlace:
         """Exchange notes once, or take the chain over if it is this node's; return where it is then."""
-        self._transport.require_sound()
-        _hand_out(self._transport, self._index, copy, place)
+        self.transport.require_sound()
         if place.host != self._setup.signer.address or place.built:
             self._control.pause(POLL_SECONDS)
             return self._notes.look(place, away=True)
@@ -399,10 +461,10 @@ class _Meeting:
         take_over(
             self._home,
             number=place.number,
-            copy=copy,
+            copy=copy(),
             file=self._setup.file,
-            index=self._index,
-            network=self._transport,
+            index=self.index,
+            network=self.transport,
             tell=self._control.tell,
             pause=pause,
         )
@@ -461,11 +523,6 @@ def _answering(place: ChainPlace, setup: NodeSetup) -> str | None:
     if place.number and not place.url:  # the former host may be lost, and keep each call waiting
         return None
     return next((url for url in dict.fromkeys(urls) if url and is_current(url, place)), None)
-
-
-def _hand_out(transport: NodeTransport, index: int, blocks: Blocks, place: ChainPlace) -> None:
-    for protocol in (BLOCKS, after_move(place.number)):
-        transport.serve(index, protocol, partial(hand_out, blocks))
 
 
 keep_released(__name__)

@@ -64,8 +64,9 @@ class Awaited:
         told = " and that of ".join(self._names(side) for side in sides)
         commands = " or ".join(f"`{self._command(side)}`" for side in sides)
         return (
-            f"the chain of {told} each have certified rounds of studies that the other lacks, so one is "
-            f"forged or outdated. Ask these members, and leave one side out, here: {commands}"
+            f"waiting for a decision: the chain of {told} each have certified rounds of studies that the "
+            f"other lacks, so one is forged or outdated. Ask these members, and leave one side out, here: "
+            f"{commands}"
         )
 
     def loss(self, dropped: Iterable[Entry]) -> str:

@@ -125,6 +125,10 @@ class Hosting:
         """Return up to `count` blocks from number `first` on."""
         return [*map(self._server.chain.raw_block, range(first, min(first + count, len(self))))]
 
+    def knows(self, block_hash: bytes) -> bool:
+        """Return whether a block is part of the chain."""
+        return self._server.chain.knows(block_hash)
+
     def look(self, agent: NodeAgent, *, has_released_member: bool = True) -> None:
         """Let the present members send, and keep the chain awake while some of them count blocks."""
         view = agent.view

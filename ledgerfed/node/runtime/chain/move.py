@@ -50,6 +50,7 @@ from ledgerfed.store.chain_place import (
     read_ballot,
     read_waiver,
 )
+from ledgerfed.store.final_rounds import read_final_rounds, write_final_rounds
 from ledgerfed.store.lock import locked
 from ledgerfed.store.port_note import read_port_note
 from ledgerfed.store.study_folders import consortium_home
@@ -68,6 +69,7 @@ SHORTEST_PAUSE, VOTING_PAUSE, LONGEST_PAUSE = 1.0, 4.0, 32.0
 MANY: Final = 10
 """With more members than this, these pauses grow in proportion."""
 VOTED, THERE, WITHDRAWN, NO_SEAT = "voted", "there", "withdrawn", "no seat"
+GIVEN_UP: Final = "given up"
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,8 +77,9 @@ class HostVote:
     """What came of a member's wish that the member `host` runs the chain.
 
     `state` is "voted", "there" (that member runs it already), "withdrawn" (it does, and the member's vote for
-    another one no longer counts) or "no seat" (the vote is not needed). `number` is that of the move,
-    `quorum` how many committee members must vote, and `listen` where this member would serve the chain.
+    another one no longer counts), "no seat" (the vote is not needed) or "given up" (the member goes on
+    without its rounds that this host's chain lacks). `number` is that of the move, `quorum` how many
+    committee members must vote, and `listen` where this member would serve the chain.
     `at` is the URL that was named for the new host's node. `is_cut_off`: this member knows no way to the
     others but through the present host. `without` are those whose copies this member's node leaves out.
     """
@@ -98,6 +101,7 @@ def vote_for_host(
 
     `listen` is where that member serves it, as HOST:PORT; only it may say so. At `at`, that member's node
     listens from now on, and another member's dials it. It alone may go on `without` some members' copies.
+    A member that names the present host, and goes on without itself, gives up the rounds that it lacks.
     Raises:
         ConfigurationError: the chain is not embedded, or the new host cannot listen.
         NotFoundError: no member has that name.
@@ -120,6 +124,12 @@ def vote_for_host(
             )
         if listen is not None and not is_own:
             raise ConfigurationError(f"only {name} says where it listens; leave out --listen")
+        if left_out == (signer.address,) and host == place.host:
+            _give_up_lacking_rounds(home)
+            own = name_of(file, signer.address)
+            return HostVote(
+                GIVEN_UP, host=name, number=place.number, quorum=file.config.quorum, without=(own,)
+            )
         if left_out:
             _require_waiting(home, place, host, signer.address, left_out)
         last = last or Ballot(0, place.host, b"", None)
@@ -178,6 +188,17 @@ def _prepare_ports(
     if url is not None and is_new:
         listen_at(home, url)
     return address
+
+
+def _give_up_lacking_rounds(home: Path) -> None:
+    """Let the node go on without the rounds that `status` shows as lacking now."""
+    rounds = read_final_rounds(home)
+    if not rounds.lacking:
+        raise ConfigurationError(
+            "this member's node has found no certified round that the chain lacks, so there is none to give "
+            "up; leave out --without"
+        )
+    write_final_rounds(home, replace(rounds, may_give_up=True))
 
 
 def _require_waiting(

@@ -51,7 +51,8 @@ def copied_chain(directory: Path, file: FederationFile, copy: BlockCopy) -> Iter
     from ledgerfed.node.runtime.chain.recovery import replay
 
     _log.warning(
-        "the chain does not answer; reading this member's copy, which ends at block %d", len(copy) - 1
+        "the chain does not answer, or lacks rounds; reading this member's copy, which ends at block %d",
+        len(copy) - 1,
     )
     with TemporaryDirectory(prefix="replayed-", dir=directory / FOLDER) as scratch:
         replay(copy, Path(scratch), file, _log.warning)

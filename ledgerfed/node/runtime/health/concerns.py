@@ -21,6 +21,7 @@ from ledgerfed.membership.ballot_box import in_words, open_motions
 from ledgerfed.membership.consent import open_offers
 from ledgerfed.membership.studies.policy import read_policy
 from ledgerfed.membership.studies.waiting import HOUR, Awaits, Wait
+from ledgerfed.node.runtime.chain.lacking_rounds import lack_in_words, remedy_for_lack
 from ledgerfed.node.runtime.chain.watch import ChainSight
 from ledgerfed.node.runtime.health.standing import (
     Abort,
@@ -45,8 +46,10 @@ from ledgerfed.node.runtime.studies.overview import (
 )
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.replay.words import Names, namer
+from ledgerfed.store.chain_place import read_host_wait
 from ledgerfed.store.database import RESTORE
 from ledgerfed.store.drift_note import read_drift_note
+from ledgerfed.store.final_rounds import read_final_rounds
 from ledgerfed.store.mail_state import read_state
 from ledgerfed.store.names import read_names
 from ledgerfed.store.port_note import read_port_note
@@ -64,6 +67,9 @@ LINK_FAILS, STUDY_UNSTARTED = "link-fails", "study-unstarted"
 POLICY_DAMAGED, MAIL_FAILS = "policy-damaged", "mail-fails"
 CERTIFICATE_EXPIRES, MEMBERS_UNHEARD = "certificate-expires", "members-unheard"
 MODEL_DRIFTS, DRIFT_UNMEASURED = "model-drifts", "drift-unmeasured"
+ROUNDS_LACKING, HOST_WAITS = "rounds-lacking", "host-waits"
+HOST_WAIT_SECONDS: Final = 30
+"""A host that waits notes that down every few seconds; after so long without, it has ended."""
 RENEWAL_SECONDS: Final = 14 * 86_400
 """So long before its end a certificate is a concern."""
 FAILED_IN_A_ROW: Final = 2
@@ -75,6 +81,8 @@ FULL_BYTES: Final = 1 << 18
 TITLES: Final = {
     DISK_FULL: "The disk of this directory is full.",
     NODE_STOPPED: "This member's node does not run.",
+    ROUNDS_LACKING: "The chain lacks rounds that this site has as certified, so its node signs nothing.",
+    HOST_WAITS: "This member's node waits for the others' copies before it runs the chain.",
     CHAIN_AWAY: "The chain does not answer, or makes no blocks.",
     CERTIFICATE_EXPIRES: "The certificate of this node's port expires soon, has expired, or cannot be used.",
     LINK_FAILS: "This member's node cannot link to another node or a relay.",
@@ -168,6 +176,7 @@ def concerns_in(
         found += tuple(
             _for_reader(one, at_home) for one in (*_of_policy(home), *_of_certificate(home), *_of_mail(home))
         )
+    found = _with_lost_blocks(consortium_home(home), found, at_home=at_home)
     for cause in [one for one in found if one.kind == CHAIN_AWAY]:
         found = tuple(one for one in found if not _follows_from(one, cause))
     found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
@@ -177,6 +186,27 @@ def concerns_in(
         "Keep all of ledgerfed's files; make room elsewhere or enlarge the disk, and start the node again."
     )
     return (Concern(DISK_FULL, TITLES[DISK_FULL], remedy, stops=True), *found)
+
+
+def _with_lost_blocks(home: Path, found: tuple[Concern, ...], *, at_home: bool) -> tuple[Concern, ...]:
+    """Add that the embedded chain lacks blocks, in place of what follows from that."""
+    try:
+        lacking, wait = read_final_rounds(home).lacking, read_host_wait(home)
+    except LedgerFedError as error:
+        unread = Concern(ROUNDS_LACKING, "The certified rounds cannot be checked.", f"{error}.", stops=True)
+        return (_for_reader(unread, at_home), *found)
+    consequences = {CHAIN_AWAY, *_OF_OTHERS}
+    if wait is not None and abs(time.time() - wait.time) < HOST_WAIT_SECONDS:
+        remedy = f"It is {wait.reason}"
+        cause = Concern(HOST_WAITS, TITLES[HOST_WAITS], remedy, stops=True)
+        consequences.add(NODE_STOPPED)  # it notes nothing else down before its chain runs
+    elif lacking:
+        rounds = tuple(sorted({certificate.round for certificate in lacking}))
+        what, remedy = lack_in_words(home, lacking), remedy_for_lack(home)
+        cause = Concern(ROUNDS_LACKING, what, remedy, stops=True, rounds=rounds)
+    else:
+        return found
+    return (_for_reader(cause, at_home), *(one for one in found if one.kind not in consequences))
 
 
 def _follows_from(concern: Concern, chain_away: Concern) -> bool:

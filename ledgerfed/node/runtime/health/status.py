@@ -25,6 +25,7 @@ from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.store.chain_place import OWN_CHAIN, remembered_chain
+from ledgerfed.store.final_rounds import GivenUp, read_final_rounds
 from ledgerfed.store.keyless_signing import is_signing_keyless
 from ledgerfed.store.last_backup import last_backup
 from ledgerfed.store.privacy import is_private
@@ -41,6 +42,7 @@ class Status:
     """A member's federation `file`, what its `node` last noted down, what is wrong now and what could be.
 
     `studies` are the consortium's, unless it has only its root study; of a study's folder, that study.
+    `given_up` are this site's decisions to go on without certified rounds, or without members' copies.
     """
 
     file: FederationFile
@@ -48,6 +50,7 @@ class Status:
     concerns: tuple[Concern, ...]
     weak_points: tuple[Concern, ...]
     studies: tuple[StudySummary, ...] = ()
+    given_up: tuple[GivenUp, ...] = ()
 
 
 def read_status(home: Path) -> Status:
@@ -68,7 +71,14 @@ def read_status(home: Path) -> Status:
         concerns=concerns_in(home),
         weak_points=_weak_points(home, file, node),
         studies=_studies(home, file),
+        given_up=_given_up(home),
     )
+
+
+def _given_up(home: Path) -> tuple[GivenUp, ...]:
+    with suppress(LedgerFedError):  # a concern says that
+        return read_final_rounds(home).given_up
+    return ()
 
 
 def _weak_points(home: Path, file: FederationFile, node: NodeSight | None) -> tuple[Concern, ...]:

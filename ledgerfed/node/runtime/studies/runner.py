@@ -70,7 +70,6 @@ class StudyRunner:
             turns=Turns(),
             end=end,
             members=lambda: self._members(links),
-            keep_blocks=self._chain.keep_blocks,
             waiving=self._chain.waiving,
             ask_for_blocks=partial(self._chain.keep_awake, links),
             wake_runner=self._woken.set,

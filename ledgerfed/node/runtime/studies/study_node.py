@@ -90,7 +90,6 @@ class Shared:
     turns: Turns
     end: Callable[[Exception], None]
     members: Callable[[], frozenset[bytes]]
-    keep_blocks: Callable[[int], None]
     waiving: Waiving
     ask_for_blocks: Callable[[], None]
     wake_runner: Callable[[], None]
@@ -319,6 +318,7 @@ class StudyNode:
             ledger=ledger,
             transport=lane.transport,
             index=index,
+            finality=consortium.finality,
         )
 
     def _with_site(self, setup: NodeSetup) -> NodeSetup:
@@ -398,7 +398,7 @@ class StudyNode:
 
     @contextmanager
     def _chain_duty(self, running: Running) -> Iterator[DutyStep]:
-        """Say whether the study counts blocks, and have them copied before a round is called certified."""
+        """Say whether the study counts blocks."""
         counting = BlockCounting()
 
         def look() -> None:
@@ -406,7 +406,6 @@ class StudyNode:
             self.counts_blocks = counting.goes_on(running.agent) and not chain.is_light(running.transport)
             if self.counts_blocks and not counted:
                 self._shared.wake_runner()
-            self._shared.keep_blocks(running.agent.view.block)
 
         yield look
 

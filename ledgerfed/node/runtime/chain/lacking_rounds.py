@@ -1,0 +1,68 @@
+"""Says which certified rounds the embedded chain lacks, and what a site's people can do.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from pathlib import Path
+
+from ledgerfed.display.wording import Wording
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.node.runtime.chain.move import name_of
+from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.studies.roles import own_address
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.store.chain_place import read_place
+from ledgerfed.store.final_rounds import Certificate
+
+
+def rounds_in_words(home: Path, certificates: Collection[Certificate]) -> str:
+    """Return such a text as "rounds 7 to 9 of 'sepsis'"; a contract without a name here has its address."""
+    file = require_founded(home)
+    names = {file.federation.contract: repr(file.config.name)}
+    for record in StudyBook(home).read().values():
+        if record.start is not None:
+            names[record.start.start.contract] = repr(record.name)
+    parts = []
+    for contract in sorted({certificate.contract for certificate in certificates}):
+        numbers = [certificate.round for certificate in certificates if certificate.contract == contract]
+        first, last = min(numbers), max(numbers)
+        which = f"round {last}" if first == last else f"rounds {first} to {last}"
+        parts.append(f"{which} of {names.get(contract, to_hex(contract))}")
+    return " and ".join(parts)
+
+
+def lack_in_words(home: Path, lacking: Collection[Certificate]) -> str:
+    """Return the sentences that say why a node has stopped."""
+    return (
+        f"The chain of {_host_name(home)} lacks {rounds_in_words(home, lacking)}, which this site has as "
+        "certified. This node keeps its copy, and signs nothing in any study."
+    )
+
+
+def remedy_for_lack(home: Path) -> Wording:
+    """Return what brings the rounds back, and how to go on without them."""
+    host = _host_name(home)
+    own = name_of(require_founded(home), own_address(home))
+    give_up = f"`ledgerfed chain move {host} --without {own}` here gives them up for good."
+    if own == host:
+        return Wording(
+            f"Start the other members' nodes: this one takes the blocks back from their copies by itself. If "
+            f"no member has the rounds, {give_up}",
+            "It takes them back from the other sites by itself. If this lasts, tell your IT.",
+            is_for_it=True,
+        )
+    return Wording(
+        f"The node of {host} takes the blocks back by itself; a restart there tries at once, and 0.3.0 must "
+        f"be upgraded first. If it does not, the members vote for another host with `ledgerfed chain move "
+        f"NAME`. If other rounds were certified meanwhile, agree on one history; {give_up}",
+        f"{host} takes them back by itself. If this lasts, tell your IT and the other sites.",
+        is_for_it=True,
+    )
+
+
+def _host_name(home: Path) -> str:
+    file, place = require_founded(home), read_place(home)
+    return name_of(file, file.addresses[0] if place is None else place.host)

@@ -1,0 +1,230 @@
+"""A member gives up no certificate, and acts on no chain that lacks one, whatever its host serves."""
+
+from contextlib import closing
+from dataclasses import astuple, replace
+from random import Random
+
+import pytest
+from support.harness.node_processes import called
+
+from ledgerfed.errors import ChainUnreachableError, ConflictError, StoreError
+from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.node.rounds.history import History
+from ledgerfed.node.runtime.chain import move
+from ledgerfed.node.runtime.chain.chain_copy import ChainCopy
+from ledgerfed.node.runtime.chain.finality import GRACE_SECONDS, ChainDiffersError, FinalityGuard
+from ledgerfed.node.runtime.chain.raw_blocks import certificates_in
+from ledgerfed.node.runtime.chain.round_check import has_round
+from ledgerfed.node.runtime.progress import CallbackReporter
+from ledgerfed.node.runtime.storage.directory import PASSWORD
+from ledgerfed.node.runtime.storage.workspace import chain_of, connect
+from ledgerfed.protocol.replay import FederationState
+from ledgerfed.protocol.replay.rounds import DisputeTrace
+from ledgerfed.store.block_copy import FOLDER, BlockCopy
+from ledgerfed.store.chain_place import ChainPlace, keep, remember_chain
+from ledgerfed.store.final_rounds import FILE, read_final_rounds
+from ledgerfed.store.site_record import entries
+
+pytestmark = [pytest.mark.integration, pytest.mark.threat("C9")]
+
+
+class Member:
+    """South's node, as far as it follows the chain; it is in the federation's own contract alone."""
+
+    def __init__(self, host, home):
+        self.host, self.home, self.now, self.said = host, host.directory(home), 0.0, []
+        self.blocks = BlockCopy(home / FOLDER)
+        self.restart()
+
+    def restart(self):
+        self.guard = FinalityGuard(self.home, CallbackReporter(self.said.append), lambda: self.now)
+        self.guard.copy = ChainCopy(self.host.rpc, self.blocks)
+
+    def read(self):
+        file = self.host.file
+        unread = FederationState(file.federation, block=file.deployed_in - 1)
+        return History(unread).read(LedgerGateway(self.host.rpc, file.federation))[0]
+
+    def acts(self):
+        """Return whether the node takes part, once it has compared the chain where it must."""
+        for _ in range(2):
+            if self.guard.is_in_doubt and not self.guard.admits(self.host.rpc, self.guard.copy):
+                return False
+            try:
+                self.guard.require(self.read())
+                self.guard.require_length(self.host.rpc)
+            except ChainDiffersError:
+                continue
+            return True
+        raise AssertionError("it neither takes part nor stops")
+
+    def acts_at_last(self):
+        self.acts()
+        self.now += GRACE_SECONDS
+        return self.acts()
+
+    def copy(self):
+        return self.blocks.read(0, len(self.blocks))
+
+    def lacking(self):
+        return {astuple(certificate) for certificate in read_final_rounds(self.home).lacking}
+
+
+@pytest.fixture
+def south(host, tmp_path):
+    """It has followed the true chain to its end."""
+    member = Member(host, tmp_path / "south")
+    host.serve("true")
+    assert member.acts()
+    with closing(member.blocks):
+        yield member
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize("seed", range(12))
+def test_whatever_the_host_serves_a_member_acts_exactly_when_no_certificate_lacks(host, tmp_path, seed):
+    rng, member, had = Random(seed), Member(host, tmp_path), set()
+    for _ in range(14):
+        name = rng.choice(sorted(host.branches))
+        whole = len(host.branches[name])
+        length = rng.choice([whole, rng.randint(host.founded, whole)])
+        host.serve(name, length)
+        if rng.random() < 0.3:
+            member.restart()
+        served = {tuple(rest) for block, *rest in host.certificates[name] if block < length}
+
+        assert member.acts_at_last() == (had <= served), (name, length)
+        assert member.lacking() == had - served
+        had = served if had <= served else had
+        assert {*map(astuple, certificates_in(member.copy()))} == had
+
+
+def test_a_longer_chain_with_other_rounds_is_not_followed_and_the_round_is_named(host, south):
+    host.serve("rewritten")
+    assert len(host.branches["rewritten"]) > len(south.blocks)
+    assert not south.acts_at_last()
+    assert south.copy() == host.branches["true"].blocks
+    (told,) = south.said
+    assert told.detail.startswith("The chain of north lacks round 2 of 'trial', which this site has")
+    assert "`ledgerfed chain move north --without south`" in told.detail
+    with pytest.raises(ConflictError, match="lacks 1 certified"):
+        south.guard.copy.align(south.home / "aside")
+
+    host.serve("true")
+    assert south.acts()
+    assert (south.lacking(), south.said[-1].detail) == (set(), "the chain has round 2 of 'trial' again")
+
+
+def test_a_study_of_other_members_counts_too(host, south):
+    host.serve("without the other")
+    assert not south.acts_at_last()
+    assert "rounds 1 to 2 of 0x" in south.said[0].detail
+
+
+def test_a_certificate_that_was_sent_again_is_the_same_one(host, south):
+    host.serve("sent again")
+    assert not south.acts(), "the host is asked to take the blocks first"
+    assert south.acts_at_last()
+    assert south.copy() == host.branches["sent again"].blocks
+    (kept,) = (south.home / FOLDER).glob("dropped-*.rlp")
+    assert host.branches["true"].blocks[-1] in kept.read_bytes()
+
+
+def test_empty_blocks_are_given_up_at_once(host, tmp_path):
+    member = Member(host, tmp_path)
+    host.serve("empty")
+    assert member.acts()
+    host.serve("true")
+    assert member.acts()
+    assert (member.copy(), member.said) == (host.branches["true"].blocks, [])
+
+
+def test_events_that_contradict_the_blocks_are_not_acted_on(host, south):
+    """The host hands out the true blocks and their hashes, and tells the events of another branch."""
+    true = south.read()
+    host.serve("rewritten")
+    forged = replace(south.read(), block=true.block, block_hash=true.block_hash)
+    host.serve("true")
+    with pytest.raises(ChainDiffersError):
+        south.guard.require(forged)
+    with pytest.raises(ChainDiffersError):  # nor does any other study go on
+        south.guard.require(true)
+
+
+def test_a_member_that_has_lost_its_copy_still_knows_its_rounds(host, south):
+    south.blocks.cut(0)
+    south.restart()
+    host.serve("rewritten")
+    assert not south.acts_at_last()
+    assert [number for _, number, _ in south.lacking()] == [2]
+
+
+@pytest.mark.ci
+@pytest.mark.slow
+def test_an_export_reads_the_copy_in_place_of_a_chain_that_lacks_rounds(host, south):
+    keep(south.home, ChainPlace(0, host.file.addresses[0], built=True))
+    remember_chain(south.home, host.server.url)
+    host.serve("early")
+    with chain_of(south.home, None, or_copy=True) as url:
+        assert connect(url, host.file).state().round == 3
+    for rpc, or_copy in ((None, False), (host.server.url, True)):
+        refused = pytest.raises(ChainUnreachableError, match="the chain lacks round 2 of 'trial'")
+        with refused, chain_of(south.home, rpc, or_copy=or_copy):
+            pass
+
+
+def test_a_challenge_overturns_a_certificate_only_within_its_window(host, south):
+    (newest,) = read_final_rounds(south.home).newest
+    view = south.read()
+    dispute = DisputeTrace(None, view.epoch, frozenset({0}), aborted=False, fell=view.certified[-1])
+    overturned = replace(view, certified=view.certified[:-1], disputes=(dispute,))
+    assert newest.is_settled
+    assert not has_round(overturned, newest)
+    assert has_round(overturned, replace(newest, is_settled=False))
+
+
+@pytest.fixture
+def give_up(host, south, monkeypatch):
+    """Runs the command with which south gives up its rounds."""
+    keep(south.home, ChainPlace(0, host.file.addresses[0], built=True))
+    (south.home / "site.toml").touch()
+    (south.home / PASSWORD).touch()
+    monkeypatch.setattr(move, "own_signer", lambda _: host.file.members[1])
+    return lambda: called("chain", "move", "north", "--without", "south", "--dir", str(south.home))
+
+
+def test_only_the_sites_people_give_a_round_up_and_the_site_records_it(host, south, give_up):
+    assert "there is none to give up" in give_up().err
+    host.serve("rewritten")
+    assert not south.acts_at_last()
+    lacking = south.lacking()
+    assert "gives up its certified rounds that the chain of north lacks" in give_up().out
+
+    assert south.acts()
+    assert south.copy() == host.branches["rewritten"].blocks
+    (recorded,) = read_final_rounds(south.home).given_up
+    assert recorded.what == "gave up round 2 of 'trial', which the chain lacks"
+    assert {*map(astuple, recorded.certificates)} == lacking
+    assert [(entry["action"], entry["what"]) for entry in entries(south.home)] == [
+        ("give up rounds", recorded.what)
+    ]
+    host.serve("true")
+    assert not south.acts_at_last(), "the decision holds once"
+
+
+def test_a_decision_covers_only_the_rounds_that_were_shown(host, south, give_up):
+    host.serve("rewritten")
+    assert not south.acts_at_last()
+    give_up()
+    host.serve("early")
+    assert not south.acts_at_last()
+    host.serve("rewritten")
+    assert not south.acts_at_last()
+    assert not read_final_rounds(south.home).given_up
+
+
+@pytest.mark.parametrize("content", [b"", bytes(40), b"[]", b'{"version": 1, "newest": [{}]}'])
+def test_a_damaged_file_is_named_with_its_remedy(tmp_path, content):
+    (tmp_path / FILE).write_bytes(content)
+    with pytest.raises(StoreError, match="move it away"):
+        read_final_rounds(tmp_path)
