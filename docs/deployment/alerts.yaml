@@ -24,6 +24,10 @@ groups:
         expr: ledgerfed_quorum_missing == 1
         annotations:
           summary: Too few members are heard to certify a round. `ledgerfed status` names the others.
+      - alert: RoundsLacking
+        expr: ledgerfed_rounds_lacking == 1
+        annotations:
+          summary: The chain lacks rounds that this site has as certified. `ledgerfed status` names them, and the way out.
       - alert: RulesMissing
         expr: ledgerfed_rules_missing == 1
         annotations:
