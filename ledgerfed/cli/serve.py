@@ -63,12 +63,13 @@ def serve(
     port: Annotated[int, typer.Option(help="TCP port; 0 takes a free one.")] = PORT,
     rpc: options.ChainFound = None,
     finality: Annotated[
-        str,
+        str | None,
         typer.Option(
             envvar="LEDGERFED_FINALITY",
-            help="How many blocks make a block final, or the chain's tag: safe, finalized.",
+            help="How many blocks make a block final, or the chain's tag: safe, finalized. "
+            "By default the federation's fork_depth, and 1 on the embedded chain.",
         ),
-    ] = "1",
+    ] = None,
     hosts: Annotated[
         str,
         typer.Option(
@@ -118,7 +119,7 @@ def serve(
 
 def workspace_server(directory: Path) -> AbstractContextManager[Server]:
     """Return the server that `serve` runs without options."""
-    return _server(_settings(directory), None, "1")
+    return _server(_settings(directory), None, None)
 
 
 def _listen_again(kept: Path, asked: int | None = None) -> socket.socket:
@@ -197,7 +198,7 @@ def silent_page(
             if not select.select([listener], [], [], ASKED_SECONDS)[0]:
                 continue
             try:
-                with _server(settings, rpc, "1", of_node=True, tls=tls) as server:
+                with _server(settings, rpc, None, of_node=True, tls=tls) as server:
                     servers.append(server)
                     if not over.is_set():
                         server.run(sockets=[listener])
@@ -228,7 +229,7 @@ def silent_page(
 def _server(
     settings: Settings,
     rpc: str | None,
-    finality: str,
+    finality: str | None,
     *,
     of_node: bool = False,
     tls: ssl.SSLContext | None = None,
@@ -331,7 +332,13 @@ def _settings(directory: Path, **given: Any) -> Settings:
 
 
 def _indexing(
-    stack: ExitStack, store: Store, file: FederationFile, rpc: str | None, finality: str, *, waits: bool
+    stack: ExitStack,
+    store: Store,
+    file: FederationFile,
+    rpc: str | None,
+    finality: str | None,
+    *,
+    waits: bool,
 ) -> Indexing:
     """Return the indexer. Unless it `waits`, a chain that was named wrongly, or never read, is an error."""
     from ledgerfed.node.runtime.chain.source import ChainSource
@@ -341,7 +348,8 @@ def _indexing(
     from ledgerfed.store.indexer import Finality
     from ledgerfed.store.study_folders import consortium_home
 
-    home, final = consortium_home(store.directory), Finality.from_text(finality)
+    home = consortium_home(store.directory)
+    final = None if finality is None else Finality.from_text(finality)
     try:
         url = stack.enter_context(chain_of(home, rpc))
     except ChainUnreachableError as error:

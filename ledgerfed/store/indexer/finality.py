@@ -1,4 +1,4 @@
-"""Says which blocks of a chain are final: the indexer never takes those back in a reorganisation.
+"""Says which blocks of a chain are final: the indexer stands still if a reorganisation replaces those.
 
 A block is final after a number of blocks, or when the chain says so: one with finality of its own marks its
 newest final block with a tag (execution-apis: `safe`, `finalized`). Where that means nothing, such as under

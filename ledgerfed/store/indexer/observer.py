@@ -12,8 +12,11 @@ Rules:
    only after its parent.
 3. When the chain has changed branch, the index goes back to the common ancestor. It keeps the removed blocks,
    marked as not *canonical*. An older head of the same branch is only an endpoint that lags.
-4. A fork deeper than MAX_REORG, or below a final block, is never followed: the observer stops and reports it.
-   A `movable` chain, which members can move to another host, may lose any block after its last final
+4. Every fork within the depth of finality is followed, even one that replaces the contract's first block. At
+   one that replaces a final block, or is deeper than MAX_REORG, the observer stands still and reports it,
+   since clients and the server's memory hold answers that were called final. The next observer, after a
+   restart, follows that fork too, and so *rebuilds* the index. Nothing else in the database changes. A
+   `movable` chain, which members can move to another host, may lose any block after its last final
    certificate.
 5. An endpoint that lags may leave out events without an error. So after a start, and after any answer that
    may have done so, the state that the events lead to is *confirmed*: compared with the contract's own. If
@@ -64,6 +67,8 @@ TAG_EVERY: Final = 4
 """`follow` asks the chain for its final block once in so many blocks."""
 _TRANSIENT_ERRORS: Final = (ChainUnreachableError, NotFoundError, RpcError, StoreError)
 """The errors that may go away by themselves, so that `follow` only waits."""
+_TOO_DEEP: Final = "the chain took back block"
+"""So the report of rule 4 begins, in all releases; the next observer finds it in the checkpoint."""
 _log = logging.getLogger(__name__)
 
 
@@ -86,6 +91,7 @@ class Observer:
     _record: FederationRecord  # the federation's row in the database, with the block of its deployment
     _finality: Finality  # says which blocks are final: by their depth, or by a tag of the chain's
     _movable: bool = False  # rule 4
+    _may_rebuild: bool = False  # rule 4: an earlier observer has reported the fork
     last_look: float | None = field(default=None, init=False)
     last_error: str | None = field(default=None, init=False)
     head: int = field(default=-1, init=False)
@@ -122,6 +128,7 @@ class Observer:
             raise
         if self.last_error is None:
             self.last_look = time.time()
+            self._may_rebuild = False
 
     def unfold(self) -> None:
         """Add the rows from those documents of certified rounds that have arrived; no chain is asked."""
@@ -165,13 +172,13 @@ class Observer:
         """Index the blocks up to `head`; return how the endpoint lags, if it does."""
         with self._store.database.read() as connection:
             checkpoint = chain_log.checkpoint(connection, self._record.id)
-        if checkpoint is None and head.number < self._record.first_block:
+        if checkpoint is not None and self._is_behind(head, checkpoint):
+            return f"the endpoint is at block {head.number}, behind the index at block {checkpoint.number}"
+        if head.number < self._record.first_block:
             raise NotFoundError(
                 f"the chain ends at block {head.number}, before the contract's block "
                 f"{self._record.first_block}; the endpoint lags, or it is another chain"
             )
-        if checkpoint is not None and self._is_behind(head, checkpoint):
-            return f"the endpoint is at block {head.number}, behind the index at block {checkpoint.number}"
         final = self._find_final_block(head.number)
         self.head = head.number
         if checkpoint is None or checkpoint.hash != self._confirmed_hash:
@@ -237,28 +244,41 @@ class Observer:
             chain_log.orphan_blocks(connection, self._record.id, ancestor.number)
             projector.rebuild(connection, self._record, self._store.blobs)
             chain_log.set_checkpoint(connection, self._record.id, moved)
+        if self._may_rebuild:
+            _log.warning(
+                "the chain took back final blocks; the index is rebuilt after block %d", moved.number
+            )
         return moved
 
     def _find_common_ancestor(self, checkpoint: Checkpoint, head: BlockHeader) -> BlockHeader:
-        """Return the newest indexed block that the chain still has."""
-        number = min(checkpoint.number, head.number)
+        """Return the newest indexed block that the chain still has, or else the last before the contract."""
+        number = checkpoint.number
         while True:
             with self._store.database.read() as connection:
                 indexed = chain_log.canonical_up_to(connection, self._record.id, number)
-                if indexed is None or not self._may_return_to(connection, indexed.number, checkpoint):
-                    raise ConflictError(
-                        f"the chain took back block {number + 1}, which is final or more than {MAX_REORG} "
-                        "blocks deep; index it anew in another database, and keep this one as evidence"
-                    )
-            if header_at(self._source, indexed.number).hash == indexed.hash:
+            if indexed is None:
+                return header_at(self._source, self._record.first_block - 1)
+            if indexed.number <= head.number and header_at(self._source, indexed.number).hash == indexed.hash:
                 return indexed
+            if not self._may_take_back(indexed.number, checkpoint):
+                raise ConflictError(
+                    f"{_TOO_DEEP} {indexed.number}, which is final or more than {MAX_REORG} blocks deep; if "
+                    "the chain is right, restart the node and any `ledgerfed serve`: the index is then "
+                    "rebuilt, and keeps the lost blocks as evidence"
+                )
             number = indexed.number - 1
 
-    def _may_return_to(self, connection: Connection, number: int, checkpoint: Checkpoint) -> bool:
-        """Return whether the index may take back all blocks after block `number` (rule 4)."""
+    def _may_take_back(self, number: int, checkpoint: Checkpoint) -> bool:
+        """Return whether the index may take back block `number`, and all after it (rule 4)."""
+        depth = checkpoint.number - number + 1
+        # `finalized` may be higher: an earlier branch was longer, or an earlier server had a lower finality.
+        is_within_finality = self._finality.tag is None and depth <= self._finality.depth
+        if is_within_finality or self._may_rebuild:
+            return True
         if not self._movable:
-            return number >= checkpoint.finalized and checkpoint.number - number <= MAX_REORG
-        lost_events = [*chain_log.canonical_events(connection, self._record.id, after=number)]
+            return number > checkpoint.finalized and depth <= MAX_REORG
+        with self._store.database.read() as connection:
+            lost_events = [*chain_log.canonical_events(connection, self._record.id, after=number - 1)]
         return not any(
             isinstance(event, Certified) and event.at.block_number <= checkpoint.finalized
             for event in lost_events
@@ -380,7 +400,10 @@ def observe(
     """
     with store.database.write() as connection:
         record = chain_log.register_federation(connection, federation, first_block, source.contract)
-    return Observer(store, source, record, finality, movable)
+        checkpoint = chain_log.checkpoint(connection, record.id)
+    trouble = None if checkpoint is None else checkpoint.trouble
+    is_fork_reported = trouble is not None and trouble.startswith(_TOO_DEEP)
+    return Observer(store, source, record, finality, movable, is_fork_reported)
 
 
 def check_index(store: Store, record: FederationRecord) -> tuple[str, ...]:
@@ -415,7 +438,8 @@ def follow(
     Every `seconds`, new documents are indexed, and `tell` is called if the last poll was good.
 
     If the chain or the database fails, it says so once and tries again. While events do not fit, the
-    checkpoint holds the error, which the API's health check shows. Only a fork that is too deep ends it.
+    checkpoint holds the error, which the API's health check shows. So it does after a fork that is too deep,
+    until the chain returns to the indexed branch.
     """
     pace = Pace(seconds)
     is_waiting = False  # whether the present outage has been logged
@@ -435,11 +459,8 @@ def follow(
             if not is_waiting:
                 _log.warning("the index waits: %s", error)
             is_waiting = True
-        except VerificationError as error:
+        except LedgerFedError as error:
             _log.error("the index stands still, and reads again in %.0f s: %s", pause, error)
             stop.wait(pause)
             pause = min(2 * pause, LONGEST_PAUSE)
-        except LedgerFedError as error:
-            _log.error("the index stands still: %s", error)
-            return
         stop.wait(min(seconds, pace.pause(time.monotonic()) or seconds))

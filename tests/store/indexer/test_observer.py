@@ -435,16 +435,25 @@ def test_the_same_federation_from_another_block_is_a_conflict(
         observe(store, chain, chain.federation, 1, Finality(0))
 
 
-def test_following_ends_where_the_chain_takes_back_what_was_final(
-    store: Store, chain: SimulatedFederation, caplog: pytest.LogCaptureFixture
+def test_following_stands_still_where_final_blocks_are_taken_back_and_goes_on_if_they_return(
+    store: Store, chain: SimulatedFederation, caplog: pytest.LogCaptureFixture, monkeypatch
 ) -> None:
-    observer = _observer(store, chain)
+    monkeypatch.setattr("ledgerfed.store.indexer.observer.FIRST_PAUSE", 0.0)
+    observer, stop = _observer(store, chain), threading.Event()
     chain.run_round()
     observer.advance()
+    indexed_branch = chain._blocks.copy()
     chain.fork(back=2, branch=b"other")
     chain.mine(3)
-    follow(observer, threading.Event(), seconds=0.01)
-    assert "the index stands still: the chain took back block" in caplog.text
+
+    def returning() -> SimulatedFederation:
+        if _reached(store).trouble:
+            chain._blocks = indexed_branch
+        return chain
+
+    follow(observer, stop, 0.01, stop.set, returning)
+    assert "the chain took back block" in caplog.text
+    assert (_reached(store).trouble, taken_back(store)) == (None, 0)
 
 
 def test_following_survives_a_chain_that_is_away_for_a_while_and_says_so_once(

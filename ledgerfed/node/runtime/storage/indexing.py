@@ -13,14 +13,14 @@ from ledgerfed.errors import ChainUnreachableError, LedgerFedError
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import DEMO_CHAIN_IDS
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.node.runtime.chain.embedded import BLOCK_SECONDS
+from ledgerfed.node.runtime.chain.embedded import BLOCK_SECONDS, EMBEDDED_ID
 from ledgerfed.node.runtime.chain.source import ChainSource
 from ledgerfed.node.runtime.chain.watch import STILL_SECONDS, ChainWatch
 from ledgerfed.node.runtime.storage.directory import KEY
 from ledgerfed.node.runtime.storage.workspace import chain_of, connect
-from ledgerfed.store import Store
+from ledgerfed.store import Store, block_copy
 from ledgerfed.store.chain_log import find_federation
-from ledgerfed.store.indexer import Finality, Observer, follow, observe
+from ledgerfed.store.indexer import MAX_REORG, Finality, Observer, follow, observe
 from ledgerfed.store.study_folders import consortium_home
 
 RETRY_SECONDS: Final = 2.0
@@ -29,10 +29,16 @@ _log = logging.getLogger(__name__)
 
 
 class Indexing:
-    """The indexer of one server, for the chain of `source`; `watch` knows whether that chain is away."""
+    """The indexer of one server, for the chain of `source`; `watch` knows whether that chain is away.
 
-    def __init__(self, store: Store, file: FederationFile, source: ChainSource, finality: Finality) -> None:
-        self._store, self._file, self.source, self._finality = store, file, source, finality
+    Without a `finality`, the index follows every reorganisation within the federation's `fork_depth`.
+    """
+
+    def __init__(
+        self, store: Store, file: FederationFile, source: ChainSource, finality: Finality | None
+    ) -> None:
+        self._store, self._file, self.source, self._chosen_finality = store, file, source, finality
+        self._fork_depth = file.config.windows.challenge
         self._home = consortium_home(store.directory)
         chain = file.federation.chain_id
         on_demand = chain in DEMO_CHAIN_IDS and not (self._home / KEY).exists()  # a demo, a simulation
@@ -43,7 +49,9 @@ class Indexing:
 
     def of_study(self, store: Store, file: FederationFile) -> Indexing:
         """Return the indexer of a study's folder, which reads the same chain in the same way."""
-        found = Indexing(store, file, self.source.of_study(file), self._finality)
+        found = Indexing(store, file, self.source.of_study(file), self._chosen_finality)
+        # A study's file may leave `fork_depth` at its default, and its chain is the consortium's.
+        found._fork_depth = max(found._fork_depth, self._fork_depth)
         if (seen := self.watch.sight()).is_away and seen.error:
             found.watch.failed(ChainUnreachableError(seen.error))
         return found
@@ -109,15 +117,23 @@ class Indexing:
         finally:
             self.watch.url = self.source.url or None
 
+    def _default_finality(self) -> Finality:
+        has_copy = (self._home / block_copy.FOLDER).exists()  # early embedded chains have anvil's id
+        is_embedded = self._file.federation.chain_id == EMBEDDED_ID or self.source.movable or has_copy
+        if is_embedded:  # it does not fork, and after a round it rests: `fork_depth` blocks may never come
+            return Finality(1)
+        return Finality(min(self._fork_depth, MAX_REORG))
+
     def _observer_of(self, ledger: LedgerGateway) -> Observer:
-        self._finality.newest_final(ledger, ledger.head().number)  # says if the chain lacks the tag
+        finality = self._chosen_finality or self._default_finality()
+        finality.newest_final(ledger, ledger.head().number)  # says if the chain lacks the tag
         file = self._file
         return observe(
             self._store,
             ledger,
             file.federation,
             file.deployed_in,
-            self._finality,
+            finality,
             movable=self.source.movable,
         )
 
