@@ -5,10 +5,9 @@ constructor's arguments: the members, the rules, and the hashes of the first mod
 contract's address follows from the sender and its *nonce*, the serial number of its transactions.
 
 Rules:
-1. A deployment is paid only once, even if the program dies meanwhile. Its hash is written to a file, called
-   `kept` here, before it is sent. A later call with the same chain, sender and payload waits for that
-   transaction, if it has succeeded or still may. (The outbox, which does this for all other transactions,
-   files them by the contract's address, which does not exist yet.)
+1. A deployment is paid only once, even if the program dies meanwhile. It goes through the outbox, which
+   also raises its fees. A later call with the same chain, sender and payload finds it there. A study's is in
+   its node's outbox; any other in a file, called `kept` here.
 2. A federation's *owner* may change its members and rules alone. A study of a consortium is *self-owned*: its
    contract is its own owner, so only a quorum of its committee can change it. Each member checks that by the
    deploying transaction, before it lets the study use its data.
@@ -18,53 +17,42 @@ Rules:
 from __future__ import annotations
 
 import re
-import time
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager
-from dataclasses import astuple, dataclass
+from contextlib import contextmanager
+from dataclasses import astuple, dataclass, replace
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from ledgerfed.errors import (
     ChainAwayError,
     ConfigurationError,
     NotFoundError,
-    TransactionRevertedError,
     VerificationError,
-    WaitTimeoutError,
 )
-from ledgerfed.files import write_whole
 from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.ledger.calls import TransactionKind, constructor_types, encode_arguments
 from ledgerfed.ledger.chain import connected_chain_id
-from ledgerfed.ledger.fees import present_fees
 from ledgerfed.ledger.keys import Signer
-from ledgerfed.ledger.outbox import RECEIPT_TIMEOUT, poll_pause
+from ledgerfed.ledger.outbox import RECEIPT_TIMEOUT, Outbox
+from ledgerfed.ledger.outbox_file import OutboxFile
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, data
-from ledgerfed.ledger.transactions import (
-    TRANSACTION_GAS_CAP,
-    MinedTransaction,
-    NotIndexedError,
-    Receipt,
-    block_gas_limit,
-    call_request,
-    estimate_gas,
-    is_known,
-    mined_among,
-    next_nonce,
-    sign,
-    transmit,
-)
+from ledgerfed.ledger.transactions import MinedTransaction, block_gas_limit, call_request
 from ledgerfed.ledger.views import NOBODY
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.federation import Federation, require_address
 from ledgerfed.protocol.hashing import keccak, require_hash, to_hex, word
+from ledgerfed.protocol.outbox import OutboxEntry, OutboxStore
 from ledgerfed.protocol.replay.events import Place
 
 KEPT = "deployments.sent"
 """The name of the file in a member's directory that lists the deployments it has sent."""
 _WHAT = "the deployment of RoundLedger"
 """The transaction's name in errors."""
+FOUNDING_GAS = (
+    "founding takes 6 million gas, or 40 million under Amsterdam's rules, and more with each member"
+)
+"""For a chain that refuses the estimate, and so does not say how much it takes."""
 _EMPTY_PROBE = bytes(1)
 """A program that does nothing, and so runs on any EVM."""
 _CANCUN_PROBE = bytes.fromhex("5f5f5f5e5f5c00")  # PUSH0 PUSH0 PUSH0 MCOPY PUSH0 TLOAD STOP
@@ -150,23 +138,22 @@ def deploy_self_owned(
     *,
     reputations: bytes,
     kept: Path,
-    writer: AbstractContextManager[None],
+    store: OutboxStore,
     pause: Callable[[float], None],
 ) -> Deployment:
     """Deploy a federation that is its own owner (rule 2); the other arguments and the errors are `deploy`'s.
 
     Args:
-        writer: a lock that keeps the signer's other transactions out while the nonce, and so the contract's
-            address, is chosen.
+        kept: where release 0.3.0 may have recorded this deployment; it is only read.
+        store: the outbox of the signer's other transactions.
         pause: waits for so many seconds between two requests for the receipt.
     """
     # The owner is left open: it is the contract's address, which is known only with the nonce.
     payload_at = partial(creation_payload, config, members, config.genesis_model().hash(), reputations)
     rpc = JsonRpc(url)
     with _explain_refusals(rpc, signer):
-        with writer:
-            chain_id, candidates = _send_once(rpc, signer, _WHAT, payload_at, kept)
-        return _await_deployment(rpc, signer, _WHAT, chain_id, candidates, pause)
+        outbox_for = partial(Outbox, rpc, store, receipt_timeout=RECEIPT_TIMEOUT, sleep=pause)
+        return _send(rpc, signer, "the study's deployment", payload_at, store, kept, outbox_for)
 
 
 def require_self_owned(
@@ -250,126 +237,80 @@ def _suggest_remedy(rpc: JsonRpc, message: str) -> str:
     if re.search("size|too large", message, re.IGNORECASE):
         return "its limit on the size of a contract is too low: Ethereum's (EIP-170, EIP-3860) is enough"
     if re.search("gas", message, re.IGNORECASE):
-        limit = block_gas_limit(rpc)
-        if limit >= TRANSACTION_GAS_CAP:  # blocks are large enough, so it is Ethereum's cap on a transaction
-            return (
-                "one transaction may not use so much gas: found with fewer members, and admit the rest later"
-            )
-        return f"its block gas limit, {limit:,}, is too low: raise it to {TRANSACTION_GAS_CAP:,} or more"
+        return (
+            f"its blocks hold {block_gas_limit(rpc):,} gas, and {FOUNDING_GAS}: ask who runs the chain to "
+            "allow that much in a block, a transaction and an estimate, or use another"
+        )
     return "ask who runs the chain why it refuses this account or contract"
 
 
-def create(rpc: JsonRpc, signer: Signer, what: str, payload: bytes, kept: Path | None = None) -> Deployment:
+def create(
+    rpc: JsonRpc, signer: Signer, what: str, payload: bytes, kept: Path | None = None, **waiting: Any
+) -> Deployment:
     """Deploy any contract from its `payload`, once if there is a file `kept` (rule 1), and wait until mined.
 
-    `what` names the transaction in errors. Raises what `deploy` raises, and RpcError if the chain cannot run
-    the code.
+    `what` names the transaction in errors, and `waiting` has keywords of `Outbox`. Raises what `deploy`
+    raises, and RpcError if the chain cannot run the code.
     """
-    chain_id, candidates = _send_once(rpc, signer, what, lambda _: payload, kept)
-    return _await_deployment(rpc, signer, what, chain_id, candidates, time.sleep)
+    store = OutboxFile(kept)
+    outbox_for = partial(Outbox, rpc, store, **({"receipt_timeout": RECEIPT_TIMEOUT} | waiting))
+    return _send(rpc, signer, what, lambda _: payload, store, kept, outbox_for)
 
 
-def _send_once(
-    rpc: JsonRpc, signer: Signer, what: str, payload_at: Callable[[bytes], bytes], kept: Path | None
-) -> tuple[int, list[bytes]]:
-    """Send a deployment, unless the file `kept` has one that may succeed (rule 1).
-
-    `payload_at` returns the payload for the address that the contract will have.
-
-    Returns:
-        The chain's id, and the hashes of the transactions of which one will deploy the contract.
-    """
-    import rlp
-
-    chain_id = connected_chain_id(rpc, None)
-    # The address is not known yet. This one stands in for it, since no other costs more gas.
-    sample_payload = payload_at(b"\xff" * 20)
-    deployment_key = keccak(word(chain_id) + signer.address + sample_payload).hex()
-
-    lines = _read_sent_file(kept)
-    earlier_nonces: dict[bytes, int] = {}  # of the earlier attempts at this deployment, by transaction hash
-    for key, nonce_text, hash_text in lines:
-        if key == deployment_key:
-            earlier_nonces[bytes.fromhex(hash_text)] = int(nonce_text)
-    candidates = []
-    for tx_hash, earlier_nonce in earlier_nonces.items():
-        if _may_succeed(rpc, signer.address, tx_hash, earlier_nonce):
-            candidates.append(tx_hash)
-    if candidates:
-        return chain_id, candidates
-
-    gas = estimate_gas(rpc, what, signer.address, None, sample_payload)
-    nonce = next_nonce(rpc, signer.address, "pending")
-    contract_address = keccak(rlp.encode([signer.address, nonce]))[12:]  # as Ethereum derives it
-    payload = payload_at(contract_address)
-    raw = sign(signer, chain_id, nonce, gas, None, payload, present_fees(rpc, signer.address))
-    if kept is not None:
-        lines.append((deployment_key, str(nonce), keccak(raw).hex()))
-        write_whole(kept, "".join(f"{' '.join(line)}\n" for line in lines).encode())
-    transmit(rpc, what, signer.address, raw)
-    # One with the same nonce that this endpoint has lost may still be mined, in place of the new one.
-    rivals = [tx_hash for tx_hash, earlier_nonce in earlier_nonces.items() if earlier_nonce == nonce]
-    return chain_id, [keccak(raw), *rivals]
-
-
-def _await_deployment(
+def _send(
     rpc: JsonRpc,
     signer: Signer,
     what: str,
-    chain_id: int,
-    candidates: list[bytes],
-    pause: Callable[[float], None],
+    payload_at: Callable[[bytes], bytes],
+    store: OutboxStore,
+    kept: Path | None,
+    outbox_for: Callable[[Federation], Outbox],
 ) -> Deployment:
-    """Wait until one of the transactions is mined, and return the federation that it has made."""
-    tx_hash, receipt = _await_receipt(rpc, what, candidates, pause)
-    if not receipt.succeeded or receipt.contract is None:
-        cause = why_not_run(rpc, signer.address) or "it may have run out of gas: try again"
-        raise TransactionRevertedError(f"{what} failed in block {receipt.block_number}; {cause}")
-    transaction = MinedTransaction(
-        kind=TransactionKind.DEPLOY,
-        round=0,
-        hash=tx_hash,
-        block_number=receipt.block_number,
-        block_hash=receipt.block_hash,
-        gas_used=receipt.gas_used,
-        sender=signer.address,
+    """Send a deployment through an outbox on `store`, and wait until it is mined (rule 1).
+
+    `payload_at` returns the payload for the address that the contract will have.
+    """
+    chain_id, sender = connected_chain_id(rpc, None), signer.address
+    # The address is not known yet. This one stands in for it, since no other costs more gas.
+    sample_payload = payload_at(b"\xff" * 20)
+    digest = keccak(word(chain_id) + sender + sample_payload)
+    key = (chain_id, digest[:20], 0, f"{TransactionKind.DEPLOY}:{what}", sender)
+    with store.exclusive(chain_id, sender):
+        if store.latest(*key) is None:
+            store.add(_adopt_released(OutboxEntry(*key, attempt=0, data=sample_payload), digest, kept))
+    transaction = outbox_for(Federation(chain_id, digest[:20])).send(
+        signer,
+        TransactionKind.DEPLOY,
+        0,
+        sample_payload,
+        about=what,
+        payload_for=lambda nonce: payload_at(_derive_address(sender, nonce)),
     )
-    return Deployment(Federation(chain_id, receipt.contract), transaction)
+    mined = store.latest(*key)
+    assert mined is not None
+    assert mined.nonce is not None
+    return Deployment(Federation(chain_id, _derive_address(sender, mined.nonce)), transaction)
 
 
-def _read_sent_file(kept: Path | None) -> list[tuple[str, str, str]]:
-    """Return for each transaction the hash of chain, sender and payload, its nonce, and its own hash."""
-    if kept is None or not kept.exists():
-        return []
-    return re.findall(r"([0-9a-f]{64}) (\d+) ([0-9a-f]{64})", kept.read_text("ascii", "replace"))
+def _adopt_released(entry: OutboxEntry, digest: bytes, kept: Path | None) -> OutboxEntry:
+    """Return a new entry with the nonce and the versions that release 0.3.0 has sent for it, if any.
+
+    That release wrote a line for each: the `digest` of chain, sender and payload, the nonce, and the hash.
+    """
+    text = kept.read_text("ascii", "replace") if kept is not None and kept.exists() else ""
+    sent = re.findall(rf"{digest.hex()} (\d+) ([0-9a-f]{{64}})", text)
+    if not sent:
+        return entry
+    nonce, newest = sent.pop()  # it took another nonce only after those before had failed
+    earlier = b"".join(bytes.fromhex(tx_hash) for its_nonce, tx_hash in sent if its_nonce == nonce)
+    return replace(entry, nonce=int(nonce), tx_hash=bytes.fromhex(newest), earlier=earlier or None)
 
 
-def _may_succeed(rpc: JsonRpc, sender: bytes, tx_hash: bytes, nonce: int) -> bool:
-    """Return whether a transaction has succeeded, or still may."""
-    chain_knows_it = is_known(rpc, tx_hash)
-    try:
-        is_nonce_used = next_nonce(rpc, sender, "latest") > nonce
-        mined = mined_among(rpc, [tx_hash], expected=is_nonce_used)
-    except NotIndexedError:  # its nonce is used, and the endpoint cannot tell yet by which transaction
-        return True
-    if mined is None:
-        return chain_knows_it  # then it waits to be mined
-    _, receipt = mined
-    return receipt.succeeded
+def _derive_address(sender: bytes, nonce: int) -> bytes:
+    """Return the address of the contract that a sender deploys with this nonce, as Ethereum derives it."""
+    import rlp
 
-
-def _await_receipt(
-    rpc: JsonRpc, what: str, hashes: list[bytes], pause: Callable[[float], None]
-) -> tuple[bytes, Receipt]:
-    """Poll until one of the transactions is mined; return its hash and its receipt."""
-    started_at = time.monotonic()
-    while (mined := mined_among(rpc, hashes, expected=False)) is None:
-        if (waited := time.monotonic() - started_at) >= RECEIPT_TIMEOUT:
-            raise WaitTimeoutError(
-                f"{what} is not mined after {RECEIPT_TIMEOUT:g} s (transaction 0x{hashes[0].hex()})"
-            )
-        pause(poll_pause(waited))
-    return mined
+    return keccak(rlp.encode([sender, nonce]))[12:]
 
 
 def creation_payload(

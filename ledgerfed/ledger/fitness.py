@@ -24,10 +24,9 @@ from enum import StrEnum
 from typing import Any, Final
 
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, NotFoundError, UnprovableError
-from ledgerfed.ledger.deployment import why_not_run
+from ledgerfed.ledger.deployment import FOUNDING_GAS, why_not_run
 from ledgerfed.ledger.proofs import prove_block, prove_storage
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity
-from ledgerfed.ledger.transactions import TRANSACTION_GAS_CAP
 from ledgerfed.protocol.hashing import to_hex
 
 LOG_RANGES: Final = (2000, 500, 100, 10, 1)
@@ -119,17 +118,12 @@ class _Trial:
                 raise
             return Grade.FAILS, (
                 f"the contract cannot be deployed ({error.message}); blocks have a gas limit of {limit:,}, "
-                "and it takes 6 million and more with each member"
+                f"and {FOUNDING_GAS}"
             )
         if gas > limit:
             return Grade.FAILS, f"founding takes {gas:,} gas, and blocks hold {limit:,}; raise the gas limit"
         price = quantity(self.rpc.call("eth_gasPrice"))
         cost = f"{gas * price / 10**18:.6f} of the chain's currency" if price else "nothing: gas is free"
-        if gas > TRANSACTION_GAS_CAP:  # Ethereum's, since its Osaka upgrade
-            return Grade.WARNS, (
-                f"founding takes {gas:,} gas, more than a transaction may from Osaka on; found with fewer "
-                "members, and admit the others later"
-            )
         return Grade.OK, f"founding takes {gas:,} gas of {limit:,} in a block, and costs {cost}"
 
     def check_sending(self) -> Result:

@@ -23,6 +23,9 @@ Rules:
    the old one still waits.
 8. A waiting transaction that the contract would now refuse is cancelled: replaced by a transfer of nothing to
    oneself.
+9. A deployment has no recipient, and is filed under a hash of its payload in place of a contract. If the
+   chain refuses it, it is QUEUED again, so that it holds up no call. It keeps its nonce and the versions that
+   may have left; the next send asks for their receipts first, and replaces one that waits.
 """
 
 from __future__ import annotations
@@ -47,7 +50,7 @@ from ledgerfed.ledger.chain import block_number
 from ledgerfed.ledger.fees import Fees, present_fees, raised
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.raw_transaction import read_signed
-from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.ledger.transactions import (
     MinedTransaction,
     NotIndexedError,
@@ -127,6 +130,7 @@ class Outbox:
         *,
         about: str = "",
         stands: Callable[[], bool] | None = None,
+        payload_for: Callable[[int], bytes] | None = None,
     ) -> MinedTransaction:
         """Send a call, unless it was sent before, and wait for its receipt.
 
@@ -135,6 +139,7 @@ class Outbox:
             calldata: the encoded call of the contract.
             about: tells calls of one kind and round apart.
             stands: returns whether a mined call still has its effect; None if nothing can undo it (rule 2).
+            payload_for: returns what is sent in place of `calldata`, if that depends on the nonce.
 
         Raises:
             ConfigurationError: a demo key on another chain, or the account cannot pay.
@@ -149,9 +154,12 @@ class Outbox:
             name = f"{kind}:{about}" if about else str(kind)
             entry = self._find_or_add_entry(signer, name, round_number, calldata, stands)
             if entry.state == OutboxState.QUEUED:
-                entry = self._sign(signer, entry)
-            if entry.state == OutboxState.SIGNED:
+                entry = self._transmit(self._sign(signer, entry, payload_for), unsigned=entry)
+            elif entry.state == OutboxState.SIGNED:
                 entry = self._transmit(entry)
+            elif _is_deployment(entry):
+                # It has waited since an earlier start, which may have ended before STUCK_BLOCKS were mined.
+                self._waiting_since[_require(entry.tx_hash)] = -STUCK_BLOCKS
         return self._wait_until_mined(signer, entry)
 
     def reconcile(self, sender: bytes) -> tuple[OutboxEntry, ...]:
@@ -207,6 +215,8 @@ class Outbox:
 
     def _find_refusal(self, entry: OutboxEntry, block: str) -> str | None:
         """Return the contract's reason for refusing the call in the "latest" or "pending" block, or None."""
+        if _is_deployment(entry):  # a constructor reads no state
+            return None
         try:
             estimate_gas(self._rpc, _describe(entry), entry.sender, entry.contract, entry.data, block)
         except TransactionRevertedError as error:
@@ -234,10 +244,9 @@ class Outbox:
         fees = raised(previous.fees, present_fees(self._rpc, entry.sender))
         if fees == previous.fees:  # gas is free, so no higher fee helps; but an endpoint may have lost it
             return self._send_again(entry)
+        to, data, gas = _read_recipient(entry), previous.data, previous.gas
         if why_cancel is not None or _is_cancelled(entry):
             to, data, gas = entry.sender, b"", _CANCEL_GAS
-        else:
-            to, data, gas = entry.contract, entry.data, previous.gas
         raw = sign(signer, entry.chain_id, _require(entry.nonce), gas, to, data, fees)
         _log.warning(
             "%s waits (transaction 0x%s): %s",
@@ -248,10 +257,10 @@ class Outbox:
         versions = b"".join(_list_versions(entry))
         replaced = self._save(entry, replace(entry, raw=raw, tx_hash=keccak(raw), earlier=versions))
         try:
-            return self._transmit(replaced)
+            transmit(self._rpc, _describe(entry), entry.sender, raw)
         except (ConflictError, ConfigurationError) as error:
             _log.warning("%s: the chain does not take the replacement: %s", _describe(entry), error)
-            return replaced  # the one before was mined meanwhile, or goes on waiting
+        return replaced  # if it is not taken, the one before was mined meanwhile, or goes on waiting
 
     def _find_or_add_entry(
         self,
@@ -276,6 +285,8 @@ class Outbox:
             return self._save(entry, replace(fresh, attempt=entry.attempt))
         if entry.state == OutboxState.MINED:
             entry = self._recheck_mined(entry)
+        if entry.state == OutboxState.QUEUED:  # rule 9
+            entry = self._settle(entry)
         is_undone = entry.state == OutboxState.MINED and stands is not None and not stands()
         has_failed = entry.state in (OutboxState.REVERTED, OutboxState.SUPERSEDED)
         if is_undone or has_failed or _read_history(entry) != _read_history(fresh):
@@ -296,31 +307,56 @@ class Outbox:
         if block is not None and block["hash"] == to_hex(_require(entry.block_hash)):
             return entry
         # A reorganisation dropped the block: the same bytes go out again, if they still mean the same.
-        newest = keccak(_require(entry.raw))
-        others = b"".join(version for version in _list_versions(entry) if version != newest)
         unplaced = replace(entry, block_number=None, block_hash=None, gas_used=None)
+        if entry.raw is None:  # of its deployments, release 0.3.0 kept only the hashes
+            return self._save(entry, replace(unplaced, state=OutboxState.QUEUED))
+        newest = keccak(entry.raw)
+        others = b"".join(version for version in _list_versions(entry) if version != newest)
         sent = replace(unplaced, state=OutboxState.SENT, tx_hash=newest, earlier=others or None)
         settled = self._settle(self._save(entry, sent))
         return self._send_again(settled) if settled.state == OutboxState.SENT else settled
 
-    def _sign(self, signer: Signer, entry: OutboxEntry) -> OutboxEntry:
-        """Give a queued entry its gas, nonce and fees, and store the signed bytes (rules 3 and 4)."""
+    def _sign(
+        self, signer: Signer, entry: OutboxEntry, payload_for: Callable[[int], bytes] | None
+    ) -> OutboxEntry:
+        """Give a queued entry its gas, nonce and fees, and store the signed bytes (rules 3, 4 and 9)."""
+        to = _read_recipient(entry)
         try:
-            gas = estimate_gas(self._rpc, _describe(entry), entry.sender, entry.contract, entry.data)
+            gas = estimate_gas(self._rpc, _describe(entry), entry.sender, to, entry.data)
         except TransactionRevertedError as error:
             self._save(entry, replace(entry, state=OutboxState.REVERTED, reason=str(error)))
             raise
-        taken_nonces = {other.nonce for other in self._store.in_flight(entry.chain_id, entry.sender)}
-        first_free = next_nonce(self._rpc, entry.sender, "pending")
-        nonce = next(number for number in count(first_free) if number not in taken_nonces)
-        fees = present_fees(self._rpc, entry.sender)
-        raw = sign(signer, entry.chain_id, nonce, gas, entry.contract, entry.data, fees)
-        return self._save(
-            entry, replace(entry, state=OutboxState.SIGNED, nonce=nonce, raw=raw, tx_hash=keccak(raw))
-        )
+        if self._is_any_known(entry):
+            nonce = _require(entry.nonce)
+        else:
+            taken_nonces = {other.nonce for other in self._store.in_flight(entry.chain_id, entry.sender)}
+            first_free = next_nonce(self._rpc, entry.sender, "pending")
+            nonce = next(number for number in count(first_free) if number not in taken_nonces)
+        payload = entry.data if payload_for is None else payload_for(nonce)
+        raw = sign(signer, entry.chain_id, nonce, gas, to, payload, present_fees(self._rpc, entry.sender))
+        # A version that this endpoint has lost may still be mined, in place of the new one.
+        rivals = b"".join(_list_versions(entry)) if nonce == entry.nonce else None
+        signed = replace(entry, nonce=nonce, raw=raw, tx_hash=keccak(raw), earlier=rivals, reason=None)
+        return self._save(entry, replace(signed, state=OutboxState.SIGNED))
 
-    def _transmit(self, entry: OutboxEntry) -> OutboxEntry:
-        transmit(self._rpc, _describe(entry), entry.sender, _require(entry.raw))
+    def _is_any_known(self, entry: OutboxEntry) -> bool:
+        """Return whether the chain has one of an entry's versions, waiting or mined."""
+        return any(is_known(self._rpc, version) for version in _list_versions(entry))
+
+    def _transmit(self, entry: OutboxEntry, unsigned: OutboxEntry | None = None) -> OutboxEntry:
+        """Send an entry's newest version; if that was signed just now, `unsigned` is the entry before."""
+        try:
+            transmit(self._rpc, _describe(entry), entry.sender, _require(entry.raw))
+        except (ConfigurationError, ConflictError, RpcError) as error:
+            is_passing = isinstance(error, RpcError) and error.passing
+            if is_passing or not _is_deployment(entry):
+                raise
+            if not self._is_any_known(entry):  # else an earlier version waits, and rule 6 outbids it
+                reason = str(error)
+                if isinstance(error, RpcError):  # the others have a remedy
+                    reason = f"{self._rpc.shown} refuses {error}; check the URL, or ask who runs it"
+                refused = replace(unsigned or entry, state=OutboxState.QUEUED, reason=reason)
+                return self._save(entry, refused)  # rule 9
         return self._save(entry, replace(entry, state=OutboxState.SENT))
 
     def _wait_until_mined(self, signer: Signer, entry: OutboxEntry) -> MinedTransaction:
@@ -379,7 +415,8 @@ class Outbox:
             return self._save(entry, replace(placed, state=OutboxState.SUPERSEDED, reason=reason))
         if receipt.succeeded:
             return self._save(entry, replace(placed, state=OutboxState.MINED))
-        refusal = why_reverted(self._rpc, entry.sender, entry.contract, entry.data, receipt.block_number)
+        to = _read_recipient(entry)
+        refusal = why_reverted(self._rpc, entry.sender, to, entry.data, receipt.block_number)
         reason = f"{_describe(entry)} failed in block {receipt.block_number}: {refusal}"
         return self._save(entry, replace(placed, state=OutboxState.REVERTED, reason=reason))
 
@@ -397,6 +434,8 @@ def poll_pause(waited: float, shortest: float = POLL_INTERVAL) -> float:
 
 def _require_mined(entry: OutboxEntry) -> MinedTransaction:
     """Return the transaction of an entry that has ended, or raise the reason why it has none."""
+    if entry.state == OutboxState.QUEUED:  # rule 9
+        raise ConfigurationError(entry.reason or f"the chain refuses {_describe(entry)}")
     if entry.state != OutboxState.MINED:
         error_type = TransactionRevertedError if entry.state == OutboxState.REVERTED else ConflictError
         raise error_type(entry.reason or f"{_describe(entry)} is {entry.state}")
@@ -413,6 +452,8 @@ def _require_mined(entry: OutboxEntry) -> MinedTransaction:
 
 def _list_versions(entry: OutboxEntry) -> tuple[bytes, ...]:
     """Return the hashes of all versions sent under the entry's nonce, the newest first."""
+    if entry.nonce is None:
+        return ()
     earlier = entry.earlier or b""
     return (
         _require(entry.tx_hash),
@@ -428,7 +469,15 @@ def _read_history(entry: OutboxEntry) -> bytes | None:
 
 def _is_cancelled(entry: OutboxEntry) -> bool:
     """Return whether the newest version of an entry is the transfer of nothing that cancels its call."""
-    return not read_signed(_require(entry.raw)).data
+    return not _is_deployment(entry) and not read_signed(_require(entry.raw)).data
+
+
+def _is_deployment(entry: OutboxEntry) -> bool:
+    return entry.kind.partition(":")[0] == TransactionKind.DEPLOY
+
+
+def _read_recipient(entry: OutboxEntry) -> bytes | None:
+    return None if _is_deployment(entry) else entry.contract
 
 
 def _describe_replacement(fees: Fees, why_cancel: str | None) -> str:
@@ -447,5 +496,7 @@ def _require(value: _Value | None) -> _Value:
 
 def _describe(entry: OutboxEntry) -> str:
     """Return an entry's name for a message, such as "seal of round 3"."""
+    if _is_deployment(entry):
+        return entry.kind.partition(":")[2]
     period = "epoch" if entry.kind in _EPOCH_CALLS else "round"
     return f"{entry.kind} of {period} {entry.round_number}" if entry.round_number else entry.kind

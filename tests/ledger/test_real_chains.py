@@ -145,7 +145,7 @@ def test_the_margin_of_gas_is_cut_at_the_cap_of_a_transaction(url, estimate, lim
 @pytest.mark.parametrize(
     ("options", "cause"),
     [
-        (("--gas-limit", "4700000"), "its block gas limit, 4,700,000, is too low"),
+        (("--gas-limit", "4700000"), "its blocks hold 4,700,000 gas"),
         (("--hardfork", "shanghai"), "needs the rules of Cancun"),
         (("--code-size-limit", "1000"), "size of a contract"),
     ],

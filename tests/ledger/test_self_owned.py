@@ -1,7 +1,5 @@
 """A study's contract owns itself, and a member can tell it from one that only says so."""
 
-from contextlib import nullcontext
-
 import pytest
 from support.histories.audited_federation import make_config
 
@@ -10,6 +8,7 @@ from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.ledger.deployment import create, deploy_self_owned, require_self_owned
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import demo_key
+from ledgerfed.ledger.outbox_file import OutboxFile
 from ledgerfed.ledger.rpc import JsonRpc, data
 from ledgerfed.membership.studies.genesis import first_reputations, require_as_chartered
 from ledgerfed.protocol.hashing import to_hex, word
@@ -54,7 +53,7 @@ def test_a_constructor_that_emits_the_right_events_and_stores_another_owner_is_r
         return ledger, lambda: require_self_owned(chain.url, events[0].at, CONFIG, MEMBERS, **told)
 
     before = chain.snapshot()
-    own = {"kept": tmp_path / "sent", "writer": nullcontext(), "pause": lambda _: None}
+    own = {"kept": tmp_path / "sent", "store": OutboxFile(None), "pause": lambda _: None}
     honest = deploy_self_owned(chain.url, PROPOSER, CONFIG, MEMBERS, reputations=REPUTATIONS, **own)
     ledger, require = checked(honest)
     require()

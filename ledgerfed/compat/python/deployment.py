@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import Any
 
-from ledgerfed.errors import ConfigurationError, WaitTimeoutError
+from ledgerfed.errors import ConfigurationError
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.deployment import Deployment, create, creation_payload
 from ledgerfed.ledger.deployment import deploy as deploy_today
 from ledgerfed.ledger.keys import Signer
-from ledgerfed.ledger.outbox import POLL_INTERVAL, RECEIPT_TIMEOUT
+from ledgerfed.ledger.outbox import RECEIPT_TIMEOUT
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.protocol.configuration import FederationConfig
 
@@ -84,29 +83,10 @@ def deploy(
         return deploy_today(url, signer, config, members, model, reputations, owner=owner)
     payload = creation_payload(config, members, model, reputations, owner)
     try:
-        return create(_Waiting(url, receipt_timeout, sleep, clock), signer, _WHAT, payload)
+        return create(
+            JsonRpc(url), signer, _WHAT, payload, receipt_timeout=receipt_timeout, sleep=sleep, clock=clock
+        )
     except RpcError as error:
         raise ConfigurationError(
             f"the chain refuses {_WHAT} ({error}); check the URL, and that its EVM has the rules of Cancun"
         ) from error
-
-
-class _Waiting(JsonRpc):
-    """A connection that answers a request for a receipt only when the transaction is mined."""
-
-    def __init__(
-        self, url: str, seconds: float, sleep: Callable[[float], None], clock: Callable[[], float]
-    ) -> None:
-        super().__init__(url)
-        self._patience = seconds, sleep, clock
-
-    def call(self, method: str, *params: object) -> Any:
-        if method != "eth_getTransactionReceipt":
-            return super().call(method, *params)
-        seconds, sleep, clock = self._patience
-        deadline = clock() + seconds
-        while (receipt := super().call(method, *params)) is None:
-            if clock() >= deadline:
-                raise WaitTimeoutError(f"{_WHAT} is not mined after {seconds:g} s (transaction {params[0]})")
-            sleep(POLL_INTERVAL)
-        return receipt

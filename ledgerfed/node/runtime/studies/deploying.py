@@ -51,7 +51,7 @@ def deploy_study(
         members,
         reputations=first_reputations(config, len(members)),
         kept=record.folder / KEPT,
-        writer=running.store.outbox.exclusive(consortium.chain_id, signer.address),
+        store=running.store.outbox,
         pause=pause,
     )
     start = Start(
@@ -68,7 +68,7 @@ def take_up(running: Running, record: StudyRecord) -> FederationFile:
     """Write the federation file of a study that has started, if its contract is what the charter says.
 
     Raises:
-        NotFoundError: this node's endpoint does not have the contract's block yet.
+        NotFoundError: this node's endpoint does not have the contract's block, or not its events.
         VerificationError: the contract is another.
     """
     if record.start is None:
@@ -83,6 +83,11 @@ def take_up(running: Running, record: StudyRecord) -> FederationFile:
     if not ledger.contract.quorum_governs:
         raise VerificationError(f"{record.name!r} has an old contract, which no quorum governs; leave it")
     events, members = ledger.read_events(start.block, start.block), charter.members
+    if not events:
+        raise NotFoundError(
+            f"the endpoint shows no event of {record.name!r} in block {start.block}; use one with the whole "
+            "history, or leave the study if that shows none either"
+        )
     transcript = require_as_chartered(events, study, config, members)
     require_self_owned(
         ledger.rpc,
