@@ -299,6 +299,9 @@ def _ask_chain(history: FederationHistory, rpc: str) -> dict[str, Any]:
     """Ask a chain for the hashes of the blocks that a history names; return them as trust inputs.
 
     Where the history has no proofs, hashes can only refute it; else the contract's transcript decides.
+
+    Raises:
+        NotFoundError: the endpoint lacks a part of the history, and contradicts none; that is no verdict.
     """
     from ledgerfed.ledger.chain import read_hashes
     from ledgerfed.ledger.reader import LedgerReader
@@ -308,22 +311,34 @@ def _ask_chain(history: FederationHistory, rpc: str) -> dict[str, Any]:
     blocks = read_hashes(chain, {newest, *(event.at.block_number for event in history.events)})
     in_bundle = [(newest, history.head.hash)]
     in_bundle += [(event.at.block_number, event.at.block_hash) for event in history.events]
-    is_refuted = any(blocks.get(number) != block_hash for number, block_hash in in_bundle)
+    is_refuted = any(blocks.get(number, block_hash) != block_hash for number, block_hash in in_bundle)
+    missing = {number: block_hash for number, block_hash in in_bundle if number not in blocks}
+    if missing and not is_refuted:
+        raise _make_history_error(chain.shown, f"block {min(missing)}", "--rpc")
     if history.proofs or is_refuted:  # the audit compares these hashes with the bundle's
-        return {"block_hash": blocks.get(newest, EMPTY), "blocks": blocks}
+        blocks |= missing  # so that the verdict names a block that differs
+        return {"block_hash": blocks[newest], "blocks": blocks}
     # Ask for the transcript at the bundle's end. It has been the same since the last event that changed it.
     change_blocks = [event.at.block_number for event in history.events if hasattr(event, "transcript")]
     since = min(change_blocks[-1], newest) if change_blocks else newest
-    return {"final_transcript": LedgerReader(chain, history.federation).transcript_since(since, newest)}
+    transcript = LedgerReader(chain, history.federation).transcript_since(since, newest)
+    if transcript == EMPTY:
+        raise _make_history_error(chain.shown, f"state or event of the contract in block {since}", "--rpc")
+    return {"final_transcript": transcript}
+
+
+def _make_history_error(endpoint: str, missing: str, option: str) -> NotFoundError:
+    return NotFoundError(
+        f"{endpoint} has no {missing}, so there is no verdict: its history has expired, it lags, or it is "
+        f"another chain; give {option} an endpoint with the whole history"
+    )
 
 
 def _merge_trust_inputs(from_options: dict[str, Any], from_chain: dict[str, Any]) -> dict[str, Any]:
     """Return the trust inputs of the options and of --rpc; VerificationError: they contradict each other."""
     for field, option in (("block_hash", "--block"), ("final_transcript", "--transcript")):
         if field in from_options and field in from_chain and from_chain[field] != from_options[field]:
-            answer = (
-                "has no such block" if from_chain[field] == EMPTY else f"says {to_hex(from_chain[field])}"
-            )
+            answer = f"says {to_hex(from_chain[field])}"
             raise VerificationError(
                 f"{option} is {to_hex(from_options[field])}, and the endpoint of --rpc {answer}; give only "
                 "the one that you trust"
@@ -334,6 +349,8 @@ def _merge_trust_inputs(from_options: dict[str, Any], from_chain: dict[str, Any]
 def _read_anchors(history: FederationHistory, url: str) -> tuple[Anchor, ...]:
     """Return a history's *anchors*: its rounds' certificates, as they were copied to a second chain."""
     from ledgerfed.ledger.anchors import AnchorChain
+    from ledgerfed.ledger.chain import read_hashes
+    from ledgerfed.ledger.rpc import JsonRpc
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.protocol.replay.events import EpochOpened
 
@@ -346,7 +363,11 @@ def _read_anchors(history: FederationHistory, url: str) -> tuple[Anchor, ...]:
     place = FederationConfig.from_bytes(configurations[-1]).anchors
     if place is None:
         raise InvalidValueError("this federation has no anchors; leave --anchors out")
-    return AnchorChain(url, place).read()
+    anchor_chain, chain = AnchorChain(url, place), JsonRpc(url)
+    # An endpoint may answer for expired blocks with no logs, and no error. The oldest blocks expire first.
+    if not read_hashes(chain, {place.since}):
+        raise _make_history_error(chain.shown, f"block {place.since}", "--anchors")
+    return anchor_chain.read()
 
 
 def _require_ending(output: Path | None, *, updates: bool) -> None:
