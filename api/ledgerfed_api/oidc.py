@@ -66,10 +66,15 @@ class Client(OAuth2Mixin, OpenIDMixin, BaseApp):
             client_kwargs={"code_challenge_method": "S256", "default_timeout": ANSWER_SECONDS},
         )
 
-    def offered_scope(self) -> str:
-        """Return the scopes that bring names and groups, as far as the provider has them."""
+    def offered_scope(self, groups_claim: str) -> str:
+        """Return the scopes that bring names and this claim, as far as the provider has them."""
         supported = self.load_server_metadata().get("scopes_supported") or _USUAL_SCOPES
-        return " ".join(["openid", *(name for name in (*_USUAL_SCOPES, _ADFS_SCOPE) if name in supported)])
+        wanted = [*_USUAL_SCOPES, _ADFS_SCOPE]
+        if (
+            groups_claim != "groups"
+        ):  # a provider also lists the scopes that only its other clients may ask for
+            wanted.remove("groups")
+        return " ".join(["openid", *(name for name in wanted if name in supported)])
 
     def redeem(self, back: str, code: str, verifier: str) -> dict[str, Any]:
         """Return the tokens for an authorization code."""
@@ -89,7 +94,8 @@ class SignIns:
     def begin(self, now: float) -> tuple[str, str]:
         """Return where the browser goes, and the secret for its cookie; ProviderError: there is no answer."""
         with self._asking():
-            parameters = {"scope": self._provider.scope or self._client.offered_scope()}
+            scope = self._provider.scope or self._client.offered_scope(self._provider.groups_claim)
+            parameters = {"scope": scope}
             if self._provider.reauthenticate:  # max_age obliges the provider to send auth_time
                 parameters |= {"prompt": "login", "max_age": str(PENDING_SECONDS)}
             if self._provider.resource:

@@ -55,6 +55,8 @@ def sign_in(server, visit=lambda url: f"{url}&account=account-1", **settings):
         (ENTRA_ID, {"researchers": GROUP_ID}, "researcher"),
         (ENTRA_ID, {"groups_claim": "roles", "custodians": "Custodian"}, "custodian"),
         (KEYCLOAK, REALM, "custodian"),
+        # The realm has a scope `groups`, which this client may not ask for.
+        (replace(KEYCLOAK, metadata={"scopes_supported": [*KEYCLOAK.scopes, "groups"]}), REALM, "custodian"),
         (KEYCLOAK, {"readers": "/units/office"}, "reader"),
         (
             KEYCLOAK,
@@ -104,6 +106,12 @@ def test_the_user_info_is_asked_only_for_what_the_token_lacks():
     with identity_provider(ENTRA_ID) as server:
         sign_in(server, custodians=GROUP_ID)
     assert "/userinfo" not in server.paths
+
+
+def test_the_scope_groups_is_asked_for_where_that_claim_is_read():
+    with identity_provider(PLAIN) as server:
+        url, _ = SignIns(provider_at(server), BACK).begin(0)
+    assert dict(parse_qsl(urlsplit(url).query))["scope"] == "openid profile groups"
 
 
 def test_ad_fs_is_asked_for_the_claims_of_its_web_api():
