@@ -9,7 +9,7 @@ services:
         LOCK: ${LOCK:-demo} # or extras, or torch
     command: ${COMMAND:?write into .env what this machine runs}
     network_mode: host # a node that listens has one port, and the machine's firewall guards it
-    environment: [https_proxy, no_proxy] # from .env, if they are set there
+    env_file: .env # proxies, certificate authorities, and the secrets that site.toml names
     user: ${OWNER:-1000:1000} # who owns the folder below: id -u
     volumes:
       - ${STATE:-./state}:/var/lib/ledgerfed

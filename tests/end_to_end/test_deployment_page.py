@@ -221,3 +221,8 @@ def test_the_commands_of_the_page_finish_a_study_in_a_consortium_that_outlives_i
     pooled = smf.logit("died ~ age + arm", approved.assign(died=(approved["dead"] == "yes") * 1)).fit(disp=0)
     ours = lf.open(machines.place / "east" / "ledgerfed-node", study="outcome").results["odds"].params
     assert ours.to_numpy() == pytest.approx(pooled.params.to_numpy(), abs=1e-4)
+
+
+def test_every_variable_of_the_env_file_reaches_the_container():
+    compose = (UNIT.parent / "compose.yaml").read_text("utf-8")
+    assert re.search(r"^    env_file: \.env\b", compose, re.MULTILINE)
