@@ -3,7 +3,6 @@
 from types import SimpleNamespace
 
 import pytest
-from support.federations.consortium import Sites
 from support.federations.site_studies import patients, started, table_one
 
 from ledgerfed.errors import NotFoundError
@@ -13,10 +12,10 @@ from ledgerfed.protocol.versions import NEWEST_CONTRACT
 
 
 @pytest.mark.slow
-def test_an_endpoint_without_the_events_of_the_deployment_gives_no_verdict(tmp_path, monkeypatch):
-    sites, table = Sites(tmp_path, ("north", "south")), patients(tmp_path / "patients.csv", range(200))
+def test_an_endpoint_without_the_events_of_the_deployment_gives_no_verdict(sites, tmp_path, monkeypatch):
+    table = patients(tmp_path / "patients.csv", range(200))
     table_one(sites, "ages", table)
-    record = started(sites, "ages", table, block=9)
+    record = started(sites, "ages", table, partners=("south", "east", "west", "coast"), block=9)
     expired = SimpleNamespace(
         rpc=None, contract=NEWEST_CONTRACT, block_number=lambda: 1000, read_events=lambda *_: ()
     )
