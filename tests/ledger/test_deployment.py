@@ -19,6 +19,7 @@ from ledgerfed.ledger.fees import present_fees
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.ledger.outbox import Outbox
+from ledgerfed.ledger.raw_transaction import read_signed
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.ledger.transactions import next_nonce, sign
 from ledgerfed.membership.studies.genesis import first_reputations
@@ -139,13 +140,22 @@ def test_fees_that_rise_after_it_was_sent_are_outbid_under_its_nonce(url, chain,
 def test_a_new_start_raises_the_fees_where_too_few_blocks_came_before_the_timeout(
     url, chain, sender, monkeypatch
 ):
-    before = count_sent(chain)
-    for _ in range(2):
-        with giving_up_at_once(monkeypatch):
-            sender.deploy(url)
-        mine(chain, 100 * GWEI)
-    assert next_nonce(chain, PAYER.address, "latest") == before + 1
+    before, offers = count_sent(chain), []
+
+    def note_offers(method, params, forward):
+        if method == "eth_sendRawTransaction":
+            offers.append(read_signed(bytes.fromhex(params[0][2:])).fees.most)
+        return forward()
+
+    with rewritten(url, note_offers) as noting:
+        for _ in range(3):
+            with giving_up_at_once(monkeypatch):
+                sender.deploy(noting)
+    assert len(offers) == 3
+    assert offers[0] < offers[1] < offers[2]
+    mine(chain, GWEI)
     sender.check(url, sender.deploy(url))
+    assert count_sent(chain) == before + 1
 
 
 @pytest.mark.slow_after_first
