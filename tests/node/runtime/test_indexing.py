@@ -10,7 +10,7 @@ import pytest
 from support.chain.index_contents import content, digests, indexed, is_sound, taken_back
 from support.federations.simulated_federation import FIRST_BLOCK, SimulatedFederation
 
-from ledgerfed.errors import ConflictError
+from ledgerfed.errors import ChainUnreachableError, ConflictError
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.node.runtime.chain.embedded import EMBEDDED_ID
 from ledgerfed.node.runtime.storage.indexing import Indexing
@@ -18,6 +18,7 @@ from ledgerfed.protocol.outbox import OutboxEntry
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store import block_copy, open_store
 from ledgerfed.store.chain_log import checkpoint
+from ledgerfed.store.final_rounds import Certificate, FinalRounds, write_final_rounds
 from ledgerfed.store.indexer import Finality, observe
 from ledgerfed.transport import Peer
 
@@ -198,3 +199,13 @@ def test_after_a_deeper_one_a_restart_rebuilds_the_index_and_all_else_stays(
     chain.mine(60)
     with pytest.raises(ConflictError, match="took back block"):
         restarted.advance()
+
+
+def test_no_index_is_made_of_a_chain_that_lacks_a_certified_round_of_the_node(store, chain):
+    lacking = (Certificate(chain.federation.contract, 1, bytes(32)),)
+    write_final_rounds(store.directory, FinalRounds(lacking=lacking))
+    with pytest.raises(ChainUnreachableError, match="lacks rounds that this site has as certified"):
+        start(store, chain, movable=True)
+    write_final_rounds(store.directory, FinalRounds())
+    start(store, chain, movable=True).advance()
+    assert reached(store) is not None

@@ -20,6 +20,7 @@ from ledgerfed.node.runtime.storage.directory import KEY
 from ledgerfed.node.runtime.storage.workspace import chain_of, connect
 from ledgerfed.store import Store, block_copy
 from ledgerfed.store.chain_log import find_federation
+from ledgerfed.store.final_rounds import read_final_rounds
 from ledgerfed.store.indexer import MAX_REORG, Finality, Observer, follow, observe
 from ledgerfed.store.study_folders import consortium_home
 
@@ -112,6 +113,9 @@ class Indexing:
                     follower.join(END_SECONDS)
 
     def _ledger(self) -> LedgerGateway:
+        # The index keeps its rounds as the node does, also where a restart would rebuild it.
+        if read_final_rounds(self._home).lacking:
+            raise ChainUnreachableError("the chain lacks rounds that this site has as certified")
         try:
             return self.source.ledger()
         finally:
