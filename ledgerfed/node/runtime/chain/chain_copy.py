@@ -74,7 +74,7 @@ class ChainCopy:
             if not are_linked(self.hash_at(first - 1), blocks):
                 return False
             self._blocks.append(blocks, durable=bool(certificates_in(blocks)))
-            if time.monotonic() - told_at >= PROGRESS_SECONDS:
+            if len(self) <= head and time.monotonic() - told_at >= PROGRESS_SECONDS:
                 told_at = time.monotonic()
                 _log.warning("copying the chain: %d of %d blocks", len(self), head + 1)
         return True
