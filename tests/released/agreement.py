@@ -6,11 +6,24 @@ from unittest.mock import ANY
 import pytest
 from support.harness.node_processes import called
 
+WORDS = frozenset({"detail", "notes", "sections", "remedy", "leaves", "how_often", "readers", "limits"})
+"""Sentences may be worded anew, and some depend on the day."""
+
 
 def run(*arguments):
     ended = called(*map(str, arguments), "--json")
     assert ended.code == 0, ended.err
     return ended.document
+
+
+def without_words(said, stored, folder, without=()):
+    """Return an answer without its sentences and the keys `without`, as if it had been given in `folder`."""
+    if isinstance(said, dict):
+        kept = (key for key in said if key not in {*WORDS, *without})
+        return {key: without_words(said[key], stored, folder, without) for key in kept}
+    if isinstance(said, list):
+        return [without_words(part, stored, folder, without) for part in said]
+    return said.replace(str(stored.made_in), str(folder)) if isinstance(said, str) else said
 
 
 def require_same(found, said, tolerance=1e-9, where=""):

@@ -76,14 +76,18 @@ def play_studies(program, clinics):
     clinics.stop()
 
 
+def found_consortium(program, clinics, port):
+    program("init", "--consortium", "--members", len(NAMES), "--file", clinics.decisions)
+    clinics.decisions.write_text(Plan().edited(clinics.decisions.read_text(), port))
+    clinics.admit(program, lambda _: ())
+    clinics.await_started()
+
+
 def store_consortium(program, stored, scratch, play=play_studies):
     """`play` runs the studies, and may return further answers to keep."""
     folder, port = stored.made_in, founder_port()
     with running(folder) as clinics:
-        program("init", "--consortium", "--members", len(NAMES), "--file", clinics.decisions)
-        clinics.decisions.write_text(Plan().edited(clinics.decisions.read_text(), port))
-        clinics.admit(program, lambda _: ())
-        clinics.await_started()
+        found_consortium(program, clinics, port)
         further_answers = play(program, clinics) or {}
     for study in STARTED:
         program("audit", "export", "--study", study, "--dir", folder / FOUNDER, "-o", folder / f"{study}.zip")

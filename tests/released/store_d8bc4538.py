@@ -19,6 +19,7 @@ from released.store_f92c6ee_clinics import STATEMENT
 from released.stored_clinics import CONSORTIUM, MIDWAY_ROUNDS, answers
 from released.stored_consortium import FINISHED, RUNNING, WAITING, hear
 from released.stored_site import (
+    CODEBOOK_PATH,
     DRAFT,
     KEY_OPTIONS,
     MAPPING,
@@ -63,10 +64,11 @@ def store_risk(program, stored, scratch):
     write_answers(stored, answers(stored) | {"export": json.loads(export.read_text())})
 
 
-def play_studies(program, clinics):
+def play_studies(program, clinics, codebook=()):
     """Play the three studies of every stored consortium; return the keys of SITE, and what it served.
 
     Its custodian approves the first with a mapping, and the running one with the remembered mapping.
+    Before that, the custodian confirms any entries of a `codebook`.
     """
     folder, port = clinics.folder, reserved_port()
     write_trial(folder)
@@ -97,6 +99,10 @@ def play_studies(program, clinics):
         custodian.post(f"/v1/studies/{study}/approval", json=approval).raise_for_status()
 
     with page_client(port, keys["custodian"]) as custodian:
+        resources = RESOURCES
+        if codebook:
+            custodian.post(CODEBOOK_PATH, json={"entries": codebook}).raise_for_status()
+            resources += (CODEBOOK_PATH,)
         propose(FINISHED, FOUNDER, ["east", "west"], *analyses(FINISHED, "table1", "survival"))
         approve_as_custodian(FINISHED, mapping=MAPPING, ethics="EC 1")
         risk = "--task", "risk", "--target", "dead", "--predictors", "age,arm"
@@ -108,7 +114,7 @@ def play_studies(program, clinics):
         custodian.post("/v1/drafts", json=DRAFT, headers=bearer(keys["researcher"])).raise_for_status()
         propose(RUNNING, "east", [FOUNDER, "west"], *analyses(RUNNING, "hazards"))
         approve_as_custodian(RUNNING)
-        served = {path: custodian.get(path).raise_for_status().json() for path in RESOURCES}
+        served = {path: custodian.get(path).raise_for_status().json() for path in resources}
     hear(clinics, "west", "certified", RUNNING, round=3)
     clinics.stop()
     return {"keys": keys, "served": served}

@@ -52,7 +52,8 @@ class Stored:
 
     @property
     def plan(self):
-        return (PLANS | PLANS_OF_2E47C226 | PLANS_OF_13704274 | PLANS_OF_D8BC4538).get(self.name, Plan())
+        plans = PLANS | PLANS_OF_2E47C226 | PLANS_OF_13704274 | PLANS_OF_D8BC4538
+        return plans.get(self.name, Plan())
 
     @property
     def made_in(self):
@@ -78,7 +79,8 @@ CONSORTIUM = Stored("2e47c226", "consortium")
 TASKS_OF_13704274 = {f"13704274-{name}": Stored("13704274", name) for name in PLANS_OF_13704274}
 TASKS_OF_D8BC4538 = {f"d8bc4538-{name}": Stored("d8bc4538", name) for name in PLANS_OF_D8BC4538}
 WITH_SITE = Stored("d8bc4538", "consortium")
-CONSORTIA = (CONSORTIUM, Stored("13704274", "consortium"), WITH_SITE)
+WITH_CODEBOOK = Stored("177d5a9e", "consortium")
+CONSORTIA = (CONSORTIUM, Stored("13704274", "consortium"), WITH_SITE, WITH_CODEBOOK)
 ARCHIVE, ANSWERS = FIRST.archive, FIRST.answers
 
 

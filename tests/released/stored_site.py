@@ -23,6 +23,28 @@ MAPPING = [
     {"table": "statistics", "name": "age", "column": "HALF_YEARS", "factor": 0.5, "missing": [-9]},
     {"table": "statistics", "name": "arm", "column": "GROUP", "codes": {"1": "control", "2": "treated"}},
 ]
+CODEBOOK_PATH = "/v1/datasets/coded/codebook"
+CODEBOOK_ENTRIES = [
+    {"column": "patient_id", "name": "patient_id", "kind": "id"},
+    {"column": "days", "name": "days", "kind": "number", "unit": "days", "listed": True},
+    {
+        "column": "dead",
+        "name": "dead",
+        "kind": "category",
+        "codes": {"no": "no", "yes": "yes"},
+        "listed": True,
+    },
+    {"column": "HALF_YEARS", "name": "half_years", "kind": "number", "missing": ["-9"]},
+    {
+        "column": "GROUP",
+        "name": "arm",
+        "kind": "category",
+        "label": "Trial arm",
+        "codes": {"1": "control", "2": "treated"},
+        "listed": True,
+    },
+]
+"""From 177d5a9e on, the custodian has confirmed these for the coded export."""
 DRAFT = {
     "name": "odds",
     "purpose": "To store a draft.",

@@ -19,7 +19,6 @@ from released.stored_clinics import (
     TASKS,
     TASKS_OF_13704274,
     TASKS_OF_D8BC4538,
-    WITH_SITE,
     answers,
     relocate,
     spendings,
@@ -32,6 +31,7 @@ from support.network.flower_apps import calls, flower_python
 
 import ledgerfed as lf
 from ledgerfed.audit.trust import TrustInputs
+from ledgerfed.protocol.versions import RULES
 from ledgerfed.store.directory_version import MARKER
 from ledgerfed.version import VERSION
 
@@ -153,9 +153,15 @@ def test_every_task_of_a_release_goes_on_beside_nodes_of_that_release(tmp_path, 
         require_nothing_spent_twice(folder / name, answers(stored)[name]["spent"])
 
 
-@pytest.mark.parametrize("name", [pytest.param("curves", marks=pytest.mark.ci), "clusters"])
-def test_statistics_that_were_stopped_midway_end_as_their_release_ended_them(tmp_path, name):
-    stored = TASKS_OF_D8BC4538[f"d8bc4538-statistics-{name}"]
+@pytest.mark.parametrize(
+    "stored",
+    [
+        pytest.param(TASKS_OF_D8BC4538["d8bc4538-statistics-curves"], marks=pytest.mark.ci),
+        TASKS_OF_D8BC4538["d8bc4538-statistics-clusters"],
+    ],
+    ids=str,
+)
+def test_statistics_that_were_stopped_midway_end_as_their_release_ended_them(tmp_path, stored):
     folder, program = tmp_path / "clinics", released(stored.release, tmp_path / "program")
     unpack(folder, stored, midway=True)
     assert run("results", "--dir", folder / "south")["state"] != "finished"
@@ -170,23 +176,29 @@ def test_statistics_that_were_stopped_midway_end_as_their_release_ended_them(tmp
     assert refusal(folder / "bundle.zip", TrustInputs()) is None
 
 
-def require_upgrades_named(folder, behind, their_version):
+VERSION_AND_RULES = {
+    "2e47c226": ("0.1.0", 7),
+    "13704274": ("0.1.0", 8),
+    "d8bc4538": ("0.2.0", 9),
+    "177d5a9e": ("0.3.0", 10),
+}
+
+
+def require_upgrades_named(folder, behind, release):
+    their_version, their_rules = VERSION_AND_RULES[release]
     east = "--dir", folder / "east"
     versions = {name: their_version if name in behind else VERSION for name in NAMES}
     assert TODAY("status", *east)["versions"] == versions
     proposed = TODAY("study", "propose", "again", "--from", FINISHED, "--purpose", "Once more", *east)
-    if their_version != VERSION:  # members tell each other apart only by their versions
+    if their_rules == RULES.version:
+        assert "must upgrade" not in proposed["detail"]
+    elif their_version != VERSION:  # members tell each other apart only by their versions
         assert proposed["detail"].startswith(f"{', '.join(behind)} must upgrade to ledgerfed ")
 
 
+@pytest.mark.parametrize("host", ["today", "released"])
 @pytest.mark.parametrize(
-    ("stored", "host"),
-    [
-        *((stored, "today") for stored in CONSORTIA[:-2]),
-        *(pytest.param(stored, "today", marks=pytest.mark.ci) for stored in CONSORTIA[-2:]),
-        *((stored, "released") for stored in CONSORTIA),
-    ],
-    ids=str,
+    "stored", [*CONSORTIA[:-1], pytest.param(CONSORTIA[-1], marks=pytest.mark.ci)], ids=str
 )
 def test_a_stored_consortium_ends_and_starts_its_studies_beside_nodes_of_its_release(tmp_path, stored, host):
     folder, program = tmp_path / "clinics", released(stored.release, tmp_path / "program")
@@ -202,8 +214,7 @@ def test_a_stored_consortium_ends_and_starts_its_studies_beside_nodes_of_its_rel
             version("study", "approve", WAITING, table, "--yes", "--dir", folder / name)
         for name in NAMES:
             hear(clinics, name, "certified", WAITING, round=2)
-        their_version = "0.2.0" if stored == WITH_SITE else "0.1.0"
-        require_upgrades_named(folder, [NAMES[host == "today"], "west"], their_version)
+        require_upgrades_named(folder, [NAMES[host == "today"], "west"], stored.release)
         for study in (FINISHED, RUNNING):
             first_two[0]("study", "close", study, "-o", tmp_path / f"{study}.zip", "--dir", folder / FOUNDER)
     for study in (FINISHED, RUNNING):

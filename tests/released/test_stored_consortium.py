@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 
 import pytest
-from released.agreement import require_same, require_same_audit, run
+from released.agreement import require_same, require_same_audit, run, without_words
 from released.plans import FOUNDER, NAMES
 from released.stored_clinics import (
     BACKED_UP,
@@ -26,11 +26,10 @@ from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 
 pytestmark = pytest.mark.integration
 
-WORDS = frozenset({"detail", "notes", "sections", "remedy", "leaves", "how_often", "readers", "limits"})
-"""Sentences may be worded anew, and some depend on the day."""
 
-
-@pytest.fixture(params=CONSORTIA, ids=str)
+@pytest.fixture(
+    params=[CONSORTIUM, pytest.param(CONSORTIA[1], marks=pytest.mark.slow), *CONSORTIA[2:]], ids=str
+)
 def stored(request):
     return request.param
 
@@ -40,20 +39,11 @@ def port(tmp_path, stored):
     return unpack(tmp_path, stored)
 
 
-def facts(said, folder, without):
-    """Return an answer without its sentences, as if the files had been made in `folder`."""
-    if isinstance(said, dict):
-        return {
-            key: facts(one, folder, without) for key, one in said.items() if key not in {*WORDS, *without}
-        }
-    if isinstance(said, list):
-        return [facts(one, folder, without) for one in said]
-    return said.replace(str(CONSORTIUM.made_in), str(folder)) if isinstance(said, str) else said
-
-
 def require_member(folder, stored, name, without=()):
     for what, words in questions(folder / name).items():
-        require_same(run(*words), facts(answers(stored)[name][what], folder, without), where=what)
+        require_same(
+            run(*words), without_words(answers(stored)[name][what], stored, folder, without), where=what
+        )
 
 
 def test_a_member_has_its_studies_their_results_its_terms_and_its_policy(tmp_path, stored, port):

@@ -1,4 +1,4 @@
-"""A site of d8bc4538 keeps its data sets, people's keys, draft, remembered mapping and record."""
+"""A release's site keeps its data sets, people's keys, draft, remembered mapping, codebook and record."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from ledgerfed_api import Settings, create_app
 from released.agreement import require_same, run
 from released.clinics import TODAY, running
 from released.plans import FOUNDER
-from released.stored_clinics import PASSPHRASE, WITH_SITE, answers, relocate, unpack
+from released.stored_clinics import PASSPHRASE, WITH_CODEBOOK, WITH_SITE, answers, relocate, unpack
 from released.stored_consortium import WAITING, hear
-from released.stored_site import DRAFT, SITE, bearer, page_client
+from released.stored_site import CODEBOOK_PATH, DRAFT, SITE, bearer, page_client
 from support.harness.ports import reserved_port
 
 from ledgerfed.store.site_record import check_record
@@ -24,28 +24,45 @@ KEYS = answers(WITH_SITE)["keys"]
 DRAFT_PATH = f"/v1/drafts/{DRAFT['name']}"
 
 
+@pytest.fixture(
+    scope="module", params=[WITH_SITE, pytest.param(WITH_CODEBOOK, marks=pytest.mark.ci)], ids=str
+)
+def stored(request):
+    return request.param
+
+
 @pytest.fixture(scope="module", params=["directory", pytest.param("backup", marks=pytest.mark.ci)])
-def custodian(request, tmp_path_factory):
+def custodian(request, stored, tmp_path_factory):
     folder = tmp_path_factory.mktemp("site")
-    port = unpack(folder, WITH_SITE)
+    port = unpack(folder, stored)
     if request.param == "backup":
         shutil.rmtree(folder / SITE)
         (folder / "passphrase").write_text(PASSPHRASE)
         lock = "--passphrase-file", folder / "passphrase"
         run("restore", folder / f"{SITE}.backup", "--dir", folder / SITE, *lock)
-        relocate(folder, port, WITH_SITE)
+        relocate(folder, port, stored)
     app = create_app(Settings(workspace=folder / SITE))
-    with TestClient(app, "http://127.0.0.1", headers=bearer(KEYS["custodian"])) as client:
+    with TestClient(app, "http://127.0.0.1", headers=bearer(answers(stored)["keys"]["custodian"])) as client:
         yield client
 
 
-def served_by_release(path):
-    return answers(WITH_SITE)["served"][path]
+def served_by_release(stored, path):
+    return answers(stored)["served"][path]
 
 
-def test_the_data_sets_have_their_columns(custodian):
+def test_the_data_sets_have_their_columns(custodian, stored):
     for path in ("/v1/datasets", "/v1/datasets/coded"):
-        require_same(custodian.get(path).json(), served_by_release(path))
+        require_same(custodian.get(path).json(), served_by_release(stored, path))
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("stored", [WITH_CODEBOOK], ids=str, indirect=True)
+def test_the_codebook_stays_confirmed_and_shows_researchers_only_its_listed_columns(custodian, stored):
+    said = served_by_release(stored, CODEBOOK_PATH)
+    assert said["confirmed_by"]
+    require_same(custodian.get(CODEBOOK_PATH).json(), said)
+    shown = custodian.get("/v1/datasets/coded", headers=bearer(answers(stored)["keys"]["researcher"]))
+    assert {entry["name"] for entry in shown.json()["codebook"]} == {"days", "dead", "arm"}
 
 
 @pytest.mark.parametrize(
@@ -57,17 +74,18 @@ def test_the_data_sets_have_their_columns(custodian):
         ("custodian", [200, 200, 200]),
     ],
 )
-def test_a_key_keeps_its_role(custodian, holder, statuses):
-    paths = ("/v1/studies", "/v1/drafts", "/v1/record")
-    assert [custodian.get(path, headers=bearer(KEYS[holder])).status_code for path in paths] == statuses
+def test_a_key_keeps_its_role(custodian, stored, holder, statuses):
+    paths, key = ("/v1/studies", "/v1/drafts", "/v1/record"), answers(stored)["keys"][holder]
+    assert [custodian.get(path, headers=bearer(key)).status_code for path in paths] == statuses
 
 
-def test_the_draft_still_waits(custodian):
-    (draft,) = served_by_release("/v1/drafts")["items"]
+def test_the_draft_still_waits(custodian, stored):
+    (draft,) = served_by_release(stored, "/v1/drafts")["items"]
     del draft["digest"]  # it is not stored, and a client reads it just before it signs
     require_same(custodian.get("/v1/drafts").json()["items"], [draft])
 
 
+@pytest.mark.parametrize("stored", [WITH_SITE], ids=str, indirect=True)  # it has no codebook
 def test_the_data_set_fits_the_draft_only_by_its_remembered_mapping(custodian):
     remembered = custodian.post(f"{DRAFT_PATH}/check", json={}).json()
     unmapped = custodian.post(f"{DRAFT_PATH}/check", json={"mapping": []}).json()
@@ -93,15 +111,15 @@ def test_the_remembered_mapping_is_suggested_as_the_codebook_and_fits_once_confi
     assert (after["fits"], after["columns"]) == (True, before["columns"])
 
 
-def test_the_record_has_its_entries(custodian):
-    stored = served_by_release("/v1/record")["items"]
-    assert {"approve", "download"} <= {entry["action"] for entry in stored}
-    oldest = custodian.get("/v1/record").json()["items"][-len(stored) :]
-    require_same(oldest, stored)
+def test_the_record_has_its_entries(custodian, stored):
+    entries = served_by_release(stored, "/v1/record")["items"]
+    assert {"approve", "download"} <= {entry["action"] for entry in entries}
+    oldest = custodian.get("/v1/record").json()["items"][-len(entries) :]
+    require_same(oldest, entries)
 
 
-def test_a_new_entry_is_appended_to_the_record(tmp_path):
-    unpack(tmp_path, WITH_SITE)
+def test_a_new_entry_is_appended_to_the_record(tmp_path, stored):
+    unpack(tmp_path, stored)
     record = tmp_path / SITE / "record.jsonl"
     before = record.read_text().splitlines()
     run("study", "close", WAITING, "--dir", tmp_path / SITE)
