@@ -10,10 +10,10 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+import logging
 import threading
-from collections import defaultdict
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Final, Protocol
 
@@ -30,6 +30,7 @@ ANSWERERS: Final = 16
 _STUDY: Final = "study 0x"
 Receivers = int | tuple[int, ...]
 """One member, EVERYONE, or some."""
+_log = logging.getLogger(__name__)
 
 
 def study_lane(contract: bytes) -> str:
@@ -61,23 +62,51 @@ class LaneEnd(Protocol):
 
 
 class Answerers:
-    """Answers the requests of one lane; a thread starts only when a request needs it."""
+    """Answers the requests of one lane; a thread lives only while requests wait."""
 
     def __init__(self, name: str, at_once: int = MAX_AT_ONCE, threads: int = ANSWERERS) -> None:
-        self._at_once = at_once
-        self._places: dict[int, threading.Semaphore] = {}
-        self._pool = ThreadPoolExecutor(threads, name)
+        self._name, self._at_once, self._most_threads = name, at_once, threads
+        self._lock = threading.Lock()
+        self._taken_places: Counter[int] = Counter()  # by sender
+        self._waiting: deque[tuple[int, Callable[[], None]]] = deque()
+        self._threads: set[threading.Thread] = set()
+        self._is_closed = False
 
     def submit(self, sender: int, answer: Callable[[], None]) -> None:
         """Let a thread call `answer`, unless all places of this sender are taken, or the lane is closed."""
-        places = self._places.setdefault(sender, threading.Semaphore(self._at_once))
-        if places.acquire(blocking=False):
-            with suppress(RuntimeError):  # closed meanwhile
-                self._pool.submit(answer).add_done_callback(lambda _: places.release())
+        with self._lock:
+            if self._is_closed or self._taken_places[sender] >= self._at_once:
+                return
+            self._taken_places[sender] += 1
+            self._waiting.append((sender, answer))
+            if len(self._threads) < self._most_threads:
+                thread = threading.Thread(target=self._answer_waiting, name=self._name, daemon=False)
+                with suppress(RuntimeError):  # Python is ending
+                    thread.start()
+                    self._threads.add(thread)
 
     def close(self) -> None:
         """Wait for the answers that have begun, and drop the other requests."""
-        self._pool.shutdown(cancel_futures=True)
+        with self._lock:
+            self._is_closed = True
+            self._waiting.clear()
+            threads = tuple(self._threads)
+        for thread in threads:
+            thread.join()
+
+    def _answer_waiting(self) -> None:
+        while True:
+            with self._lock:
+                if not self._waiting:
+                    self._threads.remove(threading.current_thread())
+                    return
+                sender, answer = self._waiting.popleft()
+            try:
+                answer()
+            except BaseException:  # noqa: BLE001 - `Stopped` too: the other requests go on
+                _log.debug("%s: an answer failed", self._name, exc_info=True)
+            with self._lock:
+                self._taken_places[sender] -= 1
 
 
 class SendQueue:
