@@ -141,6 +141,7 @@ class KeptShards:
         if self._rounds_to_search is None:
             self._rounds_to_search = deque(self._chain.view.certified)
             self._lacking_rounds = []
+            self._fetcher.lacks_old_updates = True  # until the search has ended, the study must not rest
         elif self._lacking_rounds and not self._rounds_to_search and self._clock() >= self._next_search_at:
             self._rounds_to_search = deque(self._lacking_rounds)
             self._lacking_rounds = []

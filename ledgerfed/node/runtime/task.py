@@ -97,6 +97,8 @@ class Task(TaskSettings):
 
     TRAINS_EVERY_ROUND: ClassVar[bool] = False
     """Whether rounds follow each other without new data, so that `status` counts on members who train."""
+    RESTS_WHEN_FINISHED: ClassVar[bool] = False
+    """Whether a finished study needs nothing of the member's files until a vote resumes it."""
     GATHERS_BATCHES: ClassVar[bool] = False
     """Whether members may take long to gather a further secure sum's batch, and `status` counts on them."""
 

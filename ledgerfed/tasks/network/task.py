@@ -46,6 +46,7 @@ class NetworkTraining(VectorTask):
     """Members bring clients of their own, which run in worker processes and read their own data."""
 
     settings = NetworkDecisions
+    RESTS_WHEN_FINISHED = True
 
     def read(self, file: FounderFile) -> Chosen:
         client = read_own_client(file)

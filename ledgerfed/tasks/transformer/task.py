@@ -73,6 +73,7 @@ class TransformerTraining(NetworkTraining):
     """Members bring the files of forecasts or of risks, and train the built-in client on them."""
 
     INIT_OPTIONS = ("plan", "inputs", "family", "horizon", "every", "unit", "publish_units")
+    RESTS_WHEN_FINISHED = False  # new rows still get forecasts
 
     def read(self, file: FounderFile) -> Chosen:
         return read_file(file)

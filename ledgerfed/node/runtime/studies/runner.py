@@ -4,6 +4,7 @@ Rules:
 - a study runs if it has started with this member, and the node has taken it up. A leaver's runs until the
   member is removed, without its data;
 - a study has its lane until it is erased, and a thread only while it has work;
+- studies that are over get their checks one after another, so that their number does not slow a start;
 - a study never has two threads, also when the node connects anew;
 - the chain's host learns that some study counts blocks, also if it is not among that study's members.
 
@@ -37,6 +38,8 @@ from ledgerfed.transport.zenoh_transport import ZenohTransport
 
 AWAKE_SECONDS: Final = 5.0
 """Between two requests to the chain's host to stay awake."""
+CHECK_SECONDS: Final = 5.0
+"""Between the checks of two studies that are over, and before the first."""
 STOP_SECONDS: Final = 3.0
 """A node that is stopped waits so long for a study's thread, which may be in the middle of a fit."""
 RECONNECT_SECONDS: Final = 40.0
@@ -50,7 +53,7 @@ class StudyRunner:
         self._book, self._chain, self._note = StudyBook(home), chain, note
         self._nodes: dict[str, StudyNode] = {}
         self._listed: tuple[object, tuple[bytes, ...]] = None, ()
-        self._awake_at = -inf
+        self._awake_at = self._checked_at = -inf
         self._woken = threading.Event()
 
     @contextmanager
@@ -74,7 +77,7 @@ class StudyRunner:
             ask_for_blocks=partial(self._chain.keep_awake, links),
             wake_runner=self._woken.set,
         )
-        over = threading.Event()
+        over, self._checked_at = threading.Event(), time.monotonic()
         tending = threading.Thread(target=self._tend, args=(shared, over), name="studies", daemon=True)
         tending.start()
         try:
@@ -108,6 +111,10 @@ class StudyRunner:
         for name, record in records.items():
             if name not in self._nodes and is_due(record, own):
                 self._nodes[name] = StudyNode(record.folder, shared)
+        unchecked = [node for node in self._nodes.values() if node.needs_check]
+        if unchecked and time.monotonic() - self._checked_at >= CHECK_SECONDS:
+            self._checked_at = time.monotonic()
+            unchecked[-1].check()  # the newest study is the likeliest to have work left
         is_counted = any(node.counts_blocks for node in self._nodes.values())
         if is_counted and time.monotonic() - self._awake_at >= AWAKE_SECONDS:
             self._awake_at = time.monotonic()

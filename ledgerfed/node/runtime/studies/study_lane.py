@@ -17,7 +17,7 @@ from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import FOUNDED, own_index, peers_of, read_federation_file
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.node.rounds.chain_view import ChainView
-from ledgerfed.node.rounds.messages import BALLOT
+from ledgerfed.node.rounds.messages import BALLOT, EVIDENCE
 from ledgerfed.node.runtime.control import Control
 from ledgerfed.node.runtime.storage.blob_repair import BlobRepair
 from ledgerfed.node.runtime.studies import evidence_holders
@@ -29,6 +29,8 @@ from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.replay import FederationState
 from ledgerfed.transport.study_keys import StudyKeys
 from ledgerfed.transport.study_transport import StudyTransport
+
+_CALLS = (BALLOT, EVIDENCE)
 
 
 class StudyLane:
@@ -55,7 +57,7 @@ class StudyLane:
             peers=file.members,
             entitled={*record.founders} & {*file.addresses},
         )
-        self._ballots: dict[int, bytes] = {}
+        self._calls: dict[tuple[str, int], bytes] = {}  # the hash of the last one, by topic and sender
         self._inquiry: threading.Thread | None = None
         self.repair = BlobRepair(record.folder, self.transport, self.index, control.tell)
         serve_evidence(record.folder, self.transport, self.index, self.contract)
@@ -76,19 +78,21 @@ class StudyLane:
         return fetch_evidence(self._folder, chain, self.transport, lambda: self._control.pause(0))
 
     @contextmanager
-    def hearing_ballots(self, wake: Callable[[], None]) -> Iterator[None]:
-        """Call `wake` when a member votes while the study rests: only an agent counts votes."""
+    def hearing_calls(self, wake: Callable[[], None]) -> Iterator[None]:
+        """Call `wake` when a member votes or begins a round while the study rests: both need an agent."""
         with self.transport.scoped():
-            self.transport.subscribe(BALLOT, self.index)
-            self.transport.wake_on(BALLOT, self.index, wake)
+            for topic in _CALLS:
+                self.transport.subscribe(topic, self.index)
+                self.transport.wake_on(topic, self.index, wake)
             yield
 
-    def has_new_ballot(self) -> bool:
-        """Return whether a ballot has come that repeats none since the lane was opened."""
-        before = dict(self._ballots)
-        for message in self.transport.receive(BALLOT, self.index):
-            self._ballots[message.sender] = keccak(message.data)
-        return self._ballots != before
+    def has_new_call(self) -> bool:
+        """Return whether a ballot or evidence has come that repeats none since the lane was opened."""
+        before = dict(self._calls)
+        for topic in _CALLS:
+            for message in self.transport.receive(topic, self.index):
+                self._calls[topic, message.sender] = keccak(message.data)
+        return self._calls != before
 
     def answer_command(self) -> None:
         """Begin to ask the members who has the evidence, if a command waits for that."""

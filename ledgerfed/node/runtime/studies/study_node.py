@@ -7,7 +7,10 @@ Rules:
   from that moment;
 - whatever fails is told, noted, and tried again after a pause;
 - a study that is closed keeps its agent for a few seconds, and then completes its bundle (`closed_study`);
-- a plan that is complete here keeps its agent for a minute, and then rests. A member's new vote resumes it;
+- a plan that is complete here, or a network's finished training, keeps its agent for a minute, and then
+  rests: it holds no thread, file or worker. A member's new vote or round resumes it;
+- a study that was over when the node stopped begins at rest. It needs a `check` then, and after each change
+  of its documents or of the members: a short run of its thread, which finds what is still to do;
 - with or without a thread, its evidence is served until it is erased (`study_lane`).
 
 Internal: it may change in any release.
@@ -49,7 +52,7 @@ from ledgerfed.node.runtime.chain.block_counting import BlockCounting
 from ledgerfed.node.runtime.chain.waiving import WaiverSeat, Waiving
 from ledgerfed.node.runtime.control import Stopped
 from ledgerfed.node.runtime.health.attendance import roster_summary
-from ledgerfed.node.runtime.health.standing import LedgerSummary
+from ledgerfed.node.runtime.health.standing import LedgerSummary, read_sight
 from ledgerfed.node.runtime.health.state_reporter import StateReporter
 from ledgerfed.node.runtime.members.roster import Roster, present_members
 from ledgerfed.node.runtime.node_setup import NodeSetup, Run
@@ -59,11 +62,14 @@ from ledgerfed.node.runtime.running import DutyStep, Running
 from ledgerfed.node.runtime.storage.directory import JOINED, remembered
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.node.runtime.studies.closed_study import ClosedStudy
+from ledgerfed.node.runtime.studies.final_bundle import read_final_note
 from ledgerfed.node.runtime.studies.lacking import is_roster_bound
 from ledgerfed.node.runtime.studies.reporting import StudyReporter
 from ledgerfed.node.runtime.studies.shrinking import Shrinking
 from ledgerfed.node.runtime.studies.study_lane import StudyLane
+from ledgerfed.node.runtime.studies.study_note import StudyNote
 from ledgerfed.node.runtime.studies.turns import Turns
+from ledgerfed.node.runtime.task import task_for
 from ledgerfed.store import open_store
 from ledgerfed.store.study_folders import study_held
 from ledgerfed.transport.crowd import crowd_factor
@@ -74,6 +80,8 @@ CLOSING_SECONDS: Final = 5.0
 RECORDING_SECONDS: Final = 30.0
 """An agent that only records the results of a closed study gives up after so long without one."""
 ANSWERING_SECONDS: Final = 60.0
+CHECKING_SECONDS: Final = 2.0
+"""The agent of a check rests again after so long, unless it has found work."""
 LOOK_SECONDS: Final = 1.0
 """Between two looks at what holds the first sum up."""
 _HAS_LEFT: Final = "this member has left the study"
@@ -99,6 +107,7 @@ class StudyNode:
     """The study in `folder`, until `stop`; it has a `thread` while it has work.
 
     `counts_blocks`: the study needs the chain awake. `is_over`: it has stopped, and holds nothing any more.
+    `needs_check`: it waits for the runner to call `check`.
     """
 
     def __init__(self, folder: Path, shared: Shared) -> None:
@@ -112,13 +121,22 @@ class StudyNode:
         self._waiver_seat: WaiverSeat | None = None
         self._departures: tuple[object, Departures] = None, Departures()
         self._seen: object = None
-        self._votes: object = None
-        self._is_waiting = self._has_closed = self.counts_blocks = self.is_over = False
-        self._start()
+        self._rested_with: object = None
+        self._votes = file_stamp(folder / ballot_box.OWN)
+        self._is_waiting = self._has_closed = self._has_ended = self.counts_blocks = self.is_over = False
+        self.thread = threading.Thread()
+        self.needs_check = self._begins_at_rest()
+        if not self.needs_check:
+            self._start()
+
+    def check(self) -> None:
+        """Run the thread of a study that rests or is closed, for as long as it finds work."""
+        self._start(CHECKING_SECONDS)
 
     def stop(self) -> None:
         """Let the thread end soon; if it has ended, close the lane."""
         self._control.stop.set()
+        self.needs_check = False
         self._wake()
         if not self.thread.is_alive() and not self.is_over:
             self.is_over = True
@@ -145,17 +163,42 @@ class StudyNode:
             if is_closed or seen != self._seen:
                 self._seen = seen
                 self._wake()
-        elif (is_closed and not self._has_closed) or self._has_vote_at_rest(votes):
-            self._end_rest()
+        elif (is_closed and not self._has_closed) or self._is_called_at_rest(votes):
             self._start()
+        elif self._rest is not None and (record, self._shared.members()) != self._rested_with:
+            self.needs_check = True
 
-    def _has_vote_at_rest(self, own_votes: object) -> bool:
+    def _is_called_at_rest(self, own_votes: object) -> bool:
         if self._rest is None or self._lane is None:
             return False
-        return self._lane.has_new_ballot() or own_votes != self._votes
+        return self._lane.has_new_call() or own_votes != self._votes
 
-    def _start(self) -> None:
-        self._may_rest = self._has_ended = False
+    def _begins_at_rest(self) -> bool:
+        """If the study was over when the node stopped, serve it without a thread, and return True."""
+        try:
+            is_closed = self._record().stage is Stage.CLOSED
+            if not _was_over(self._folder, is_closed=is_closed):
+                return False
+            self._open_lane()
+        except (OSError, LedgerFedError):  # its thread meets the error again, and tells it
+            return False
+        self._has_closed = is_closed
+        if not is_closed:
+            noting = ExitStack()
+            self._begin_rest(noting.enter_context(self._new_note(rests=True)), noting)
+        return True
+
+    def _begin_rest(self, note: StudyNote, noting: ExitStack) -> None:
+        """Keep the `note` that `noting` ends, and listen for what needs an agent."""
+        note.rests = True
+        noting.enter_context(self._open_lane().hearing_calls(self._shared.wake_runner))
+        self._rest = noting
+
+    def _start(self, linger: float = ANSWERING_SECONDS) -> None:
+        """Start the thread; an agent that has no work rests after `linger` seconds."""
+        self._end_rest()
+        self._linger = linger
+        self._may_rest = self._has_ended = self.needs_check = False
         self.thread = threading.Thread(target=self._run, name=f"study {self._folder.name}", daemon=True)
         self.thread.start()
 
@@ -179,7 +222,7 @@ class StudyNode:
             self._shared.wake_runner()
 
     def _work(self) -> None:
-        """Play the rounds under the study's lock, which a study that rests keeps; complete a closed one."""
+        """Play the rounds under the study's lock, or complete a closed study."""
         with ExitStack() as lock:
             with self._starting_anew_on_failure():
                 if self._record().stage is Stage.CLOSED:  # a command with the lock may need the lane
@@ -191,12 +234,11 @@ class StudyNode:
                 return
             if record.stage is Stage.STARTED:
                 with ExitStack() as noting:
-                    self._try_until_over(noting.enter_context(self._new_note()))
+                    note = noting.enter_context(self._new_note())
+                    self._try_until_over(note)
                     self._control.pause(0)
                     if self._may_rest:
-                        self._rest = lock.pop_all()
-                        self._rest.push(noting.pop_all())
-                        self._rest.enter_context(self._open_lane().hearing_ballots(self._shared.wake_runner))
+                        self._begin_rest(note, noting.pop_all())
                         return
             with self._starting_anew_on_failure():
                 if self._record().stage is not Stage.CLOSED:
@@ -229,9 +271,11 @@ class StudyNode:
             self._lane = StudyLane(self._record(), self._shared.keys, self._shared.rpc, self._control)
         return self._lane
 
-    def _new_note(self) -> StateReporter:
+    def _new_note(self, *, rests: bool = False) -> StudyNote:
         shared = self._shared
-        return StateReporter(self._folder, shared.consortium.setup, self._control, consortium=shared.note)
+        note = StudyNote(self._folder, shared.consortium.setup, self._control, consortium=shared.note)
+        note.rests = rests
+        return note
 
     def _try_until_over(self, note: StateReporter) -> None:
         failures = Failures(self._control.tell, note)
@@ -354,27 +398,34 @@ class StudyNode:
         agent, node, tell = running.agent, running.agent.node, running.control.tell
         is_stand_in, shrinking = node.consenting.is_withheld, Shrinking(self._folder, self._me, tell)
         node.consenting.is_withheld = lambda: is_stand_in() or self._is_withheld()
+        rests_when_finished = task_for(node.chain.config).RESTS_WHEN_FINISHED
         closed_at: float | None = None
-        needed_at = looked_at = time.monotonic()
+        rest_at: float | None = None
+        looked_at = time.monotonic()
         overdue: tuple[Removal, ...] = ()
 
         def look() -> None:
-            nonlocal closed_at, needed_at, looked_at, overdue
+            nonlocal closed_at, rest_at, looked_at, overdue
             record, now = self._record(), time.monotonic()
             if record.stage is Stage.CLOSED:
                 closed_at = closed_at or now
                 if now - closed_at >= CLOSING_SECONDS:
                     raise Stopped
                 return
-            roster = roster_summary(node)
-            if roster is not None and roster.is_complete:
+            roster, members = roster_summary(node), self._shared.members()
+            is_complete = roster is not None and roster.is_complete
+            is_finished = is_complete or (rests_when_finished and agent.is_finished())
+            if not is_finished or self._has_work(running):
+                rest_at = now + ANSWERING_SECONDS
+            elif rest_at is None:
+                rest_at = now + self._linger
+            elif now >= rest_at:
+                self._may_rest, self._rested_with = True, (record, members)
+                raise Stopped
+            if is_complete:
                 shrinking.vote(())
-                needed_at = now if self._has_work(running) else needed_at
-                self._may_rest = now - needed_at >= ANSWERING_SECONDS
-                if self._may_rest:
-                    raise Stopped
                 return
-            needed_at, gone = now, self._gone()
+            gone = self._gone()
             standing = LedgerSummary.of(agent.view, roster=roster)
             if standing is None or is_roster_bound(standing):
                 overdue = ()
@@ -390,11 +441,12 @@ class StudyNode:
         yield look
 
     def _has_work(self, running: Running) -> bool:
-        """Return whether a complete plan still lacks documents or results here, or has a vote to carry."""
+        """Return whether a finished study still lacks documents or results here, or has a vote to carry."""
         agent, self._votes = running.agent, file_stamp(self._folder / ballot_box.OWN)
+        lacks_evidence = bool(missing_rounds(agent)) or agent.node.fetcher.lacks_old_updates
         is_recorded = not isinstance(agent.task, StandIn) or self._me in self._record().leavers
         is_recorded = is_recorded and not agent.has_more_to_tell()
-        return bool(missing_rounds(agent) or not is_recorded or BallotBox(self._folder).own())
+        return lacks_evidence or not is_recorded or bool(BallotBox(self._folder).own())
 
     @contextmanager
     def _chain_duty(self, running: Running) -> Iterator[DutyStep]:
@@ -425,6 +477,15 @@ def _recording_duty(running: Running) -> Iterator[DutyStep]:
             raise Stopped
 
     yield look
+
+
+def _was_over(folder: Path, *, is_closed: bool) -> bool:
+    """Return whether a closed study has its whole final bundle, or another's note has no round due."""
+    if is_closed:
+        final = read_final_note(folder)
+        return final is not None and final.lacking is None
+    sight = read_sight(folder)
+    return sight is not None and sight.standing is not None and sight.standing.is_complete
 
 
 def is_due(record: StudyRecord, member: bytes) -> bool:
