@@ -5,6 +5,8 @@ Only what leaves nothing behind is watched. A transaction in a block runs to its
 
 from __future__ import annotations
 
+import threading
+from math import inf
 from time import monotonic, thread_time
 from typing import Any
 
@@ -23,6 +25,7 @@ WATCHED = (
 )
 
 _Computation: Any = PragueComputation
+_thread = threading.local()
 
 
 class _Watched:
@@ -34,12 +37,14 @@ class _Watched:
     def __call__(self, computation: Any) -> None:
         # The CPU clock costs a system call, and cannot run ahead of the wall clock, which costs none.
         if (now := monotonic()) >= computation.next_check:
-            check_deadline(computation.deadline)
-            computation.next_check = now + computation.deadline - thread_time()
+            check_deadline(_thread.deadline)
+            computation.next_check = now + _thread.deadline - thread_time()
         self._inner(computation=computation)
 
 
 _OPCODES = _Computation.opcodes | {code: _Watched(_Computation.opcodes[code]) for code in WATCHED}
+# All calls share one class: a class for each would stay in memory until Python looks for cycles.
+_WatchedComputation = type("WatchedComputation", (_Computation,), {"next_check": -inf, "opcodes": _OPCODES})
 
 
 def check_deadline(deadline: float) -> None:
@@ -53,6 +58,6 @@ def check_deadline(deadline: float) -> None:
 
 
 def stopped_at(deadline: float) -> Any:
-    """A computation class that raises `LimitExceededError` when it runs beyond `deadline`."""
-    members = {"deadline": deadline, "next_check": monotonic(), "opcodes": _OPCODES}
-    return type("WatchedComputation", (_Computation,), members)
+    """Set this thread's `deadline`; return a computation class that raises `LimitExceededError` beyond it."""
+    _thread.deadline = deadline
+    return _WatchedComputation

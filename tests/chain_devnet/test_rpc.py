@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import json
 from collections.abc import Iterator
 from typing import Any
@@ -9,6 +10,7 @@ from typing import Any
 import httpx
 import pytest
 import rlp
+from eth.vm.forks.prague.computation import PragueComputation
 from eth_account import Account as Wallet
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -257,3 +259,14 @@ def test_logs_in_a_block_of_many_transactions_keep_their_places(web3: Any, contr
         {"fromBlock": "latest"}
     )
     assert [web3.eth.get_transaction_receipt(r["transactionHash"]) for r in receipts] == receipts
+
+
+def test_a_call_leaves_no_class_behind(chain: Chain) -> None:
+    call = CALL | {"method": "eth_call", "params": [{"data": "0x6003565b00"}, "latest"]}  # it jumps and stops
+    gc.disable()
+    try:
+        before = len(PragueComputation.__subclasses__())
+        assert ask(chain, call)["result"] == "0x"
+        assert len(PragueComputation.__subclasses__()) == before
+    finally:
+        gc.enable()
