@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import gc
+import os
 import sys
+
+_M_ARENA_MAX = -8  # mallopt(3)
+_MOST_ARENAS = 2
 
 
 def main() -> None:
@@ -14,9 +18,24 @@ def main() -> None:
     # Python looks for garbage after every 700 new objects. While modules load there is none, and looking
     # takes 7 % of the CPU in which a node starts.
     gc.set_threshold(50_000)
+    _limit_arenas()
     from ledgerfed.cli.app import run
 
     raise SystemExit(run())
+
+
+def _limit_arenas() -> None:
+    """Let all threads share a few of glibc's heaps, unless the operator has set their number.
+
+    By default there are up to eight for each core, and each keeps megabytes that its threads have freed.
+    """
+    if sys.platform != "linux" or "MALLOC_ARENA_MAX" in os.environ:
+        return
+    import ctypes
+
+    mallopt = getattr(ctypes.CDLL(None), "mallopt", None)  # musl has none, and no such heaps
+    if mallopt is not None:
+        mallopt(_M_ARENA_MAX, _MOST_ARENAS)
 
 
 def print_version() -> None:
