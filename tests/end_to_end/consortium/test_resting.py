@@ -19,7 +19,7 @@ from ledgerfed.node.runtime.health.state_reporter import StateReporter
 from ledgerfed.node.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.node.runtime.studies import runner, study_node
 from ledgerfed.node.runtime.studies.erasing import erase_study
-from ledgerfed.node.runtime.studies.runner import CHECK_SECONDS, StudyRunner
+from ledgerfed.node.runtime.studies.runner import CHECK_SECONDS, LONGEST_CHECK_SECONDS, StudyRunner
 from ledgerfed.node.runtime.studies.study_node import StudyNode
 from ledgerfed.store.study_folders import study_held
 from ledgerfed.transport.peers_note import FILE as NOTE
@@ -84,6 +84,23 @@ def test_at_a_start_finished_studies_get_no_thread_and_are_then_checked_one_by_o
         north.look()
         assert len(north.started) == count
     assert sorted(north.started[1:]) == [*FINISHED]
+
+
+def test_a_check_that_goes_on_holds_up_the_next_one_for_a_while(north, monkeypatch):
+    north.now += CHECK_SECONDS
+    north.look()
+    monkeypatch.setattr(
+        threading.Thread, "is_alive", lambda thread: thread.name == f"study {north.started[1]}"
+    )
+    for seconds, count in (
+        (CHECK_SECONDS, 2),
+        (CHECK_SECONDS, 2),
+        (LONGEST_CHECK_SECONDS, 2),
+        (CHECK_SECONDS, 3),
+    ):
+        north.now += seconds
+        north.look()
+        assert len(north.started) == count
 
 
 def test_a_resting_study_holds_no_lock_and_its_note_does_not_outlive_an_erasure(north):

@@ -40,6 +40,8 @@ AWAKE_SECONDS: Final = 5.0
 """Between two requests to the chain's host to stay awake."""
 CHECK_SECONDS: Final = 5.0
 """Between the checks of two studies that are over, and before the first."""
+LONGEST_CHECK_SECONDS: Final = 120.0
+"""The next check waits so long for one that goes on, as when it has found work."""
 STOP_SECONDS: Final = 3.0
 """A node that is stopped waits so long for a study's thread, which may be in the middle of a fit."""
 RECONNECT_SECONDS: Final = 40.0
@@ -54,6 +56,7 @@ class StudyRunner:
         self._nodes: dict[str, StudyNode] = {}
         self._listed: tuple[object, tuple[bytes, ...]] = None, ()
         self._awake_at = self._checked_at = -inf
+        self._checked: StudyNode | None = None
         self._woken = threading.Event()
 
     @contextmanager
@@ -111,14 +114,23 @@ class StudyRunner:
         for name, record in records.items():
             if name not in self._nodes and is_due(record, own):
                 self._nodes[name] = StudyNode(record.folder, shared)
-        unchecked = [node for node in self._nodes.values() if node.needs_check]
-        if unchecked and time.monotonic() - self._checked_at >= CHECK_SECONDS:
-            self._checked_at = time.monotonic()
-            unchecked[-1].check()  # the newest study is the likeliest to have work left
+        self._check_next()
         is_counted = any(node.counts_blocks for node in self._nodes.values())
         if is_counted and time.monotonic() - self._awake_at >= AWAKE_SECONDS:
             self._awake_at = time.monotonic()
             self._chain.keep_awake(shared.keys.links)
+
+    def _check_next(self) -> None:
+        """Begin the next check, once the last one has ended and a pause has passed."""
+        now = time.monotonic()
+        if self._checked is not None:
+            if self._checked.thread.is_alive() and now - self._checked_at < LONGEST_CHECK_SECONDS:
+                return
+            self._checked, self._checked_at = None, now
+        unchecked = [node for node in self._nodes.values() if node.needs_check]
+        if unchecked and now - self._checked_at >= CHECK_SECONDS:
+            self._checked, self._checked_at = unchecked[-1], now  # the newest is likeliest to have work left
+            self._checked.check()
 
     def _members(self, links: ZenohTransport) -> frozenset[bytes]:
         """Return the consortium's members. Its file has only confirmed epochs, and may lack a newcomer."""
