@@ -47,7 +47,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: demo check test test-all test-timm test-torch test-installed test-lowest test-newest update lint analyse
 .PHONY: dist gas bench-api bench-chain bench-fit bench-links bench-series screenshots clean
 .PHONY: bench-accuracy bench-network bench-rounds bench-studies bench-traffic bench-crowd test-locks lowest-imports
-.PHONY: test-ci ci-with-torch ci-without-torch test-changed bench-ratios
+.PHONY: test-ci ci-with-torch ci-without-torch test-changed bench-ratios bench-years
 .PHONY: docs bench-flower bench-drift bench-lines bench-reputation system-programs chromium test-faults fault-programs
 
 demo: $(VENV)/installed
@@ -170,6 +170,9 @@ bench-api: $(VENV)/installed-test
 
 bench-drift: $(VENV)/installed-test
 	@$(BIN)/python -m benchmarks.risk.drift $(ARGS)
+
+bench-years: $(VENV)/installed-test
+	@PYTHONPATH=.:tests $(BIN)/python benchmarks/nodes/years.py $(ARGS)
 
 bench-ratios: $(VENV)/installed-test
 	@PYTHONPATH=tests $(BIN)/python benchmarks/nodes/cost_ratios.py

@@ -8,7 +8,7 @@ from contextlib import AbstractContextManager, contextmanager
 from dataclasses import asdict
 from pathlib import Path
 
-from sqlalchemy import ColumnElement, Select, and_, bindparam, select, text, update
+from sqlalchemy import ColumnElement, Select, and_, bindparam, delete, select, text, update
 
 from ledgerfed.errors import ConflictError
 from ledgerfed.protocol.outbox import OutboxEntry, OutboxState
@@ -17,6 +17,10 @@ from ledgerfed.store.lock import locked
 from ledgerfed.store.tables import outbox
 
 _KEY = ("chain_id", "contract", "round_number", "kind", "sender", "attempt")
+KEPT_ROUNDS = 16
+"""So many rounds keep their ended transactions. A certified one outlasts the deepest reorganisation."""
+ROUND_KINDS = ("seal", "seal_leaves", "force", "scores", "certify", "abort")
+"""The calls that the contract refuses after their round, so that no entry must keep them from a repeat."""
 
 
 def _has(*names: str) -> ColumnElement[bool]:
@@ -33,6 +37,12 @@ _IN_FLIGHT = (
     select(outbox)
     .where(_has("chain_id", "sender"), outbox.c.state.in_((OutboxState.SIGNED, OutboxState.SENT)))
     .order_by(outbox.c.nonce)
+)
+_FORGET = delete(outbox).where(
+    _has("chain_id", "contract", "sender"),
+    outbox.c.round_number <= bindparam("wanted_last_round"),
+    outbox.c.kind.in_(ROUND_KINDS),
+    outbox.c.state.not_in((OutboxState.SIGNED, OutboxState.SENT)),
 )
 _REPLACE = update(outbox).where(_has(*_KEY, "state"))
 
@@ -53,10 +63,21 @@ class Outbox:
         return found[0] if found else None
 
     def add(self, entry: OutboxEntry) -> None:
-        """Insert an entry; ConflictError: there is one with the same key and attempt."""
+        """Insert an entry, and delete those of long-past rounds that are not in flight.
+
+        Raises:
+            ConflictError: there is one with the same key and attempt.
+        """
+        old = _wanted(
+            chain_id=entry.chain_id,
+            contract=entry.contract,
+            sender=entry.sender,
+            last_round=entry.round_number - KEPT_ROUNDS,
+        )
         with self._database.write(durable=True) as connection:
             if not insert_new(connection, outbox, asdict(entry)):
                 raise ConflictError(f"{_named(entry)} is in the outbox already")
+            connection.execute(_FORGET, old)
 
     def update(self, entry: OutboxEntry, expected_state: str) -> None:
         """Replace an entry if its state is `expected_state`; ConflictError: it is another."""

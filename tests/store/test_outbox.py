@@ -12,8 +12,10 @@ from support.harness.processes import started
 from support.harness.waiting import PATIENCE, until
 
 from ledgerfed.errors import ConflictError
+from ledgerfed.ledger.calls import TransactionKind
 from ledgerfed.protocol.outbox import OutboxEntry, OutboxState, OutboxStore
 from ledgerfed.store import Store, open_store
+from ledgerfed.store.outbox import KEPT_ROUNDS, ROUND_KINDS
 
 SENDER, CONTRACT = b"\x22" * 20, b"\x11" * 20
 QUEUED = OutboxEntry(31337, CONTRACT, 1, "seal", SENDER, 0, b"calldata")
@@ -138,3 +140,19 @@ def test_another_process_is_held_off_until_it_dies(database_url: str, tmp_path: 
         child.kill()
         until(entered.is_set, "the lock of the killed process", needs=[waiting])
         waiting.join()
+
+
+def test_only_ended_calls_of_long_past_rounds_are_deleted(store: Store) -> None:
+    mined = replace(_signed(QUEUED, 1), state=OutboxState.MINED)
+    kept = (
+        replace(_signed(QUEUED, 2), kind="certify"),
+        replace(mined, kind="deploy"),
+        replace(mined, contract=b"\x33" * 20),
+        replace(mined, round_number=2),
+    )
+    for entry in (mined, *kept, replace(QUEUED, round_number=1 + KEPT_ROUNDS)):
+        store.outbox.add(entry)
+    assert store.outbox.latest(*KEY) is None
+    for entry in kept:
+        assert store.outbox.latest(entry.chain_id, entry.contract, entry.round_number, entry.kind, SENDER)
+    assert {*ROUND_KINDS} < {*TransactionKind}
