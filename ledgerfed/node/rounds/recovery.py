@@ -84,9 +84,6 @@ class Recovery:
         transport: carries the question, a `WORD` request with the asker's transcript, and its answers.
         witnesses: knows the validators that count, how many more must answer, and which epochs are confirmed.
         heard: the part of the journal with what others have signed.
-
-    Attributes:
-        sits_out: whether the node stays silent until another round begins, whoever answers.
     """
 
     def __init__(
@@ -109,7 +106,6 @@ class Recovery:
         self._reporter = reporter
         self._transport = transport
         self._witnesses = witnesses
-        self.sits_out = False
         self._first_asked_in: int | None = None  # the block of the first question that too few answered
         self._last_asked_in = 0
         # None until peers have answered. Then the `opened_at` of the round in which the node started, if its
@@ -136,6 +132,11 @@ class Recovery:
             heard=node.ports.heard,
         )
 
+    @property
+    def sits_out(self) -> bool:
+        """Whether the node stays silent until another round begins, whoever answers."""
+        return self._signing.sits_out
+
     def keep_heard(self) -> None:
         """Write the notebook's new signed statements to the journal; call it once messages are read."""
         with self._inbox.reading:
@@ -146,7 +147,7 @@ class Recovery:
         opened_at = self._chain.view.opened_at
         if self._doubtful_round is None or not self._witnesses.confirm_epoch():
             if not self._have_peers_answered():
-                self._signing.silent, self.sits_out = True, False
+                self._signing.silent, self._signing.sits_out = True, False
                 return
             self._witnesses.remember()  # they see the same transcript, so their answers confirm the epoch
         if self._doubtful_round is None:  # once after each start
@@ -159,7 +160,7 @@ class Recovery:
             self._signing.recalled(step, about) is None for step, about in self._known_signatures()
         )
         is_round_doubtful = opened_at == self._doubtful_round and not has_committed
-        self.sits_out = journal_lacks_signature or self._may_replay_rounds() or is_round_doubtful
+        self._signing.sits_out = journal_lacks_signature or self._may_replay_rounds() or is_round_doubtful
         self._signing.silent = self.sits_out
         if not self.sits_out:
             self._reporter.unhindered(IN_DOUBT)

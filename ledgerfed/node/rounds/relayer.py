@@ -44,7 +44,6 @@ from ledgerfed.node.rounds.timing import Timing
 from ledgerfed.node.rounds.validator import Validator
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
-from ledgerfed.protocol.manifest import certified_transcript
 from ledgerfed.protocol.quorum import at_least, quorum
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
 
@@ -247,7 +246,7 @@ class Relayer:
         if self._awaits_scores(committed):
             return
         fragment = read_evidence(
-            self._signing.remembered(ANCHOR, view.sealed_transcript, anchorable.to_bytes)
+            self._signing.remembered(ANCHOR, view.sealed_transcript, anchorable.to_bytes, only_relays=True)
         )
         self._publish_from_journal(ANCHOR, view.sealed_transcript, "anchored set")
         root = score_root(self._chain.config, fragment)
@@ -270,6 +269,8 @@ class Relayer:
         """
         view, notebook = self._chain.view, self._inbox.notebook
         validators = set(view.active_validators) - view.discredited
+        if self._signing.sits_out:
+            validators.discard(self._chain.index)
         if self._confirmers_of is None:
             return validators
         with_leaf = {*notebook.leaves, *notebook.effective_leaves()}  # received here, or fixed on the ledger
@@ -364,18 +365,17 @@ class Relayer:
         return notebook.evidence() if has_both_sets and has_enough_scores else None
 
     def _send_certificate(self) -> None:
-        """Send the certificate, once a quorum has signed the outcome that this node's validator computed."""
-        view = self._chain.view
-        outcome = self._validator.outcome
-        if outcome is None:
+        """Send the certificate, once a quorum has signed an outcome that this node's validator computed."""
+        view, notebook = self._chain.view, self._inbox.notebook
+        # Validators sign the transcript that the ledger will have after an outcome.
+        outcomes = self._validator.decided()
+        signed = [after for after in outcomes if quorum(view.committee).is_met(notebook.signatures(after))]
+        if not signed:
             return
-        # Validators sign the transcript that the ledger will have after this outcome.
-        by_signer = self._inbox.notebook.signatures(certified_transcript(outcome, view.transcript))
-        if not quorum(view.committee).is_met(by_signer):
-            return
+        outcome, by_signer = outcomes[signed[0]], notebook.signatures(signed[0])
         # The journal keeps the choice of signatures, so that a further attempt sends the same certificate.
         chosen = b"".join(list(by_signer.values())[: self._chain.config.quorum])
-        entry = self._signing.remembered(SENT, view.transcript, lambda: chosen)
+        entry = self._signing.remembered(SENT, view.transcript, lambda: chosen, only_relays=True)
         signatures = [entry[at : at + SIGNATURE_BYTES] for at in range(0, len(entry), SIGNATURE_BYTES)]
         manifest = outcome.manifest()  # the outcome as a document; the ledger gets only hashes
         hashes = manifest.hash(), manifest.model, manifest.reputation_root

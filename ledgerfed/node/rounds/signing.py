@@ -12,6 +12,8 @@ Rules:
 - while the journal may lack something that the key has signed, as after a restore from a backup, the node is
   *silent*: `remembered` repeats what the journal holds, and creates nothing new. The roles call `signed`
   through it, or to renew what the journal holds;
+- a node that knows that it sits a round out still relays in it. The contract takes one set of scores and one
+  certificate, and a second attempt is no fault. Else the others would wait half a window for their turns;
 - the blob store answers any peer, so a secret, such as an unrevealed update, stays in the journal.
 """
 
@@ -44,6 +46,7 @@ class Signing:
         signer: the member's key.
         silent: whether the journal may lack something that the node has signed in this round;
             `node.rounds.recovery` sets it.
+        sits_out: it is silent although peers have answered, and so until another round begins.
     """
 
     def __init__(
@@ -53,7 +56,7 @@ class Signing:
         self.journal = journal
         self._transport = transport
         self.signer = signer
-        self.silent = False
+        self.silent = self.sits_out = False
         self._cached_entries: dict[tuple[int, str], bytes | None] = {}  # by round and name; None: no entry
 
     def begin_round(self) -> None:
@@ -61,19 +64,26 @@ class Signing:
         self._cached_entries = {}
 
     def remembered(
-        self, step: str, about: bytes, make: Callable[[], bytes], round_number: int | None = None
+        self,
+        step: str,
+        about: bytes,
+        make: Callable[[], bytes],
+        round_number: int | None = None,
+        *,
+        only_relays: bool = False,
     ) -> bytes:
         """Load the journal's entry for a step, or create it from what `make` returns.
 
         `about` is the transcript that the entry refers to: after the chain has changed to a fork with another
-        one, a new entry is made. The round is by default the current one.
+        one, a new entry is made. The round is by default the current one. An entry that `only_relays` what
+        others have signed is also made in a round that the node sits out.
 
         Raises:
             SilentError: there is no entry, and the node must not sign anything new.
         """
         data = self.recalled(step, about, round_number)
         if data is None:
-            if self.silent:
+            if self.silent and not (only_relays and self.sits_out):
                 raise SilentError(f"round {self._chain.view.round}: this node signs nothing new")
             data = make()
             # A twin is another process with this key. Ask after `make`, which may train for a long time.

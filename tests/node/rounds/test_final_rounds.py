@@ -141,3 +141,20 @@ def test_a_node_from_a_snapshot_signs_no_second_leaf_when_all_have_restarted(
     assert len([leaf for number, index, leaf in leaves if (number, index) == (2, old)]) == 1
     assert not world.view().disputes
     assert world.reasons(3)[old] != "absent"
+
+
+@pytest.mark.ci
+@pytest.mark.slow
+def test_a_relayer_that_sits_a_round_out_does_not_keep_the_others_waiting(new_world):
+    world = new_world()
+    world.start()
+    world.run(1, until=lambda: world.phase() is Phase.SEALED)
+    relayer = world.relayer()
+    world.store(relayer).journal.mark_restored(with_chain=False)
+    world.start(relayer)
+    world.run(1)
+    steps = world.steps(relayer, 1)
+    assert "sit out" in steps
+    assert "score" not in steps
+    sent = [(progress.index, progress.step) for progress in world.seen if progress.gas]
+    assert sent[1:] == [(relayer, "scores"), (relayer, "certify")]
