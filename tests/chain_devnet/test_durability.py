@@ -112,7 +112,7 @@ def test_another_chain_id_or_store_version_is_one_clear_line(tmp_path: Path) -> 
 def test_a_file_that_is_no_chain_is_left_alone(tmp_path: Path) -> None:
     file = tmp_path / "chain.sqlite"
     file.write_bytes(b"something precious" * 100)
-    with pytest.raises(StoreError, match="cannot be read"):
+    with pytest.raises(StoreError, match="is damaged"):
         DevnetServer(tmp_path).start()
     assert file.read_bytes() == b"something precious" * 100
     with pytest.raises(StoreError, match="cannot open"):

@@ -11,6 +11,7 @@ from web3 import Web3
 
 from chain_devnet import Chain, ChainConfig, DevnetServer, open_chain
 from chain_devnet.block import encode_block
+from chain_devnet.chain import LAST_SECOND
 from chain_devnet.errors import InvalidBlockError
 from chain_devnet.importing import decode_block
 from chain_devnet.pyevm import PyEvmBackend
@@ -69,7 +70,7 @@ def test_other_blocks_than_the_lost_ones_are_refused_and_those_before_them_stay(
         encode_block(replace(header, gas_used=header.gas_used + 1), transactions),
         encode_block(replace(header, state_root=bytes(32)), transactions),
         encode_block(replace(header, timestamp=header.timestamp - 1), transactions),
-        encode_block(replace(header, timestamp=header.timestamp + 100), transactions),
+        encode_block(replace(header, timestamp=LAST_SECOND + 1), transactions),
         blocks[2],
         b"nonsense",
     ):
