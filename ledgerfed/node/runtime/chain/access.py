@@ -21,10 +21,17 @@ from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, Self
 
-from ledgerfed.errors import ChainAwayError, ChainUnreachableError, LedgerFedError, NotFoundError, shown_url
+from ledgerfed.errors import (
+    ChainAwayError,
+    ChainUnreachableError,
+    InvalidValueError,
+    LedgerFedError,
+    NotFoundError,
+    shown_url,
+)
 from ledgerfed.ledger.block_feed import Polling
 from ledgerfed.ledger.chain import connected_chain_id
-from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.ledger.shared_rpc import SharedRpc
 from ledgerfed.membership.federation_file import own_index
 from ledgerfed.membership.founder_file import Founder
@@ -338,7 +345,7 @@ class ChainAccess:
         rpc = JsonRpc(url)
         try:
             return guard.admits(rpc, self._chain_copy(rpc))
-        except (ChainUnreachableError, NotFoundError) as error:
+        except (ChainUnreachableError, InvalidValueError, NotFoundError, RpcError) as error:
             self._control.tell.once("waiting", f"the chain cannot be compared with this node's yet: {error}")
             return False
 

@@ -1,11 +1,14 @@
 """Reads what a member needs from the RLP of a block, without executing it.
 
+All functions raise InvalidValueError for bytes that are no block.
+
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import Final
 
 import rlp
@@ -33,11 +36,8 @@ def hash_of(raw: bytes) -> bytes:
 
 
 def parent_of(raw: bytes) -> bytes:
-    """Return the hash of a block's parent; InvalidValueError: the bytes are no block."""
-    try:
-        return _first_item(_first_item(raw))[1:]
-    except _MALFORMED as error:
-        raise InvalidValueError(f"these bytes are no block: {error}") from error
+    """Return the hash of a block's parent."""
+    return _first_item(_first_item(raw))[1:]
 
 
 def are_linked(parent: bytes, blocks: Sequence[bytes]) -> bool:
@@ -56,13 +56,19 @@ def has_transactions(raw: bytes) -> bool:
 
 
 def certificates_in(blocks: Iterable[bytes]) -> frozenset[Certificate]:
-    """Return the certificates of all contracts in some blocks; InvalidValueError: one is no block.
+    """Return the certificates of all contracts in some blocks.
 
     A call of `certify` counts if the block's bloom filter allows that its contract has logged a certificate.
     So one that the contract refused counts only beside one that it took.
     """
-    try:
+    with _reading():
         return frozenset(found for raw in filter(has_transactions, blocks) for found in _certificates(raw))
+
+
+@contextmanager
+def _reading() -> Iterator[None]:
+    try:
+        yield
     except _MALFORMED as error:
         raise InvalidValueError(f"these bytes are no block: {error}") from error
 
@@ -82,6 +88,7 @@ def _certificates(raw: bytes) -> Iterator[Certificate]:
 
 def _first_item(encoded: bytes) -> bytes:
     """Return the first item of an RLP list, still encoded; decoding a whole block takes far longer."""
-    start = consume_length_prefix(encoded, 0)[3]
-    _, _, length, content = consume_length_prefix(encoded, start)
+    with _reading():
+        start = consume_length_prefix(encoded, 0)[3]
+        _, _, length, content = consume_length_prefix(encoded, start)
     return encoded[start : content + length]

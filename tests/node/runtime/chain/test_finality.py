@@ -1,13 +1,19 @@
 """A member gives up no certificate, and acts on no chain that lacks one, whatever its host serves."""
 
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import astuple, replace
 from random import Random
 
 import pytest
 from support.harness.node_processes import called
 
-from ledgerfed.errors import ChainUnreachableError, ConflictError, StoreError
+from ledgerfed.errors import (
+    ChainUnreachableError,
+    ConflictError,
+    InvalidValueError,
+    NotFoundError,
+    StoreError,
+)
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.node.rounds.history import History
 from ledgerfed.node.runtime.chain import move
@@ -171,6 +177,16 @@ def test_an_export_reads_the_copy_in_place_of_a_chain_that_lacks_rounds(host, so
         refused = pytest.raises(ChainUnreachableError, match="the chain lacks round 2 of 'trial'")
         with refused, chain_of(south.home, rpc, or_copy=or_copy):
             pass
+
+
+@pytest.mark.parametrize("nonsense", ["0x", "0x00", "0xc1c0", "0xf9ffff00"])
+def test_bytes_that_are_no_block_leave_the_copy_as_it_is(host, south, monkeypatch, nonsense):
+    monkeypatch.setattr(host.rpc, "batch", lambda calls: [nonsense] * len(calls))
+    with suppress(InvalidValueError):
+        assert not south.guard.copy.follow(len(south.blocks))
+    with suppress(InvalidValueError, NotFoundError):
+        assert south.guard.copy.fork().lacking
+    assert south.copy() == host.branches["true"].blocks
 
 
 def test_a_challenge_overturns_a_certificate_only_within_its_window(host, south):
