@@ -81,6 +81,8 @@ TASKS_OF_D8BC4538 = {f"d8bc4538-{name}": Stored("d8bc4538", name) for name in PL
 WITH_SITE = Stored("d8bc4538", "consortium")
 WITH_CODEBOOK = Stored("177d5a9e", "consortium")
 CONSORTIA = (CONSORTIUM, Stored("13704274", "consortium"), WITH_SITE, WITH_CODEBOOK)
+FURTHER_STUDIES = Stored("177d5a9e", "studies")
+"""The consortium that `stored_studies` describes."""
 ARCHIVE, ANSWERS = FIRST.archive, FIRST.answers
 
 

@@ -14,6 +14,7 @@ from released.stored_clinics import (
     BACKED_UP,
     CONSORTIA,
     FIRST,
+    FURTHER_STUDIES,
     LATER_TASKS,
     PASSPHRASE,
     TASKS,
@@ -25,12 +26,22 @@ from released.stored_clinics import (
     unpack,
 )
 from released.stored_consortium import FINISHED, RUNNING, WAITING, hear
+from released.stored_studies import (
+    HOSPITALS,
+    LINKED_WAITING,
+    SERVICE,
+    SHORT,
+    await_linked_results,
+    final_bundle,
+)
 from support.harness.node_processes import called
+from support.harness.waiting import until
 from support.histories.second_verifier import refusal
 from support.network.flower_apps import calls, flower_python
 
 import ledgerfed as lf
 from ledgerfed.audit.trust import TrustInputs
+from ledgerfed.node.runtime.studies.final_bundle import read_final_note
 from ledgerfed.protocol.versions import RULES
 from ledgerfed.store.directory_version import MARKER
 from ledgerfed.version import VERSION
@@ -229,6 +240,41 @@ def test_a_stored_consortium_ends_and_starts_its_studies_beside_nodes_of_its_rel
     for name in (FOUNDER, "south"):
         ours = lf.open(folder / name, study=RUNNING).results["hazards"].params
         assert ours.to_numpy() == pytest.approx(pooled.params, abs=1e-5)
+
+
+@pytest.mark.parametrize("service", ["today", "released"])
+def test_a_linked_study_of_177d5a9e_ends_and_a_short_bundle_is_completed(tmp_path, service):
+    """The service hosts the chain, and builds its table from the stored file of users."""
+    folder, program = tmp_path / "clinics", released(FURTHER_STUDIES.release, tmp_path / "program")
+    first, second = (TODAY, program) if service == "today" else (program, TODAY)
+    versions = dict(zip(NAMES, (first, second, first, second), strict=True))
+    unpack(folder, FURTHER_STUDIES)
+    outcomes = {name: folder / "linked" / f"outcomes-{name}.csv" for name in HOSPITALS}
+    with running(folder) as clinics:
+        for name, version in versions.items():
+            clinics.start(name, version)
+        clinics.await_started()
+        for name in HOSPITALS:
+            versions[name](
+                "study", "approve", LINKED_WAITING, outcomes[name], "--yes", "--dir", folder / name
+            )
+        await_linked_results(clinics, LINKED_WAITING)
+        first(
+            "audit", "export", "--study", LINKED_WAITING, "--dir", folder / SERVICE, "-o", folder / "new.zip"
+        )
+        until(
+            lambda: read_final_note(folder / "west" / "studies" / SHORT).lacking is None,
+            clinics.nodes["west"].last_words,
+            seconds=ROUND_SECONDS,
+        )
+    users = set(pd.read_csv(folder / "linked" / "users.csv", dtype=str)["unique_id"])
+    for name in HOSPITALS:
+        patients = set(pd.read_csv(outcomes[name], dtype=str)["unique_id"])
+        assert set(lf.open(folder / name, study=LINKED_WAITING).scores["unique_id"]) == users & patients
+    for version in (TODAY, program):
+        assert version("audit", "verify", folder / "new.zip")["passed"]
+    completed = run("audit", "verify", final_bundle(folder, "west"))
+    assert (len(certified(completed)), completed["lacking_rounds"]) == (2, [])
 
 
 def test_the_flower_app_of_2e47c226_keeps_its_state_beside_nodes_of_that_release(tmp_path, monkeypatch):
