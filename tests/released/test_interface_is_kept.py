@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from released.archives import RELEASES
 from released.lister import facts
 from released.lister.compare import REMEDY, require_kept
 from released.lister.declared import PLAYED, declared_facts
@@ -26,6 +27,8 @@ IN_CI = (
     "results",
     "people",
     "exit_codes",
+    "linking",
+    "checking",
 )
 KINDS = {
     "commands": ("command", "option", "argument", "experiment"),
@@ -89,7 +92,7 @@ def test_what_was_given_up_was_released_and_has_a_reason():
 
 
 def test_every_release_has_a_snapshot():
-    assert {"80fc69b", "f92c6ee", "55f9e6c", "2e47c226", "13704274", "d8bc4538"} <= set(SNAPSHOTS)
+    assert set(RELEASES) <= set(SNAPSHOTS)
 
 
 @pytest.mark.parametrize("release", SNAPSHOTS)

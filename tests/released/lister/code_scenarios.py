@@ -11,7 +11,7 @@ from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from released.archives import unpacked
 from released.lister.session import Session
-from released.stored_clinics import CONSORTIA, unpack
+from released.stored_clinics import CONSORTIA, FURTHER_STUDIES, unpack
 
 WITHOUT_A_NODE = (
     *("status", "peers", "forecast", "accuracy", "model", "results", "motions", "terms", "policy", "upgrade"),
@@ -51,6 +51,26 @@ WITH_FILES = (
     "audit verify table1.zip --genesis 0x11",
     "results --bundle missing.zip",
 )
+AMONG_FURTHER_STUDIES = (
+    *(f"{command} --dir missing" for command in ("site check", "site record", "key list", "key sessions")),
+    "study release --dir missing",
+    "study release unknown --dir south",
+    "study release lax unknown --dir south",
+    f"study release lax survival --digest {'0' * 64} --dir south",
+    "study validate unknown --yes --dir north",
+    "study validate lax --yes --dir north",
+    "study cross-site unknown exchange --yes --dir north",
+    "study cross-site relapse exchange --yes --dir north",
+    "study approve relapse linked/users.csv --yes --dir south",
+    "predict linked/new.csv --study alarm --dir south",
+    "models --export model.json --study alarm --dir south",
+    "validate missing.json outcomes-south.csv",
+    "validate risk-model.json missing.csv",
+    "validate risk-model.json outcomes-south.csv --by unknown",
+    "validate alarm-model.json outcomes-south.csv",
+    "simulate outcomes-north.csv --task risk --members 2 --keep unknown=1",
+    "audit verify west/studies/short/final-bundle.zip",
+)
 OF_A_FEDERATION = {
     "there": (
         *("", "/rounds", "/rounds/1", "/rounds/1/updates", "/rounds/1/updates/0", "/rounds/1/scores"),
@@ -81,6 +101,19 @@ def exit_codes(session: Session) -> None:
         session.note_exit_code(f"{line} --dir east")
     for line in WITH_FILES:
         session.note_exit_code(line)
+
+
+def later_exit_codes(session: Session) -> None:
+    """Mistakes with the commands that came with 177d5a9e, and a site whose files are damaged."""
+    unpack(session.folder, FURTHER_STUDIES)
+    for line in AMONG_FURTHER_STUDIES:
+        session.note_exit_code(line)
+    (session.folder / "coded-south.csv").unlink()
+    session.note_exit_code("site check --dir south")
+    record = session.folder / "south" / "record.jsonl"
+    _, *later_lines = record.read_text().splitlines(keepends=True)
+    record.write_text("".join(later_lines))
+    session.note_exit_code("site record --dir south")
 
 
 def status_codes(session: Session) -> None:

@@ -19,7 +19,7 @@ from unittest.mock import patch
 
 import httpx
 from eth_utils import keccak
-from released.lister import code_scenarios, site_scenarios, study_scenarios, task_scenarios
+from released.lister import code_scenarios, linked_scenarios, site_scenarios, study_scenarios, task_scenarios
 from released.lister.session import WAIT_SECONDS, CommandFailedError, Session
 from released.lister.settings import SAMPLE, keys_of
 from support.harness.ports import reserved_port
@@ -227,6 +227,13 @@ SCENARIOS = (
     Scenario(site_scenarios.later_methods, "python ledgerfed:CumulativeIncidence", is_slow=True),
     Scenario(code_scenarios.exit_codes, "command ledgerfed audit hashes"),
     Scenario(code_scenarios.status_codes, "route GET /v1/federations/{}/updates"),
+    Scenario(linked_scenarios.linking, "route POST /v1/linked-risks", is_slow=True),
+    Scenario(linked_scenarios.simulated_linking, "python ledgerfed:simulate_linked", is_slow=True),
+    Scenario(linked_scenarios.validating, "command ledgerfed validate", is_slow=True),
+    Scenario(linked_scenarios.checking, "command ledgerfed site check", is_slow=True),
+    Scenario(linked_scenarios.codebooks, "route POST /v1/datasets/{}/codebook", is_slow=True),
+    Scenario(linked_scenarios.cross_site, "command ledgerfed study cross-site", is_slow=True),
+    Scenario(code_scenarios.later_exit_codes, "command ledgerfed site check", is_slow=True),
 )
 
 

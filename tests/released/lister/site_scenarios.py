@@ -89,7 +89,7 @@ def later_methods(session: Session) -> None:
 
 
 def _draft_and_propose(session: Session, researcher: httpx.Client, custodian: httpx.Client) -> None:
-    note, accept = session.note_status, partial(_require_success, session)
+    note, accept = session.note_status, partial(require_success, session)
     note("malformed", researcher.post("/v1/drafts", json={}))
     note("unknown data set", researcher.post("/v1/drafts", json=DRAFT | {"data": "unknown"}))
     note("unknown", researcher.get("/v1/drafts/unknown"))
@@ -111,7 +111,7 @@ def _draft_and_propose(session: Session, researcher: httpx.Client, custodian: ht
 
 
 def _approve_and_decline(session: Session, researcher: httpx.Client, custodian: httpx.Client) -> None:
-    note, accept = session.note_status, partial(_require_success, session)
+    note, accept = session.note_status, partial(require_success, session)
     study = f"/v1/studies/{WAITING}"
     approval = {"proposal": proposal_hash(custodian, WAITING), "data": "trial", "ethics": "EC 2"}
     accept(custodian.post(f"{study}/check", json={"data": "trial"}))
@@ -123,7 +123,7 @@ def _approve_and_decline(session: Session, researcher: httpx.Client, custodian: 
     accept(custodian.post(f"{study}/decline", json={"reason": "A test"}))
 
 
-def _require_success(session: Session, response: httpx.Response) -> Any:
+def require_success(session: Session, response: httpx.Response) -> Any:
     """Keep the status of a request on which later ones rest, and return its answer."""
     if not response.is_success:
         raise CommandFailedError(f"{response.request.method} {response.url.path} is refused: {response.text}")
