@@ -133,7 +133,7 @@ class FinalityGuard:
         if copy is not None:
             self._align(copy, fork)
         with self._lock:
-            self._write_down({contract: state and _newest_round(state) for contract, state in states.items()})
+            self._write_down({contract: _newest_round(state) for contract, state in states.items()})
             self._note_lacking(())
             self._contradicted, self._forked_at, self.is_in_doubt = set(), None, False
         return True
@@ -182,8 +182,8 @@ class FinalityGuard:
         self._newest = newest
 
 
-def _newest_round(view: FederationState) -> NewestRound | None:
-    if not view.certified or view.genesis is None:
+def _newest_round(view: FederationState | None) -> NewestRound | None:
+    if view is None or not view.certified or view.genesis is None:
         return None
     certified = view.certified[-1]
     return NewestRound(
