@@ -119,9 +119,10 @@ class Round:
     def _relayer(self):
         """Return a relayer whose turn it is and that waits for nobody, and its ledger."""
         self.node.listener.listen()
-        ledger, signing = Mock(), Mock(recalled=lambda *_: None, remembered=lambda *asked: asked[2]())
+        ledger = Mock()
+        signing = Mock(sits_out=False, recalled=lambda *_: None, remembered=lambda *asked, **_: asked[2]())
         pacing = Mock(awaits_leaves=lambda: False, awaits_scores=lambda *_: False)
-        idle = Mock(), Mock(), Mock(), ledger, Mock(outcome=self.outcome)
+        idle = Mock(), Mock(), Mock(), ledger, Mock(decided=lambda: {self.after: self.outcome})
         return Relayer(self.node.chain, self.node.inbox, Mock(), signing, *idle, pacing=pacing), ledger
 
     def _opener(self):
