@@ -1,8 +1,8 @@
 """Keeps a node's note of all studies' rosters current (`runtime.studies.rosters`).
 
 Rules:
-- it asks the chain after a study's documents have changed, and while a study here awaits its first sum. It
-  has a thread of its own, so that a chain that is away holds up no answer;
+- it asks the chain after a study's documents have changed, while a study here awaits its first sum, and once
+  when that sum has come. It has a thread of its own, so that a chain that is away holds up no answer;
 - it reads a contract's events again only if the contract's state allows a further roster;
 - contracts are read in the order of their starts, and noted together. So a note that has a study's removal
   has all that later studies had sealed by then;
@@ -47,14 +47,17 @@ class RosterWatch:
     def run(self) -> None:
         """Look whenever that is due, until the node stops."""
         seen: list[StudyRecord] = []
+        was_awaited = False
         with suppress(Stopped), pausing_by(self._control.pause):
             while True:
                 try:
                     records = [*self._book.read().values()]
-                    if records != seen or any(map(_awaits_first_sum, records)):
+                    is_awaited = any(map(_awaits_first_sum, records))
+                    # A round may be sealed and certified between two looks.
+                    if records != seen or is_awaited or was_awaited:
                         with suppress(ChainAwayError):  # the consortium's node tells and notes that
                             self.look()
-                            seen = records
+                            seen, was_awaited = records, is_awaited
                 except (LedgerFedError, OSError) as error:
                     self._control.tell.once("trouble", f"the studies' rosters cannot be noted: {error}")
                 self._control.pause(
