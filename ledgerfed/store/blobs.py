@@ -25,7 +25,7 @@ LONG_BYTES, MOST_CHECKSUMS = 1 << 16, 1 << 14
 _log = logging.getLogger(__name__)
 
 
-class DamagedBlobError(NotFoundError):
+class DamagedBlobError(NotFoundError, StoreError):
     """A blob's file has just failed its check. Callers treat it as missing; the fault is the store's."""
 
     code = StoreError.code

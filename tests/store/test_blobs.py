@@ -31,8 +31,9 @@ def test_a_damaged_blob_is_never_returned_and_putting_it_again_heals_it(tmp_path
     blobs = BlobStore(tmp_path)
     digest = blobs.put(b"payload")
     next(tmp_path.glob("??/??/*")).write_bytes(b"paylord")
-    with pytest.raises(NotFoundError, match="is damaged here"):
+    with pytest.raises(NotFoundError, match="is damaged here") as raised:
         blobs.get(digest)
+    assert isinstance(raised.value, StoreError)  # which programs for earlier releases catch
     assert (blobs.has(digest), damaged_blobs(tmp_path)) == (False, {digest})
     assert f"{digest.hex()} is damaged" in caplog.text
     blobs.put(b"payload")
