@@ -70,9 +70,8 @@ class Client(OAuth2Mixin, OpenIDMixin, BaseApp):
         """Return the scopes that bring names and this claim, as far as the provider has them."""
         supported = self.load_server_metadata().get("scopes_supported") or _USUAL_SCOPES
         wanted = [*_USUAL_SCOPES, _ADFS_SCOPE]
-        if (
-            groups_claim != "groups"
-        ):  # a provider also lists the scopes that only its other clients may ask for
+        # A provider also lists the scopes that only its other clients may ask for.
+        if groups_claim != "groups":
             wanted.remove("groups")
         return " ".join(["openid", *(name for name in wanted if name in supported)])
 
