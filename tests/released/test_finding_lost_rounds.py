@@ -7,6 +7,7 @@ import sys
 import zipfile
 from pathlib import Path
 
+import pytest
 from released.archives import demo_bundle
 
 from ledgerfed.node.rounds.round_marks import DOCUMENTED
@@ -30,3 +31,7 @@ def test_it_names_a_lost_round_and_no_other(tmp_path, monkeypatch, capsys):
     blobs.put(DOCUMENTED + blobs.put(json.dumps(manifests[0] | {"round": 4}).encode()))
     exec(program, {})
     assert capsys.readouterr().out == "round 4 was certified here, and is not in the bundle\n"
+
+    monkeypatch.setattr(sys, "argv", ["lost_rounds.py", str(tmp_path / "mistyped"), str(bundle)])
+    with pytest.raises(SystemExit, match="has no certified round"):
+        exec(program, {})
