@@ -46,7 +46,10 @@ def remedy_for_lack(home: Path) -> Wording:
     """Return what brings the rounds back, and how to go on without them."""
     host = _host_name(home)
     own = name_of(require_founded(home), own_address(home))
-    give_up = f"`ledgerfed chain move {host} --without {own}` here gives them up for good."
+    give_up = (
+        f"export a bundle as proof, and run `ledgerfed chain move {host} --without {own}` here: this site "
+        "then loses these rounds and their results for good."
+    )
     if own == host:
         return Wording(
             f"Start the other members' nodes: this one takes the blocks back from their copies by itself. If "
@@ -55,9 +58,9 @@ def remedy_for_lack(home: Path) -> Wording:
             is_for_it=True,
         )
     return Wording(
-        f"The node of {host} takes the blocks back by itself; a restart there tries at once, and 0.3.0 must "
-        f"be upgraded first. If it does not, the members vote for another host with `ledgerfed chain move "
-        f"NAME`. If other rounds were certified meanwhile, agree on one history; {give_up}",
+        f"Ask {host} to restart its node, with the newest ledgerfed; it then takes the rounds back. If it "
+        f"does not, the members can vote for another host with `ledgerfed chain move NAME`. Only if the "
+        f"others have gone on with another history, and you agree to follow it, {give_up}",
         f"{host} takes them back by itself. If this lasts, tell your IT and the other sites.",
         is_for_it=True,
     )

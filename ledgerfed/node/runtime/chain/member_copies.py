@@ -54,6 +54,10 @@ WAITING: Final = (
     "there could be no round anyway. To start without them, delete {mark}"
 )
 WAITING_AFTER_MOVE: Final = "waiting for the copies of {missing} more committee members; start their nodes"
+NOT_TAKEN: Final = (
+    "the chain does not take all blocks of {names}; a node that so loses a certified round stops, and "
+    "`ledgerfed status` on its machine has the way out"
+)
 PROGRESS_SECONDS: Final = 2.0
 
 
@@ -126,6 +130,8 @@ class MemberCopies:
                 return 0, 0
             if dropped:
                 self.tell("warning", self._awaited.loss(dropped))
+            if ahead := [self.file.names[member] for member in self._ahead_of(chain)]:
+                self.tell("note", NOT_TAKEN.format(names=", ".join(ahead)), members=ahead)
             if left_out:
                 names = ", ".join(self.file.names[member] for member in sorted(left_out))
                 record_given_up(self.home, f"made the chain without the copies of {names}")

@@ -91,7 +91,9 @@ def test_an_ordinary_start_tries_nothing_and_says_nothing(host, north, monkeypat
 @pytest.mark.ci
 @pytest.mark.slow
 def test_a_host_gives_up_no_certificate_for_more_of_them(host, north):
-    assert north("true", "rewritten", "rewritten", "rewritten").start() == host.branches["true"].blocks
+    site = north("true", "rewritten", "rewritten", "rewritten")
+    assert site.start() == host.branches["true"].blocks
+    assert "does not take all blocks of south, east, west" in site.said[-1].detail
 
 
 @pytest.mark.ci
