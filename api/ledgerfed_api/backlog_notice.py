@@ -19,6 +19,7 @@ from ledgerfed.node.runtime.health.concerns import Concern
 from ledgerfed.node.runtime.storage.backlog import read_backlog
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.node.runtime.studies.final_bundle import NOTE
+from ledgerfed.node.runtime.studies.lost_contract import MARK
 from ledgerfed.store.kept_history import FILE as HISTORY
 from ledgerfed.transport.peers_note import FILE as PEERS
 from ledgerfed_api.downloads import is_recorded
@@ -34,7 +35,7 @@ _log = logging.getLogger(__name__)
 
 def backlog_concern(directory: Path) -> Concern | None:
     """Return the notice of a directory whose results are out of date."""
-    stamps = file_stamp(directory / HISTORY), file_stamp(directory / NOTE), (directory / PEERS).exists()
+    stamps = *(file_stamp(directory / name) for name in (HISTORY, NOTE, MARK)), (directory / PEERS).exists()
     if _up_to_date.get(directory) == stamps:
         return None
     try:

@@ -14,7 +14,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
-from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError
 from ledgerfed.files import require_spared, write_whole
 from ledgerfed.protocol.task import CONSORTIUM
 
@@ -128,6 +128,7 @@ def _require_results(config: FederationConfig, source: Path, *, release: bool) -
 
 def _of_directory(home: Path, *, release: bool) -> Results:
     from ledgerfed.node.runtime.results import results_in, study_in, with_backlog
+    from ledgerfed.node.runtime.storage.backlog import read_backlog
     from ledgerfed.node.runtime.storage.directory import require_founded
     from ledgerfed.protocol.replay.words import namer
     from ledgerfed.store.names import read_names
@@ -136,6 +137,10 @@ def _of_directory(home: Path, *, release: bool) -> Results:
     _require_results(config, home, release=release)
     if not release:
         return results_in(home)
+    if (backlog := read_backlog(home)) is not None and backlog.given_up is not None:
+        raise ConflictError(
+            f"nothing is released of {home}, whose rounds are given up; see `ledgerfed status`"
+        )
     released = replace(study_in(home, config), is_released=True)
     return with_backlog(home, released.results(namer(read_names(home))))
 

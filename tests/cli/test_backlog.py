@@ -1,6 +1,7 @@
 """A site that lacks certified rounds says so wherever it gives results or models."""
 
 import json
+from dataclasses import replace
 
 import pytest
 from fastapi.testclient import TestClient
@@ -21,6 +22,13 @@ from ledgerfed.node.runtime.studies.final_bundle import FINAL, NOTE, FinalBundle
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.replay.events import BlockHeader, Certified, Place
 from ledgerfed.store import BlobStore
+from ledgerfed.store.final_rounds import (
+    Certificate,
+    NewestRound,
+    read_final_rounds,
+    record_given_up,
+    write_final_rounds,
+)
 from ledgerfed.store.kept_history import KeptHistory
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.tasks.risk.defaults import risk_configuration
@@ -59,6 +67,18 @@ def test_commands_and_python_warn_and_never_deny_the_certified_rounds(tmp_path, 
         assert "certified yet" not in ended.out + ended.err
     with pytest.warns(UserWarning, match="0 of the 3 .* Let your node"):
         lf.open(tmp_path / "node")
+
+
+def test_results_of_rounds_that_were_given_up_are_marked_until_another_round_is_certified(tmp_path):
+    fall_behind(tmp_path).put(RECORDED + MANIFESTS[4])
+    contract = b"\x09" * 20
+    record_given_up(tmp_path, "gave up", [Certificate(contract, number, HASH) for number in (3, 4)])
+    said = "This site has given up the rounds from 3 on, and its results rest on them."
+    for standing, is_marked in ((1, True), (3, False)):
+        newest = NewestRound(Certificate(contract, standing, HASH), HASH, True, 1, 9, HASH)
+        write_final_rounds(tmp_path, replace(read_final_rounds(tmp_path), newest=(newest,)))
+        ended = called("results", "--json", "--dir", str(tmp_path))
+        assert (said in ended.err, said in ended.out + ended.err) == (is_marked, is_marked)
 
 
 def test_only_rounds_with_recorded_results_count(tmp_path):

@@ -17,6 +17,7 @@ from ledgerfed.node.runtime.members.leaving import approvals_needed, effect_on_s
 from ledgerfed.node.runtime.storage.directory import remembered, require_founded
 from ledgerfed.node.runtime.studies.exposure import Exposures
 from ledgerfed.node.runtime.studies.limits import SiteLimits
+from ledgerfed.node.runtime.studies.lost_contract import MARK
 from ledgerfed.node.runtime.studies.rosters import FILE, Rosters, write_rosters
 from ledgerfed.protocol.change import VACANT
 
@@ -176,3 +177,11 @@ def test_a_closed_study_counts_with_its_sums_though_a_member_left_it_afterwards(
     StudyBook(home).close_here(record)
     table_one(sites, "later", table, offer={"invited": STAYING})
     assert [one.earlier for one in Exposures(home).of(sites.record("north", "later"))] == ["cohort", "closed"]
+
+
+def test_a_lost_study_counts_with_its_founders_though_its_address_is_anothers_now(sites, table, cohort):
+    table_one(sites, "anew", table)
+    record, home = begun(sites, "anew", table), sites.home("north")
+    note_a_sum(home, require_founded(record.folder))  # on paper, all studies have one address
+    (sites.record("north", "cohort").folder / MARK).touch()
+    assert [(one.earlier, one.site) for one in Exposures(home).of(record)] == [("cohort", cohort)]

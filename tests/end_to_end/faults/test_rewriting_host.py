@@ -16,18 +16,23 @@ from ledgerfed.protocol.replay.events import Certified
 
 pytestmark = [pytest.mark.slow, pytest.mark.threat("C9")]
 SIGNED = ("commit", "open", "score", "certify", "seal", "scores", "abort")
+BEFORE_THE_STUDY = "from before the study"
 
 
 @pytest.fixture
-def rewritten(tmp_path):
+def rewritten(tmp_path, request):
     """All partners have stopped; `seen` counts each one's events before that."""
+    keeps_contract = getattr(request, "param", None) != BEFORE_THE_STUDY
     with consortium_in(tmp_path, has_disks=False, has_clocks=False, has_certificate=False) as consortium:
         trial, host = Trial(consortium, PATIENCE), consortium.host
         partners = [site for site in consortium.sites if site is not host]
         consortium.found()
-        trial.studies.start_network()
-        trial.await_certificate()
+        if keeps_contract:
+            trial.studies.start_network()
+            trial.await_certificate()
         host.copy_directory(tmp_path / "snapshot")
+        if not keeps_contract:
+            trial.studies.start_network()
         trial.await_certificate()
         trial.await_certificate()
         host.kill()
@@ -82,3 +87,37 @@ def test_sites_that_give_the_rounds_up_go_on_and_each_records_it(rewritten):
         (recorded,) = site.status()["given_up"]
         assert recorded["what"].startswith("gave up round")
         assert f"this site {recorded['what']}" in site.run("status").out
+
+
+@pytest.mark.parametrize("rewritten", [BEFORE_THE_STUDY], indirect=True)
+def test_a_study_that_is_given_up_whole_has_no_results_and_its_successor_runs(rewritten):
+    sites, (first, *_) = rewritten.trial.sites, rewritten.partners
+    for site in rewritten.partners:
+        site.run("chain", "move", "s0", "--without", site.name)
+
+    def remedies(site):
+        return [one["remedy"] for one in site.status()["concerns"] if "lacks its contract" in one["what"]]
+
+    for site in sites:
+        (remedy,) = until(lambda site=site: remedies(site), pause=2)
+        assert f"`ledgerfed study close {NETWORK}`" in remedy
+    assert "given up the rounds from 1 on" in first.run("models", "--study", NETWORK).err
+    for site in sites:
+        site.run("study", "close", NETWORK)
+    assert "the chain lacks its contract" in first.run("study", "list").out
+
+    # The host proposes again, so the successor's contract has the address of the lost one.
+    inputs = {site: rewritten.trial.studies.inputs(site, NETWORK) for site in sites}
+    terms = "--from", NETWORK, "--privacy", "open", "--purpose", "To begin anew."
+    rewritten.host.run("study", "propose", "anew", *terms, *inputs[rewritten.host])
+    for site in rewritten.partners:
+        until(lambda site=site: site.reported("proposed", "anew"))
+        site.run("study", "approve", "anew", *inputs[site], "--yes")
+    until(lambda: first.reported("certified", "anew"))
+    first.kill()
+    first.start()
+    seen = len(first.events)
+    until(lambda: first.reported("certified", "anew", after=seen))
+    assert first.status()["ok"]
+    assert "given up" not in first.run("models", "--study", "anew").err
+    assert "given up the rounds from 1 on" in first.run("models", "--study", NETWORK).err

@@ -35,6 +35,7 @@ from ledgerfed.node.runtime.health.standing import (
 from ledgerfed.node.runtime.health.turnout import are_too_many_held, failed_rounds, lacking_since, sitting_out
 from ledgerfed.node.runtime.studies.choosing import is_bare
 from ledgerfed.node.runtime.studies.condition import StudyState, study_condition
+from ledgerfed.node.runtime.studies.lost_contract import is_contract_lost, remedy_for_lost_contract
 from ledgerfed.node.runtime.studies.overview import (
     DAMAGED,
     Part,
@@ -251,6 +252,8 @@ def _of_study(
         )
         if RESTORE in reason:  # the study's journal is damaged, which neither of those mends
             reason, remedy = _split_remedy(reason)
+        if is_contract_lost(folder):  # all else follows from that
+            found, remedy = (), remedy_for_lost_contract(name)
         found += (
             _for_reader(Concern(STUDY_FAILS, f"It fails here: {reason}.", remedy, stops=True), at_home),
         )

@@ -5,6 +5,7 @@ Rules:
   member says so or the proposer's has not for an hour (`studies.waiting`);
 - a node declines what is against its site's policy, and starts no such study of its own;
 - a node takes a study up only if its member has approved it here, and after a look at all rosters;
+- a study whose contract the embedded chain has lost is marked (`studies.lost_contract`);
 - what fails for one study is told, tried again after a pause, and holds up no other.
 """
 
@@ -18,6 +19,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
+from ledgerfed.errors import ChainAwayError
 from ledgerfed.ledger.rpc import pausing_by
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.studies.book import StudyBook
@@ -26,13 +28,15 @@ from ledgerfed.membership.studies.waiting import has_turn, may_deploy
 from ledgerfed.node.runtime.control import Stopped
 from ledgerfed.node.runtime.running import DutyStep, Running
 from ledgerfed.node.runtime.storage.directory import JOINED, require_founded
+from ledgerfed.node.runtime.studies.condition import lost_files
 from ledgerfed.node.runtime.studies.declining import Declining
 from ledgerfed.node.runtime.studies.deploying import deploy_study, take_up
 from ledgerfed.node.runtime.studies.exchange import INVENTORY, StudyExchange
+from ledgerfed.node.runtime.studies.lost_contract import REASON, note_contract, remedy_for_lost_contract
 from ledgerfed.node.runtime.studies.restored import may_start
 from ledgerfed.node.runtime.studies.roster_watch import RosterWatch
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.protocol.charter import Charter, Stance
+from ledgerfed.protocol.charter import Charter, Stance, Start
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.study_folders import study_held
 from ledgerfed.store.wakeups import LONGEST_WAIT, watching
@@ -87,6 +91,8 @@ class _Agreement:
         self._present: tuple[bytes, ...] = ()
         self._ever: frozenset[bytes] = frozenset()
         self._asked: set[str] = set()
+        self._starts: list[Start] = []
+        self._on_chain: set[Start] = set()  # a node connects anew whenever its chain loses blocks
         self._told = {record.name: record for record in self._book.read().values()}
         self._retries: dict[str, tuple[float, float]] = {}
         self._due_since: dict[str, float] = {}
@@ -124,6 +130,7 @@ class _Agreement:
         for name, error in self._book.damaged.items():
             self._control.tell.once("trouble", str(error), study=name)
         self._declining.look()
+        self._starts = [record.start.start for record in records if record.start is not None]
         for record in records:
             self._report_new_data(record)
             self._guarded(record.name, partial(self._advance, record))
@@ -151,7 +158,7 @@ class _Agreement:
             if record.stage is Stage.PROPOSED:  # its member may have withdrawn it meanwhile
                 self._book.add_start(record, start)
                 record = self._book.record_in(folder)
-        if not self._has_part(record) or (folder / FOUNDED).exists():
+        if self._lacks_contract(record) or not self._has_part(record) or (folder / FOUNDED).exists():
             return
         is_own = record.start is not None and record.start.author(record.proposal) == self._me
         if is_own and not self._exchange.is_shared(record, self._me, self._present):
@@ -164,11 +171,24 @@ class _Agreement:
                 if self._has_part(self._book.record_in(folder)):  # it may have been erased since the poll
                     take_up(self._running, record)
         elif record.runs_at(self._me):
-            said = (
-                f"you have approved {record.name!r}, but {folder / JOINED}, which names your files, is lost"
-            )
+            said = f"you have approved {record.name!r}, but {lost_files(folder)}"
             remedy = f"name them again with `ledgerfed study approve {record.name} TABLE`, or leave the study"
             tell.once("trouble", f"{said}; {remedy}", study=record.name)
+
+    def _lacks_contract(self, record: StudyRecord) -> bool:
+        """Return whether the embedded chain has lost the contract of one of this member's studies."""
+        is_embedded = self._running.agent.node.ports.finality is not None
+        if not is_embedded or record.start is None or self._me not in record.founders or record.is_erased:
+            return False
+        start = record.start.start
+        if start not in self._on_chain:
+            with suppress(ChainAwayError):  # the consortium's node tells and notes that
+                if note_contract(record.folder, start, self._running.ledger.rpc, self._starts):
+                    self._on_chain.add(start)
+                elif record.stage is Stage.STARTED:
+                    said = f"{record.name!r} cannot go on: {REASON}. {remedy_for_lost_contract(record.name)}"
+                    self._control.tell.once("trouble", said, study=record.name)
+        return start not in self._on_chain
 
     def _has_turn(self, record: StudyRecord, charter: Charter | None) -> bool:
         now = int(time.time())

@@ -1,8 +1,9 @@
 """A member closes a study: its vote, the final bundle, and on request erasing what the site holds.
 
 Rules:
-- a quorum's votes close a study for all. A site that has left it, or whose study is finished, paused, or
-  has waited past its deadline, closes it for itself at once. Before the start, the proposer withdraws it;
+- a quorum's votes close a study for all. A site that has left it, or whose study is finished, paused, has
+  lost its contract or has waited past its deadline, closes it for itself at once. Before the start, the
+  proposer withdraws it;
 - a request is checked before anything is signed, and a copy is whole before anything is erased;
 - nothing is erased under a study that runs here, or before a warning has named the members that are not
   known to have its evidence;
@@ -41,6 +42,7 @@ from ledgerfed.node.runtime.studies.condition import StudyState, study_condition
 from ledgerfed.node.runtime.studies.erasing import erase_study, require_no_input_in
 from ledgerfed.node.runtime.studies.evidence_holders import erasure_warning, members_without_evidence
 from ledgerfed.node.runtime.studies.final_bundle import FINAL, FinalBundle, kept_final, write_final
+from ledgerfed.node.runtime.studies.lost_contract import is_contract_lost
 from ledgerfed.node.runtime.studies.overview import summary_named
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.task import CONSORTIUM
@@ -148,6 +150,8 @@ def close_study(
     if output is not None and (record.is_erased or not (folder / FOUNDED).exists()):
         why = "is erased" if record.is_erased else "has never run"
         raise NotFoundError(f"{name!r} {why} at this site, which so has no bundle of it; leave -o out")
+    if output is not None and is_contract_lost(folder):
+        raise NotFoundError(f"the chain lacks the contract of {name!r}, which so has no bundle; leave -o out")
     closing = _vote(book, record, reason)
     if closing.state == "voted":
         if erase or output is not None:
@@ -158,7 +162,7 @@ def close_study(
         return closing
     with _at_rest(folder):
         record = book.record_in(folder)
-        has_history = (folder / FOUNDED).exists() and not record.is_erased
+        has_history = (folder / FOUNDED).exists() and not record.is_erased and not is_contract_lost(folder)
         if has_history and (output is not None or not erase):
             closing = _with_bundle(closing, folder, output, rpc)
         if not erase:
@@ -194,6 +198,7 @@ def _vote(book: StudyBook, record: StudyRecord, reason: str) -> Closing:
     if record.closing.is_met(record.closers):
         return closing(state="closed", said=f"the study {name!r} is closed, by {votes} members' votes")
     has_ended = study_condition(record.folder).state in (StudyState.FINISHED, StudyState.PAUSED)
+    has_ended |= is_contract_lost(record.folder)
     if (wait := summary_named(book.home, name).wait) is not None:
         has_ended |= wait.awaits is Awaits.CLOSE or wait.until <= time.time()
     if record.runs_at(me) and not has_ended:

@@ -16,6 +16,7 @@ from ledgerfed.membership.studies.departures import departures
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.node.runtime.health.standing import NodeSight, read_sight
 from ledgerfed.node.runtime.storage.directory import JOINED
+from ledgerfed.node.runtime.studies import lost_contract
 from ledgerfed.store.study_folders import consortium_home, is_study
 
 
@@ -38,7 +39,7 @@ class StudyState(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StudyCondition:
-    """A study's `state`, with a `reason` if it is paused, has failed, or is a finished training.
+    """A study's `state`, with a `reason` if it is paused, failed, lost, or a finished training.
 
     So many rounds are `certified`, the newest with the number `last_round`. Unless the `node_runs`, this is
     how things stood when it stopped. It `is_final` if its plan is complete, so that no round can follow.
@@ -83,21 +84,33 @@ def study_condition(folder: Path) -> StudyCondition:
     )
 
 
+def lost_files(folder: Path) -> str:
+    """Return the clause for a study that this site has approved, if it no longer knows with which files."""
+    return f"{folder / JOINED}, which names your files, is lost"
+
+
 def _agreed(folder: Path, node: NodeSight | None, sight: NodeSight | None) -> tuple[StudyState, str] | None:
     """Return what follows from the signed documents and the federation files; None if the study may run."""
     if not is_study(folder):
         return None
     record = StudyBook(folder).record_in(folder)
+    lost = lost_contract.REASON if lost_contract.is_contract_lost(folder) else ""
     if record.stage is Stage.CLOSED:
-        return StudyState.CLOSED, ""
+        return StudyState.CLOSED, lost
     consortium = read_federation_file(consortium_home(folder) / FOUNDED)
     own = _own_address(consortium, node)
     has_files = (folder / FOUNDED).exists()
     is_member = has_files or (own in record.founders if own else (folder / JOINED).exists())
     if record.stage is not Stage.STARTED or not is_member:
         return StudyState.ELSEWHERE, ""
+    if own in record.leavers and (lost or not has_files):
+        return StudyState.LEFT, ""
+    if lost:
+        return StudyState.FAILED, lost
     if not has_files:
-        return (StudyState.LEFT if own in record.leavers else StudyState.STARTING), ""
+        # The others keep an approval that this site's snapshot or backup lacks.
+        is_named = (folder / JOINED).exists()
+        return (StudyState.STARTING, "") if is_named else (StudyState.FAILED, lost_files(folder))
     if sight is not None and (sight.is_out or (own in record.leavers and _is_final(sight))):
         return StudyState.LEFT, ""
     return _shrunk(record, consortium, own, sight)

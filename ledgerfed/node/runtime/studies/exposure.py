@@ -36,6 +36,7 @@ from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.node.runtime.studies.disclosing import may_load
+from ledgerfed.node.runtime.studies.lost_contract import is_contract_lost
 from ledgerfed.node.runtime.studies.rosters import FILE as ROSTERS
 from ledgerfed.node.runtime.studies.rosters import Rosters, read_rosters
 from ledgerfed.node.runtime.task import task_for
@@ -116,7 +117,10 @@ class _Membership:
 
     def sealed(self, record: StudyRecord) -> list[_Members]:
         known = self._known(record)
-        return [frozenset(roster) - {VACANT} for roster in (known.sealed if known else ())]
+        rosters = [frozenset(roster) - {VACANT} for roster in (known.sealed if known else ())]
+        if is_contract_lost(record.folder):  # the chain no longer shows which sums it has opened
+            rosters.append(frozenset(record.founders))
+        return rosters
 
     def last_noted(self, record: StudyRecord) -> _Members:
         known = self._known(record)

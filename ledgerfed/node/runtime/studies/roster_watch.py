@@ -27,6 +27,7 @@ from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.node.runtime.control import Control, Stopped
 from ledgerfed.node.runtime.health.standing import read_sight
 from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.studies.lost_contract import is_contract_lost
 from ledgerfed.node.runtime.studies.rosters import Rosters, read_rosters, write_rosters
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.transport.crowd import crowd_factor
@@ -67,11 +68,19 @@ class RosterWatch:
     def look(self) -> None:
         """Bring the note up to date, from any thread; ChainAwayError: the chain does not answer."""
         file, records = require_founded(self._home), self._book.read().values()
-        starts = [(one.start.start.block, one.start.start.contract, one.name) for one in records if one.start]
+        starts: list[tuple[int, bytes, str]] = []
+        lost: set[bytes] = set()
+        for record in records:
+            if record.start is not None and is_contract_lost(record.folder):
+                lost.add(record.start.start.contract)
+            elif record.start is not None:
+                starts.append((record.start.start.block, record.start.start.contract, record.name))
         if file.config.task_name != CONSORTIUM:
             starts.append((file.deployed_in, file.federation.contract, file.config.name))
         with self._lock:
             for block, contract, name in sorted(starts):
+                if contract in lost and contract not in self._states:  # the note may be the lost study's
+                    self._rosters.pop(contract, None)
                 try:
                     self._read(self._ledger(file.federation.chain_id, contract), block)
                 except ChainAwayError:

@@ -62,8 +62,10 @@ from ledgerfed.node.runtime.running import DutyStep, Running
 from ledgerfed.node.runtime.storage.directory import JOINED, remembered
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.node.runtime.studies.closed_study import ClosedStudy
+from ledgerfed.node.runtime.studies.condition import lost_files
 from ledgerfed.node.runtime.studies.final_bundle import read_final_note
 from ledgerfed.node.runtime.studies.lacking import is_roster_bound
+from ledgerfed.node.runtime.studies.lost_contract import is_contract_lost
 from ledgerfed.node.runtime.studies.reporting import StudyReporter
 from ledgerfed.node.runtime.studies.shrinking import Shrinking
 from ledgerfed.node.runtime.studies.study_lane import StudyLane
@@ -149,9 +151,9 @@ class StudyNode:
         if self._has_ended:
             self.thread.join()
         is_closed = record is not None and record.stage is Stage.CLOSED
-        is_erased = record is not None and record.is_erased
+        is_gone = (record is not None and record.is_erased) or is_contract_lost(self._folder)
         has_other_files = file_stamp(self._folder / JOINED) != self._joined
-        if self._control.stop.is_set() or is_erased or has_other_files or (is_closed and self._is_waiting):
+        if self._control.stop.is_set() or is_gone or has_other_files or (is_closed and self._is_waiting):
             self.stop()
             return
         if self._lane is not None:
@@ -369,7 +371,7 @@ class StudyNode:
         startup = remembered(self._folder)
         if startup is None:
             raise ConfigurationError(
-                f"{self._folder / JOINED}, which names your files, is lost; name them again with "
+                f"{lost_files(self._folder)}; name them again with "
                 f"`ledgerfed study approve {self._folder.name} TABLE`"
             )
         return replace(setup, site=startup.site(self._folder, self._control.tell))
@@ -490,4 +492,6 @@ def _was_over(folder: Path, *, is_closed: bool) -> bool:
 
 def is_due(record: StudyRecord, member: bytes) -> bool:
     """Return whether this member's node has a study to run, or its evidence to serve."""
+    if is_contract_lost(record.folder):  # its address, and so its lane, may become another study's
+        return False
     return member in record.founders and not record.is_erased and (record.folder / FOUNDED).exists()
