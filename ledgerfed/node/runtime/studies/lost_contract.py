@@ -40,7 +40,7 @@ def remedy_for_lost_contract(name: str) -> str:
 def note_contract(folder: Path, start: Start, rpc: JsonRpc, all_starts: Collection[Start]) -> bool:
     """Return whether the chain has the contract of a study's `start`, and keep its folder's mark true."""
     address = to_hex(start.contract)
-    is_there = rpc.call("eth_getCode", address, "latest") != "0x"
+    is_there: bool = rpc.call("eth_getCode", address, "latest") != "0x"
     # A proposer's next deployment takes the nonce of the lost one, and so its address.
     if is_there and any(other.contract == start.contract and other != start for other in all_starts):
         blocks = {"fromBlock": hex(start.block), "toBlock": hex(start.block)}
