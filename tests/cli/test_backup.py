@@ -154,6 +154,23 @@ def founder(home: Path) -> Iterator[tuple[Path, JsonRpc]]:
 
 @pytest.mark.slow
 @pytest.mark.integration
+def test_the_backup_of_a_founder_that_was_restored_before_can_be_restored(tmp_path: Path) -> None:
+    home, decisions = tmp_path / "north", tmp_path / "federation.toml"
+    own_signer(home)
+    (home / "federation.toml").write_text("name = 'restored'\n")
+    decisions.write_text("name = 'in use'\n")
+    file = _backed_up(home, "--file", str(decisions))
+    with zipfile.ZipFile(file) as archive:
+        assert archive.namelist().count("home/federation.toml") == 1
+    assert called("restore", str(file), "--dir", str(tmp_path / "new")).code == 0
+    assert (tmp_path / "new" / "federation.toml").read_text() == "name = 'in use'\n"
+
+    with zipfile.ZipFile(file, "a") as archive, pytest.warns(UserWarning, match="Duplicate name"):
+        archive.writestr("home/federation.toml", "name = 'last'\n")  # as release 0.3.0 wrote it
+    assert called("restore", str(file), "--dir", str(tmp_path / "old")).code == 0
+    assert (tmp_path / "old" / "federation.toml").read_text() == "name = 'last'\n"
+
+
 def test_a_founder_takes_its_decisions_and_the_running_chain_along(founder: tuple[Path, JsonRpc]) -> None:
     home, chain = founder
     decisions, new = home.parent / "federation.toml", home.parent / "new"

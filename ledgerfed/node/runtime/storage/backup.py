@@ -109,6 +109,7 @@ def write_backup(
     if tasks.failure is not None:
         _log.warning("the backup lacks any hidden files and stored models of the task: %s", tasks.failure)
     studies = _studies_in(home)
+    has_decisions = not (home / JOINED).exists() and decisions.exists()
     about = {"format": BACKUP.name if studies else FORMAT, "address": address}
     with (
         _room_for(output),
@@ -126,9 +127,10 @@ def write_backup(
                 for name, path in chain(
                     _files(tasks, Path(scratch)), _files_of_studies(studies, Path(scratch))
                 ):
-                    if not is_same_file(path, output):
+                    is_replaced = name == DECISIONS and has_decisions  # a restore leaves that file here
+                    if not is_replaced and not is_same_file(path, output):
                         _add(archive, name, path)
-                if not (home / JOINED).exists() and decisions.exists():
+                if has_decisions:
                     archive.write(decisions, HOME + DECISIONS)
             sync_file(file)
         replace_file(draft, output)
@@ -411,7 +413,9 @@ def _address(archive: zipfile.ZipFile, place: Path) -> str:
 
 def _unpacked(archive: zipfile.ZipFile, place: Path) -> list[str]:
     """Write the files of a backup, for their owner alone; return their names."""
-    names = [name.removeprefix(HOME) for name in archive.namelist() if name.startswith(HOME)]
+    # Up to 0.3.0, a restored founder's backup had its decisions twice. The last entry of a name is read.
+    entries = dict.fromkeys(archive.namelist())
+    names = [name.removeprefix(HOME) for name in entries if name.startswith(HOME)]
     for name in names:
         parts = PurePosixPath(name).parts
         if not parts or ".." in parts or name.startswith("/"):
