@@ -36,3 +36,7 @@ def test_status_names_the_way_back_into_a_study_that_was_approved_after_the_snap
         host.start()
         trial.check_recovery()
         assert trial.operator.done == ["s0: run ledgerfed study approve net TABLE"]
+
+
+def test_status_names_the_way_on_for_a_regression_whose_journal_was_damaged(tmp_path):
+    assert play(seed=27, faults=[Fault("damaged-database", HOST)], folder=tmp_path)

@@ -147,5 +147,5 @@ class Operator:
             case Verb.RUN:
                 words = shlex.split(action.target)
                 if words[:2] == ["study", "approve"]:
-                    words = [*words[:3], *self._studies.inputs(site, words[2]), "--yes"]
+                    words = [*words[:3], *self._studies.inputs(site, words[2]), *words[4:], "--yes"]
                 site.run(*words, check=False)  # a remedy that fails leaves its concern, and that is reported

@@ -382,9 +382,16 @@ def _worst_of(study: StudySummary) -> Concern | None:
     for one in stopping:
         if one.kind == STUDY_FAILS:
             return replace(one, what=f"{named}{one.what.removeprefix('It')}")
-    for one in stopping:
-        return replace(one, kind=STUDY_HELD_UP, what=f"{named} is held up. {one.what}", stops=False)
-    return None
+    if not stopping:
+        return None
+    worst = stopping[0]
+    remedy = worst.remedy
+    # If this site is among those that send nothing, its reason and its way out are known here.
+    for cause in (one for one in own if one.kind == NODE_SITS_OUT):
+        way_out = cause.what.replace("study approve NAME", f"study approve {study.name}")
+        remedy = _add_for_it(remedy, way_out)
+    what = f"{named} is held up. {worst.what}"
+    return replace(worst, kind=STUDY_HELD_UP, what=what, remedy=remedy, stops=False)
 
 
 def _of_proposal(study: StudySummary) -> Concern | None:
