@@ -37,7 +37,8 @@ def require_same(found, said, tolerance=1e-9, where=""):
         for index, pair in enumerate(zip(found, said, strict=True)):
             require_same(*pair, tolerance, f"{where}/{index}")
     elif "/doubts" in where:  # the predictors that could not be read now follow the released doubts
-        assert re.sub("(^|; )[^;]*: missing or unreadable, so taken as unknown$", "", found) == said, where
+        before_0_3_0 = re.sub("(^|; )[^;]*: missing or unreadable, so taken as unknown$", "", found)
+        assert said in (found, before_0_3_0), where
     else:
         assert found == (pytest.approx(said, rel=tolerance) if isinstance(said, float) else said), (
             where,

@@ -69,6 +69,7 @@ METHODS_OF_RULES_9 = {
     "spline": 'kind = "cox"\nformula = "days ~ C(arm) + rcs(age, [48, 65, 82])"\nevent = "dead"',
     "clustered": 'kind = "glm"\nformula = "fever ~ C(arm) + age"\nfamily = "binomial"',
 }
+METHODS_OF_RULES_10 = {"by_site": ANALYSES["odds"] + "\nheterogeneity = true"}
 FLOWER_PYTHON = '#!/bin/sh\nexec "$FLOWER_PYTHON" "$@"\n'
 """Nodes note their client's interpreter, and this one is the same on every machine."""
 
@@ -101,7 +102,7 @@ def add_follow_up(folder, visits):
 
 
 def write_analyses(path, *names, codebook=CODEBOOK):
-    known = ANALYSES | METHODS_OF_RULES_8 | METHODS_OF_RULES_9
+    known = ANALYSES | METHODS_OF_RULES_8 | METHODS_OF_RULES_9 | METHODS_OF_RULES_10
     parts = (f'\n[[analysis]]\nname = "{name}"\n{known[name]}\n' for name in names)
     path.write_text(codebook + "".join(parts))
     return path
@@ -224,5 +225,17 @@ PLANS_OF_D8BC4538 = {
         ("--task", "statistics", "--privacy", "open", "--cluster-col", "patient_id"),
         analyses=("clustered",),
         visits=2,
+    ),
+}
+PLANS_OF_177D5A9E = {
+    "network-sizes": Plan(CLIENT, ("--name", "regression"), ("--size", "80")),
+    "risk": PLANS["risk"],
+    "risk-descent": PLANS_OF_2E47C226["risk-descent"],
+    "statistics-named": Plan(
+        STATISTICS,
+        ("--task", "statistics", "--privacy", "open"),
+        ("--option", "named=true"),
+        analyses=("quartiles", "by_site", "spline"),
+        visits=1,
     ),
 }

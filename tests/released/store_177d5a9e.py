@@ -1,9 +1,11 @@
-"""Makes stored/177d5a9e with that commit's own program: two consortia, and the demo.
+"""Makes stored/177d5a9e with that commit's own program: what rules 10 changed, two consortia, and the demo.
 
     PYTHONPATH=tests python -m released.store_177d5a9e [NAME ...]
 
 The script says how the files came about, and is a pattern for the next release; the files themselves never
-change. The keys in them are made on the spot, and open nothing but these files. The patients are generated.
+change. The keys in them are made on the spot, and open nothing but these files. The plans of risk models have
+the tutorial's liver patients (ledgerfed/data/datasets/data/liver.md has their source and licence). All other
+patients are generated.
 """
 
 from __future__ import annotations
@@ -15,7 +17,7 @@ import numpy as np
 import pandas as pd
 from released import store_2e47c226, store_d8bc4538
 from released.clinics import ROUND_SECONDS, founder_port, running
-from released.plans import FOUNDER, NAMES, REGRESSION, write_analyses, write_trial
+from released.plans import FOUNDER, NAMES, PLANS_OF_177D5A9E, REGRESSION, write_analyses, write_trial
 from released.stored_clinics import FURTHER_STUDIES, WITH_CODEBOOK
 from released.stored_consortium import hear
 from released.stored_site import CODEBOOK_ENTRIES, SITE, write_site
@@ -183,9 +185,13 @@ def store(program, stored, scratch):
     if stored == WITH_CODEBOOK:
         play = partial(store_d8bc4538.play_studies, codebook=CODEBOOK_ENTRIES)
         store_2e47c226.store_consortium(program, stored, scratch, play)
-    else:
+    elif stored == FURTHER_STUDIES:
         store_further_studies(program, stored, scratch)
+    elif stored.plan.is_secure:
+        store_2e47c226.store_federation(program, stored, scratch)
+    else:
+        store_d8bc4538.store(program, stored, scratch)
 
 
 if __name__ == "__main__":
-    store_each("177d5a9e", (WITH_CODEBOOK.name, FURTHER_STUDIES.name), store)
+    store_each("177d5a9e", (WITH_CODEBOOK.name, FURTHER_STUDIES.name, *PLANS_OF_177D5A9E), store)

@@ -19,6 +19,7 @@ from released.plans import (
     NAMES,
     PLANS,
     PLANS_OF_2E47C226,
+    PLANS_OF_177D5A9E,
     PLANS_OF_13704274,
     PLANS_OF_D8BC4538,
     RISK,
@@ -52,7 +53,7 @@ class Stored:
 
     @property
     def plan(self):
-        plans = PLANS | PLANS_OF_2E47C226 | PLANS_OF_13704274 | PLANS_OF_D8BC4538
+        plans = PLANS | PLANS_OF_2E47C226 | PLANS_OF_13704274 | PLANS_OF_D8BC4538 | PLANS_OF_177D5A9E
         return plans.get(self.name, Plan())
 
     @property
@@ -78,6 +79,7 @@ LATER_TASKS = {name: Stored("2e47c226", name) for name in PLANS_OF_2E47C226}
 CONSORTIUM = Stored("2e47c226", "consortium")
 TASKS_OF_13704274 = {f"13704274-{name}": Stored("13704274", name) for name in PLANS_OF_13704274}
 TASKS_OF_D8BC4538 = {f"d8bc4538-{name}": Stored("d8bc4538", name) for name in PLANS_OF_D8BC4538}
+TASKS_OF_177D5A9E = {f"177d5a9e-{name}": Stored("177d5a9e", name) for name in PLANS_OF_177D5A9E}
 WITH_SITE = Stored("d8bc4538", "consortium")
 WITH_CODEBOOK = Stored("177d5a9e", "consortium")
 CONSORTIA = (CONSORTIUM, Stored("13704274", "consortium"), WITH_SITE, WITH_CODEBOOK)

@@ -18,6 +18,7 @@ from released.stored_clinics import (
     LATER_TASKS,
     PASSPHRASE,
     TASKS,
+    TASKS_OF_177D5A9E,
     TASKS_OF_13704274,
     TASKS_OF_D8BC4538,
     answers,
@@ -142,8 +143,8 @@ EVERY_TASK = [
     pytest.param(
         stored, id=name, marks=[pytest.mark.torch] * stored.plan.is_transformer + IN_CI.get(name, [])
     )
-    for name, stored in (TASKS | TASKS_OF_13704274 | TASKS_OF_D8BC4538).items()
-    if stored.name in (*PLANS, "risk-rules")  # the others have finished
+    for name, stored in (TASKS | TASKS_OF_13704274 | TASKS_OF_D8BC4538 | TASKS_OF_177D5A9E).items()
+    if stored.name in (*PLANS, "risk-rules", "network-sizes")  # the others have finished
 ]
 
 
@@ -169,6 +170,7 @@ def test_every_task_of_a_release_goes_on_beside_nodes_of_that_release(tmp_path, 
     [
         pytest.param(TASKS_OF_D8BC4538["d8bc4538-statistics-curves"], marks=pytest.mark.ci),
         TASKS_OF_D8BC4538["d8bc4538-statistics-clusters"],
+        TASKS_OF_177D5A9E["177d5a9e-statistics-named"],
     ],
     ids=str,
 )

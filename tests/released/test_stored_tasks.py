@@ -22,6 +22,7 @@ from released.stored_clinics import (
     LATER_TASKS,
     PASSPHRASE,
     TASKS,
+    TASKS_OF_177D5A9E,
     TASKS_OF_13704274,
     TASKS_OF_D8BC4538,
     answers,
@@ -58,14 +59,15 @@ NOTE_TODAY = (
 )
 
 
-EVERY = TASKS | LATER_TASKS | TASKS_OF_13704274 | TASKS_OF_D8BC4538
+EVERY = TASKS | LATER_TASKS | TASKS_OF_13704274 | TASKS_OF_D8BC4538 | TASKS_OF_177D5A9E
+NOT_IN_CI = ("13704274-network", "13704274-risk", "13704274-risk-descent", "d8bc4538-network")
+"""CI has these plans from an earlier release and from a later one."""
 
 
 def each(*quick, others=pytest.mark.ci):
     """Run a test for every stored federation; those that are not named are slow."""
-    cases = [
-        pytest.param(stored, id=name, marks=() if name in quick else others) for name, stored in EVERY.items()
-    ]
+    marks = dict.fromkeys(NOT_IN_CI, pytest.mark.slow) | dict.fromkeys(quick, ())
+    cases = [pytest.param(stored, id=name, marks=marks.get(name, others)) for name, stored in EVERY.items()]
     return pytest.mark.parametrize("stored", cases)
 
 
@@ -90,7 +92,7 @@ def require_member(folder, stored, name, *, is_restored=False):
         found = run(*words)
         if what == "forecast":
             require_same_forecast(found, said[what])
-        elif what == "results" and stored.release == "d8bc4538":
+        elif what == "results" and stored.release in ("d8bc4538", "177d5a9e"):
             require_same_statistics(found, said[what])
         elif what == "status":  # the rest depends on the day, and on what is watched today
             lasting = ("federation", "contract", "privacy", "task")
@@ -159,10 +161,14 @@ def test_member_and_auditor_export_the_weights_of_its_release(tmp_path, stored, 
     assert hashlib.sha256(audited.read_bytes()).hexdigest() == said[-1]
 
 
-@pytest.mark.parametrize("stored", [TASKS_OF_D8BC4538["d8bc4538-risk-rules"]], ids=str)
-def test_a_risk_model_with_rules_is_exported_as_by_its_release(tmp_path, stored, port):
+@pytest.mark.parametrize(
+    "stored",
+    [EVERY["d8bc4538-risk-rules"], pytest.param(EVERY["177d5a9e-risk"], marks=pytest.mark.ci)],
+    ids=str,
+)
+def test_a_risk_model_is_exported_as_by_its_release(tmp_path, stored, port):
     said, export = answers(stored)["export"], tmp_path / "model.json"
-    assert said["version"] == 4
+    assert said["version"] == (4 if stored.name == "risk-rules" else 2)  # the oldest that holds the model
     run("models", "--export", export, "--dir", tmp_path / "south")
     require_same(json.loads(export.read_text()), said)
 
