@@ -75,8 +75,8 @@ KNOWN_MISSES = {
     f"studies, {role}: the ratio of {kind}": 10.0
     for role in ("the host", "a partner")
     for kind in ("ledgerfed.sqlite: other tables", "ledgerfed.sqlite: outbox", OTHER)
-}
-"""Each study's folder has a database with mostly empty tables, and a few notes."""
+} | {f"rounds, {role}: the ratio of start, CPU s": 1.9 for role in ("the host", "a partner")}
+"""Each study's folder has a database with mostly empty tables, and a few notes. A start replays events."""
 
 Figures = dict[str, float]
 
