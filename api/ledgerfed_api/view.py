@@ -314,7 +314,7 @@ class Desk:
         except NotFoundError as error:
             if pending is None:
                 raise
-            raise IndexingError(f"{pending}; so far, {error}") from error
+            raise IndexingError(f"{pending.rstrip('.')}; so far, {error}") from error
 
     def served(self, connection: Connection) -> list[FederationRecord]:
         """Return the federations that this server shows."""

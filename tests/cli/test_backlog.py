@@ -81,6 +81,15 @@ def test_results_of_rounds_that_were_given_up_are_marked_until_another_round_is_
         assert (said in ended.err, said in ended.out + ended.err) == (is_marked, is_marked)
 
 
+def test_nothing_is_released_of_rounds_that_were_given_up(tmp_path, monkeypatch):
+    fall_behind(tmp_path).put(RECORDED + MANIFESTS[4])
+    record_given_up(tmp_path, "gave up", [Certificate(b"\x09" * 20, number, HASH) for number in (3, 4)])
+    monkeypatch.setattr("ledgerfed.cli.results._require_results", lambda *_, **__: None)  # any task will do
+    ended = called("results", "--release", "--dir", str(tmp_path))
+    assert (ended.code, ended.out) == (5, "")
+    assert "whose rounds are given up" in ended.err
+
+
 def test_only_rounds_with_recorded_results_count(tmp_path):
     blobs = fall_behind(tmp_path)
     blobs.put(DOCUMENTED + MANIFESTS[3])
