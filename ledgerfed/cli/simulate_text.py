@@ -31,8 +31,8 @@ def verdict(gain: Gain, measure: str, members: int, least: float = 0.0) -> list[
         answer = _ANSWERS[gain.shown()]
     return [
         f"{answer}: {measure} is {gain.size()} than with local models.",
-        f"That is the mean of {members} members; the gain's 95 % confidence interval is {low:z.1f} to "
-        f"{high:z.1f} %.",
+        f"That is the geometric mean of {members} members; the gain's 95 % confidence interval is "
+        f"{low:z.1f} to {high:z.1f} %.",
     ]
 
 

@@ -5,7 +5,7 @@ A sentence names a gain or a loss only where its confidence interval excludes ze
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from ledgerfed.data.gain import Gain, Losses, gain_over_time, standing_out
@@ -20,6 +20,7 @@ from ledgerfed.tasks.forecast.simulation.rounds import Played
 
 ENOUGH_HORIZONS: Final = 4
 """With fewer tested horizons the summary says how few rows it rests on."""
+NAIVE_SUFFICES: Final = "for most members, the naive forecast is as good as both models"
 Rows = Mapping[str, Mapping[str, float | None]]
 """The cells of a table of errors, by member or series and by column."""
 
@@ -60,6 +61,12 @@ def average_gain(found: Backtest, owners: Mapping[str, str]) -> Gain | None:
     return gain_over_time(losses, TOGETHER, ALONE, found.h) if losses else None
 
 
+def does_naive_suffice(errors: Iterable[Mapping[str, Any]]) -> bool:
+    """Return whether most members' errors show no need of either model, so that a gain says nothing."""
+    suffices = [bool(own[NAIVE] <= min(own[ALONE], own[TOGETHER])) for own in errors]
+    return 2 * sum(suffices) > len(suffices)
+
+
 def worth_joining(
     found: Backtest, owners: Mapping[str, str], tested: int, frequency: Frequency
 ) -> Iterator[str]:
@@ -69,11 +76,14 @@ def worth_joining(
     gain = average_gain(found, owners)
     if gain is None:
         yield "no series could be tested" if found.failed else "too few rows to say whether joining helps"
+    elif gain.shown() == 1 and does_naive_suffice(own.errors() for own in everybody.values()):
+        yield f"whether joining helps cannot be told: {NAIVE_SUFFICES}"
     else:
         worth = gain.of_joining()
         if gain.shown() and abs(gain.percent) < NO_DIFFERENCE:
             worth = f"joining makes practically no difference ({gain.interval()})"
-        yield f"at a horizon of {span(found.h, frequency)}, {worth}, on average over {len(losses)} members"
+        horizon = span(found.h, frequency)
+        yield f"at a horizon of {horizon}, {worth}, as the geometric mean of {len(losses)} members"
         each = {name: gain_over_time([own], TOGETHER, ALONE, found.h) for name, own in losses.items()}
         yield from standing_out(each, NO_DIFFERENCE)
         if tested < ENOUGH_HORIZONS * found.h:

@@ -41,7 +41,7 @@ def test_a_gain_that_may_be_chance_is_not_announced():
 def test_a_gain_that_is_shown_comes_with_its_interval_and_members_that_stand_out_are_named():
     assert said({"north": 0.5, "south": 1.0, "east": 1.458}, noise=0) == [
         "at a horizon of 7 rows, errors are 10 % smaller with the federated model than with the local one "
-        "(gain 10.0 to 10.0 % at 95 % confidence), on average over 3 members",
+        "(gain 10.0 to 10.0 % at 95 % confidence), as the geometric mean of 3 members",
         "a gain from joining is shown for north (50 % smaller)",
         "a loss from joining is shown for east (46 % larger)",
     ]

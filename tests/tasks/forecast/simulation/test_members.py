@@ -48,7 +48,7 @@ def test_attacks_refusals_and_gains_are_those_of_members(attacked):
     members, series = attacked.compare().set_index("firm"), attacked.compare(per_series=True)
     assert tuple(members.index) == FIRMS
     assert members.alone["elm"] == pytest.approx((series[series.firm == "elm"].alone ** 2).mean() ** 0.5)
-    assert "on average over 5 members" in attacked.summary()[0]
+    assert "as the geometric mean of 5 members" in attacked.summary()[0]
     assert attacked.summary()[-1].startswith("dale was rejected in round")
 
 
