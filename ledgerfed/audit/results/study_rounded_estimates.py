@@ -8,7 +8,8 @@ and 0 for 0.
 
 Rules:
 1. the size, and the events, competing events and censored up to each time, go to the middle of their steps;
-2. estimate and interval are Aalen and Johansen's on these counts, and so show nothing that rounding hides;
+2. estimate and interval are Aalen and Johansen's on these counts, and so show nothing that rounding hides.
+   The interval also allows for the error of the rounding;
 3. there is none once fewer than two steps seem to be at risk;
 4. weights multiply the cumulative hazard, and its relative error, by what they did at the first event of the
    current step. While the events so far are too few to be shown, that would show their weights, and there is
@@ -22,13 +23,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from math import log
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
 
 from ledgerfed.audit.results.study_incidence import aalen_johansen, to_survival
 from ledgerfed.audit.results.study_release_counts import Rule
 from ledgerfed.audit.results.study_risk_sets import RiskSet
+
+_ERRORS_IN_A_MOVE: Final = 4
+"""A `move` is the worst case of several roundings at once; their standard error is about a quarter of it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +42,7 @@ class RoundedEstimate:
     Attributes:
         at_risk: the rounded number at risk.
         survival: the share without the event; None if it is redacted.
-        greenwood: the variance of its logarithm; None if the share is redacted or 0.
+        greenwood: the variance of its logarithm, rounding included; None if the share is redacted or 0.
         move: how far rounding can have moved the share, to first order.
     """
 
@@ -70,10 +74,10 @@ def estimate_bins(
     rounded = list(_round_counts(size, exact, rule))
     curve = _estimate_curve(rounded)
     moves = _bound_rounding_errors(rule.midpoint(size), rounded, rule)
-    estimates = [
-        RoundedEstimate(risk_set.at_risk, survival, greenwood, move)
-        for risk_set, (survival, greenwood), move in zip(rounded, curve, moves, strict=True)
-    ]
+    estimates = []
+    for risk_set, (survival, greenwood), move in zip(rounded, curve, moves, strict=True):
+        variance = greenwood + (move / _ERRORS_IN_A_MOVE / survival) ** 2 if greenwood else greenwood
+        estimates.append(RoundedEstimate(risk_set.at_risk, survival, variance, move))
     if weighted is not None:
         estimates = list(_apply_weights(estimates, exact, iter(weighted), rule))
     return [estimate for estimate, risk_set in zip(estimates, rounded, strict=True) if risk_set.ends_bin]

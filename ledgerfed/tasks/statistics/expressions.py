@@ -1,6 +1,6 @@
 """Filters and derived columns. They come from another organisation, so only this file's operations are run.
 
-    numbers      columns, 1.5, + - * /, min(a, b), max(a, b), abs(x), log(x), sqrt(x)
+    numbers      columns, 1.5, + - * /, min(a, b), max(a, b), abs(x), exp(x), log(x), sqrt(x)
     conditions   < <= > >= == !=, x in [a, b], missing(x), and, or, not; a condition is also 0 or 1
     categories   columns, cut(x, [edges], right=True, labels=[...]), where(condition, a, b)
 
@@ -61,11 +61,16 @@ _ORDER: Final[Mapping[type, Callable[..., Any]]] = {
     ast.Gt: operator.gt,
     ast.GtE: operator.ge,
 }
-_OF_ONE: Final[Mapping[str, Callable[..., Any]]] = {"abs": np.abs, "log": np.log, "sqrt": np.sqrt}
+_OF_ONE: Final[Mapping[str, Callable[..., Any]]] = {
+    "abs": np.abs,
+    "exp": np.exp,
+    "log": np.log,
+    "sqrt": np.sqrt,
+}
 _OF_MANY: Final[Mapping[str, Callable[..., Any]]] = {"min": np.minimum, "max": np.maximum}
 _GRAMMAR: Final = (
-    "it can have columns, numbers, + - * /, comparisons, in [...], and, or, not, min, max, abs, log, sqrt, "
-    'missing, where and cut; write a name with spaces or signs as Q("the name")'
+    "it can have columns, numbers, + - * /, comparisons, in [...], and, or, not, min, max, abs, exp, log, "
+    'sqrt, missing, where and cut; write a name with spaces or signs as Q("the name")'
 )
 
 

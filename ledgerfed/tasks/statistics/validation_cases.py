@@ -5,7 +5,8 @@ Rules:
 - with a horizon, the outcome is an event up to and at that time. A case that is censored before it has the
   weight 0, and the others stand for it (`data.censoring`), within the site and the stratum;
 - if cases are censored and none was followed to the horizon, no case can stand for them: all are left out;
-- for the logit, a risk is kept SMALLEST_RISK away from 0 and 1.
+- for the logit, a risk of exactly 0 or 1 is taken to be rounded. It moves halfway to the site's nearest other
+  risk, but by at most LARGEST_ROUNDING. Any other risk is kept SMALLEST_RISK away from 0 and 1.
 
 Internal: it may change in any release.
 """
@@ -14,6 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Final
 
 import numpy as np
@@ -33,12 +35,14 @@ from ledgerfed.tasks.statistics.levels import numbers_of
 from ledgerfed.tasks.statistics.rows import PATIENT, Rows
 
 SMALLEST_RISK: Final = 1e-8
+LARGEST_ROUNDING: Final = 0.005
+"""That of a risk with two decimals."""
 _WIDEST_POSITION: Final = 8
 """The inverse hyperbolic sine of any float's logit is nearer to zero."""
 _LARGEST_LOSS: Final = LOGIT_BOUND // 2
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(frozen=True, eq=False)
 class ValidationCases:
     """The n cases of a stratum.
 
@@ -68,10 +72,14 @@ class ValidationCases:
         """The predicted risks."""
         return self.scores[0]
 
-    @property
+    @cached_property
     def logits(self) -> Floats:
         """The risks' log odds."""
-        risk = np.clip(self.risk, SMALLEST_RISK, 1 - SMALLEST_RISK)
+        others = self.risk[(self.risk > 0) & (self.risk < 1)]
+        for_zero = (others / 2).min(initial=LARGEST_ROUNDING)
+        for_one = 1 - ((1 - others) / 2).min(initial=LARGEST_ROUNDING)
+        risk = np.select([self.risk <= 0, self.risk >= 1], [for_zero, for_one], self.risk)
+        risk = np.clip(risk, SMALLEST_RISK, 1 - SMALLEST_RISK)
         logits: Floats = np.log(risk) - np.log1p(-risk)
         return logits
 

@@ -60,7 +60,7 @@ def test_a_rare_incidence_has_two_significant_digits_in_table_text_and_figure():
     study = study_of(*([(n, 10, EVENT), (400, 12, COMPETING), (9_599 - n, 14, CENSORED)] for n in (63, 39)))
     public = study.cumulative_incidence("days", "own", "other", "arm", times=14).release()
     assert public.at_times.incidence.tolist() == [0.0063, 0.0039]
-    assert "0.0039 (0.0029 to 0.0053)" in public.summary()
+    assert "0.0039 (0.0028 to 0.0053)" in public.summary()
     [chart] = table_of(public._shown).figures
     assert max(map(float, re.findall(r">([\d.]+)%<", svg_of(chart)))) == 1
 

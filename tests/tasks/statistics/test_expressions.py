@@ -110,7 +110,7 @@ REFUSED = [
     ("x.__class__ == 1", "a name with a dot"),
     ("x.sum() + x > 0", "is not allowed"),
     ("len(x) > 0", "is not allowed"),
-    ("np.exp(x) > 0", "is not allowed"),
+    ("np.sin(x) > 0", "is not allowed"),
     ("max(*x) > 0", "is not allowed"),
     ("log(x, base=2) > 0", "is not allowed"),
     ("x[0] > 0", "is not allowed"),

@@ -83,7 +83,10 @@ def delong(of_events, of_others):
 
 
 def calibration(rows):
-    x, family = logit(rows["risk"].clip(1e-8, 1 - 1e-8).to_numpy()), sm.families.Binomial()
+    risk = rows["risk"]
+    if risk.equals(risk.round(2)):
+        risk = risk.clip(0.005, 0.995)
+    x, family = logit(risk.clip(1e-8, 1 - 1e-8).to_numpy()), sm.families.Binomial()
     y = rows["y"].to_numpy()
     intercept = sm.GLM(y, np.ones(len(x)), family, offset=x).fit(tol=1e-12)
     slope = sm.GLM(y, sm.add_constant(x), family).fit(tol=1e-12)

@@ -36,7 +36,7 @@ _TREATMENTS: Final = {
     "censored": "censored before the horizon; the site's other rows are weighted to stand for them (IPCW), "
     "which assumes that censoring does not depend on the risk",
     "heavy": "weighted more than tenfold for censoring, so the figures are unstable; try an earlier horizon",
-    "clipped": "predicted within 1e-8 of 0 or 1, and moved to that distance for intercept and slope",
+    "clipped": "predicted within 1e-8 of 0 or 1, and moved away from that for intercept and slope",
 }
 """The keys of a stratum that count specially treated rows, each with the end of "12 rows were …"."""
 _DEPEND_ON_GROUP: Final = ("unfollowed", "heavy")
