@@ -186,6 +186,39 @@ def test_running_nodes_pass_the_files_on_and_then_train(tmp_path):
         assert take_part(sites, "east", "--again", folder="5")["agreements"]["north"]["east"] > 0.5
 
 
+def test_after_the_rounds_each_site_checks_the_last_model_without_sharing_its_own(tmp_path, monkeypatch):
+    def confirm(question):
+        if not next(answers):
+            raise lf.ConfigurationError("nothing was signed or changed")
+
+    faults = {"east": "reversed"}
+    with running(tmp_path, NAMES) as sites:
+        propose(sites)
+        for name in NAMES[1:]:
+            sites.hear(name, "proposed", "net")
+            sites.done(name, "study", "approve", "net", *client(name, faults.get(name)), "--yes")
+        for name in NAMES:
+            lf.consortium(sites.home(name)).studies["net"].wait(2, timeout=240)
+    monkeypatch.setattr("ledgerfed.cli.study_cross_site.confirm", confirm)
+    answers = iter([False])
+    assert cross_site(sites, "south").code == 2
+    assert not (tmp_path / "exchange").exists()
+
+    for at, name in enumerate(NAMES, 1):
+        answers = iter([True, False])
+        check = cross_site(sites, name, "--json").document["last_model"]
+        assert (check["round"], check["awaited"]) == (2, [*NAMES[at:]])
+    (warning,) = check["warnings"]
+    assert warning.startswith("the last model does not work at 'east'")
+    assert {file.name.split(".", 1)[1] for file in (tmp_path / "exchange").iterdir()} == {"last.json"}
+
+    report, answers = file_of(sites, "east", "last.json"), iter([False])
+    report.write_text(report.read_text().replace('"thousandths": -', '"thousandths": '))
+    printed = cross_site(sites, "north").out
+    assert "is not what its author signed" in printed
+    assert "east must still score" in printed
+
+
 @flower_apps.needs_flower
 def test_a_flower_app_takes_part_and_keeps_no_state(tmp_path):
     app = flower_apps.edited(

@@ -15,7 +15,7 @@ from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.directory import CLIENT_LOG
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.tasks.network.clients.class_names import ClassNames, class_difference, class_note
-from ledgerfed.tasks.network.clients.clients import ClientLearner
+from ledgerfed.tasks.network.clients.clients import NO_VALIDATION, ClientLearner
 from ledgerfed.tasks.network.clients.distillation import DistillingLearner
 from ledgerfed.tasks.network.clients.learner import Learner
 from ledgerfed.tasks.network.clients.personal import PersonalFile
@@ -105,6 +105,8 @@ def client_learners(
         else:
             own, second = ClientLearner(first, basis, config), stack.enter_context(worker())
             second.personal = PersonalFile(site.home / PERSONAL, is_read_only=True)
+            if own.lacks_validation:
+                site.tell.once("warning", NO_VALIDATION)
             trainer = FirstWorker(own)
             scorer = Scorer(
                 trainer,

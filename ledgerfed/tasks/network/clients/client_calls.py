@@ -128,6 +128,12 @@ class CheckedClient:
             return getattr(self._client, "strict_classes", False) is True
 
     @property
+    def lacks_validation(self) -> bool:
+        """Whether the client says that it evaluates on its training rows, as a `TorchClient` may."""
+        with members_code("the client's lacks_validation"):
+            return getattr(self._client, "lacks_validation", False) is True
+
+    @property
     def num_examples(self) -> int | None:
         """What the client says that `fit` will return; None unless that is a positive integer.
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import warnings
 from collections.abc import Mapping, Sequence
+from copy import copy
 from functools import cached_property
 from typing import Any, Final, Protocol
 
@@ -37,6 +38,10 @@ from ledgerfed.tasks.network.clients.vectors import model_shards
 
 _EXACT_INTEGERS: Final = 1 << 24
 """The largest integer up to which float32 holds them all."""
+NO_VALIDATION: Final = (
+    "the TorchClient has no validation data, so it scores updates on its training rows, which gets honest "
+    "sites rejected; hold out some rows, and give them as `validation`"
+)
 
 
 class Client(Protocol):
@@ -99,6 +104,17 @@ class ClientLearner:
     def strict_classes(self) -> bool:
         """Whether the client asks to be refused if its class names differ."""
         return self.class_names is not None and self._client.strict_classes
+
+    @property
+    def lacks_validation(self) -> bool:
+        """Whether the client says that it evaluates on its training rows."""
+        return self._client.lacks_validation
+
+    def with_config(self, keys: Config) -> ClientLearner:
+        """Return a learner of the same client, whose calls also get these keys."""
+        learner = copy(self)
+        learner._config = with_keys(self._config, above=keys)
+        return learner
 
     def check(self) -> None:
         """Compare the client's own model with the federation's, before any round; FitError: they differ."""

@@ -66,7 +66,8 @@ class TorchClient:
         The training data, such as a pair `(x, y)` of tensors or arrays. Further inputs may stand before `y`,
         and a batch may be a dict with the key `label`, `labels`, `target` or `y`.
     validation : tuple, Dataset or DataLoader, optional
-        The data of `evaluate`; by default `train`.
+        The data of `evaluate`, on which other sites' updates are scored. Without them, `train` serves,
+        and a federation warns: that can get honest sites rejected.
     loss : callable, optional
         A function of outputs and targets. By default integer targets are classes (cross-entropy of logits;
         one output is the logit of class 1), and others are fitted by mean squared error.
@@ -147,10 +148,12 @@ class TorchClient:
             self.weight_resolution = learning_rate / 256
         self._train = read_data("train", train)
         self._validation = self._train if validation is None else read_data("validation", validation)
+        self.lacks_validation = validation is None
         self._loss, self._optimizer, self._learning_rate = loss, optimizer or torch.optim.Adam, learning_rate
         self._epochs, self._distil_epochs, self._batch_size = epochs, distil_epochs, batch_size
         self._seed, self._round, self._calls = seed, 0, 0
         self._is_told = False
+        self._is_noisy: bool | None = None
         if class_names is not None:
             self.class_names = read_class_names(class_names)
             self.strict_classes = True
@@ -281,7 +284,7 @@ class TorchClient:
         config : dict
             With `scoring` in it, the metrics of `scoring_metrics` are added, as far as the loss allows. With
             `cross_site`, up to 500 rows are evaluated, training rows included, and these metrics are added
-            too.
+            too; but not for the check of the `last_model` under DP-SGD.
 
         Returns
         -------
@@ -294,9 +297,12 @@ class TorchClient:
         """
         self.set_parameters(parameters)
         self.module.eval()
-        if config and config.get("cross_site"):
+        config = config or {}
+        # No privacy budget covers an evaluation of the training rows.
+        is_left_out = bool(config.get("last_model")) and self._trains_with_noise()
+        if config.get("cross_site") and not is_left_out:
             return self._evaluate_cross_site()
-        is_scoring = bool(config and config.get("scoring"))
+        is_scoring = bool(config.get("scoring")) and not is_left_out
         is_mean = self._loss is None or (
             self._is_torchs_loss() and getattr(self._loss, "reduction", "mean") == "mean"
         )
@@ -352,6 +358,17 @@ class TorchClient:
         loss = self._soft_loss if self._gives_logits() else _squared_error
         data = to_tensor(x), to_tensor(targets)
         self._descend(data, lambda outputs, y: loss(_logits(outputs), y), self._distil_epochs, config)
+
+    def _trains_with_noise(self) -> bool:
+        if self._is_noisy is None:  # it has not trained yet
+            self._new_optimizer()
+        return bool(self._is_noisy)
+
+    def _new_optimizer(self) -> Any:
+        trained = [weight for weight in self.module.parameters() if weight.requires_grad]
+        optimizer = self._optimizer(trained, lr=self._learning_rate)
+        self._is_noisy = bool(getattr(optimizer, "noise_multiplier", 0))
+        return optimizer
 
     def _evaluate_cross_site(self) -> tuple[float, int, Metrics]:
         total, examples, sample = 0.0, 0, OutputSample(is_mean=True)
@@ -411,15 +428,14 @@ class TorchClient:
     ) -> tuple[float, int]:
         number = int(config.get("server_round", 0))
         self._round, self._calls = number, self._calls + 1 if number == self._round else 1
-        trained = [weight for weight in self.module.parameters() if weight.requires_grad]
         for name in (name for name, weight in self._pinned.items() if weight.requires_grad):
             raise FitError(
                 f"the module's {name!r} was pinned as frozen, and now needs a gradient; keep it frozen"
             )
         anchors = self._anchors() if mu else []
-        optimizer = self._optimizer(trained, lr=self._learning_rate)
+        optimizer = self._new_optimizer()
         self.module.train()
-        is_noisy = bool(getattr(optimizer, "noise_multiplier", 0))
+        is_noisy = self._trains_with_noise()
         is_secret = is_noisy or (self._seed is None and ON_NODE.is_set())
         with drawing_from(None) if is_secret else self._seeded(number, self._calls):
             for _ in range(epochs):

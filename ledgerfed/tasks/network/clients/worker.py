@@ -73,6 +73,7 @@ class WorkerClient:
         self._closed = False
         self._class_names: list[str] | None = None
         self._strict_classes = False
+        self.lacks_validation = False
 
     def __enter__(self) -> Self:
         return self
@@ -217,6 +218,7 @@ class WorkerClient:
             raise
         self.is_app, self.notes = head["is_app"], tuple(head["notes"])
         self._class_names, self._strict_classes = head["classes"], head["strict_classes"]
+        self.lacks_validation = head["lacks_validation"]
 
     def _interpreter(self) -> Path:
         if self._python is None:

@@ -70,6 +70,7 @@ def _serve(inbox: queue.SimpleQueue[Message], replies: IO[bytes]) -> NoReturn:
                 classes = client.class_names(notes.append)
                 head, arrays = {"is_app": is_loaded_app(loaded), "notes": notes, "classes": classes}, []
                 head["strict_classes"] = classes is not None and client.strict_classes
+                head["lacks_validation"] = client.lacks_validation
             elif head["call"] == "configure":
                 head, arrays = {"keys": configured(head["spec"], head["number"])}, []
             elif head["call"] == "app":

@@ -2,7 +2,8 @@
 
 Rules:
 - a member writes two files, named by the proposal and its address: its model as safetensors of float32, and
-  its signed report. The proposer adds the shards of the first model, whose hashes are in the proposal;
+  its signed report. The proposer adds the shards of the first model, whose hashes are in the proposal. After
+  the rounds, each member adds a signed report on the last certified model;
 - a report names the proposal, and each model by its SHA-256. So a score counts only for the model that was
   evaluated, and nothing counts in another study;
 - nothing is used before its signature or hash is checked, and no file is read beyond its greatest size;
@@ -35,6 +36,8 @@ from ledgerfed.tasks.network.clients.learner import Vector
 from ledgerfed.tasks.network.cross_site.local import Score
 
 REPORT_TYPE: Final = b"CrossSiteReport(bytes32 document)"
+OF_LAST_MODEL: Final = "last.json"
+"""The suffix of a report whose `model` is the hash of a certified model, with the author's score of that."""
 _LONGEST_REPORT: Final = 1 << 20
 _SHARD_BYTES_A_VALUE: Final = 16
 """More than any shard needs, with its header."""
@@ -83,9 +86,9 @@ class ExchangeFolder:
         self._prefix = f"{proposal.name}-{proposal.hash().hex()[:8]}"
         self._header = header(((tensor.name, tensor.shape, "float32") for tensor in basis.tensors), {})
 
-    def read_report(self, author: bytes) -> SiteReport | None:
+    def read_report(self, author: bytes, suffix: str = "json") -> SiteReport | None:
         """Return the report that the member with this address has signed; None if there is no file."""
-        file = self._file(author, "json")
+        file = self._file(author, suffix)
         try:
             signed = SignedReport.from_document(json.loads(_read(file, _LONGEST_REPORT)))
             signer = recover_address(self._digest(signed.report), signed.signature)
@@ -97,10 +100,10 @@ class ExchangeFolder:
             raise _not_authentic(file)
         return signed.report
 
-    def write_report(self, report: SiteReport, signer: Signer) -> None:
+    def write_report(self, report: SiteReport, signer: Signer, suffix: str = "json") -> None:
         """Sign a report, and replace the author's earlier one."""
         signed = SignedReport(report, signer.sign_digest(self._digest(report)))
-        _write(self._file(report.author, "json"), json.dumps(signed.document(), indent=1).encode())
+        _write(self._file(report.author, suffix), json.dumps(signed.document(), indent=1).encode())
 
     def read_model(self, report: SiteReport) -> Vector:
         """Return the model that a report names as its author's."""

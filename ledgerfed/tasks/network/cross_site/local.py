@@ -74,9 +74,9 @@ def train_alone(learner: Learner, first: Vector, heading: str, tell: Callable[[s
     return model
 
 
-def score_model(learner: Learner, model: Vector) -> Score:
+def score_model(learner: Learner, model: Vector, round_number: int = 1) -> Score:
     """Return how a model agrees with this site's labels; FitError: its client fails."""
-    evaluated = learner.evaluate(model, 1)
+    evaluated = learner.evaluate(model, round_number)
     if not evaluated.metrics.keys() & {AGREEMENT, REFITTED_LOSS}:
         return Score(gap=Gap.NO_METRIC)
     agreement = evaluated.metrics.get(AGREEMENT, math.nan)

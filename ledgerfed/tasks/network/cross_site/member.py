@@ -4,7 +4,8 @@ Rules:
 - the client runs only if the site's policy allows the study, and the operator has agreed to what leaves;
 - the site's record gets an entry before a file is written. A client's error stays at the site;
 - the client runs in a folder of its own, so the study's state and the member's answer stay as they are;
-- a member trains once, and scores each model once, unless it asks to begin again.
+- a member trains once, and scores each model once, unless it asks to begin again;
+- its score of the last certified model is shared apart from all that, with a consent of its own.
 
 Internal: it may change in any release.
 """
@@ -47,7 +48,10 @@ from ledgerfed.store import BlobStore
 from ledgerfed.store.site_record import note
 from ledgerfed.tasks.network.clients.first_model import first_vector
 from ledgerfed.tasks.network.clients.learner import Learner, Vector
-from ledgerfed.tasks.network.cross_site.folder import ExchangeFolder, ScoredModel, SiteReport
+from ledgerfed.tasks.network.clients.round_config import RoundNumber
+from ledgerfed.tasks.network.clients.vectors import read_model
+from ledgerfed.tasks.network.cross_site.folder import OF_LAST_MODEL, ExchangeFolder, ScoredModel, SiteReport
+from ledgerfed.tasks.network.cross_site.last_model import LAST_MODEL, LastModelCheck
 from ledgerfed.tasks.network.cross_site.local import (
     CROSS_SITE,
     HAS_PERSONAL_LAYERS,
@@ -60,6 +64,7 @@ from ledgerfed.tasks.network.cross_site.local import (
 )
 from ledgerfed.tasks.network.cross_site.result import CrossSiteEvaluation, summarize
 from ledgerfed.tasks.network.files import PERSONAL
+from ledgerfed.tasks.network.member import NetworkMember, certified_in
 from ledgerfed.tasks.network.settings import NetworkDecisions
 from ledgerfed.tasks.network.task import NetworkTraining
 
@@ -99,6 +104,69 @@ class CrossSiteMember:
         self._basis = self._settings.require_basis()
         self._folder = ExchangeFolder(path, record.proposal, self._basis)
         self._failures: dict[str, str] = {}
+        self._rounds = [*certified_in(record.folder)]
+        self._last = NetworkMember(record.folder, self._basis).model() if self._rounds else None
+
+    def score_last_model(
+        self, site: Site, consent: Callable[[list[str]], None], *, again: bool = False
+    ) -> None:
+        """Write this site's score of the last certified model, if there is one; raises as `contribute`."""
+        if self._last is None:
+            return
+        earlier = None if again else self._last_scores()[0].get(self._name)
+        if earlier is not None and earlier.gap not in (Gap.NO_METRIC, Gap.FAILED):
+            return
+        site = self._task.newcomer(site, self._settings)
+        self._task.require_suitable(site, self._record.name, self._basis)
+        self._require_allowed(site)
+        model = read_model(self._basis, self._last, BlobStore(self._record.folder / "blobs").get)
+        consent(
+            [
+                f"This writes into {self._folder.path}, signed but not encrypted:",
+                f"- how the model of round {self._rounds[-1]} agrees with and fits your labels, and on how "
+                "many rows, training rows included. That has no noise, so no privacy budget covers it",
+            ]
+        )
+        with self._book.draft() as scratch:
+            if (personal := self._record.folder / PERSONAL).exists():
+                shutil.copy(personal, scratch)
+            with self._learner(site, scratch, LAST_MODEL) as learner:
+                try:
+                    score = score_model(learner, model, RoundNumber.among(self._rounds[-1], self._rounds))
+                except FitError as error:
+                    score = Score(gap=Gap.FAILED)
+                    site.tell("warning", self._with_kept_log(error, scratch))
+        digest = self._last.hash()
+        report = SiteReport(
+            proposal=self._record.proposal.hash(),
+            author=self._signer.address,
+            model=digest,
+            scores=(ScoredModel(digest, score),),
+        )
+        self._note(site, "share cross-site scores", f"report {to_hex(report.hash())}")
+        self._folder.write_report(report, self._signer, OF_LAST_MODEL)
+
+    def last_model_check(self) -> LastModelCheck | None:
+        """Return what the folder's authentic files say of the last certified model; None if there is none."""
+        if self._last is None:
+            return None
+        scores, problems = self._last_scores()
+        awaited = tuple(name for name in self._members.values() if name not in scores)
+        return LastModelCheck(self._rounds[-1], scores, awaited, problems)
+
+    def _last_scores(self) -> tuple[dict[str, Score], tuple[str, ...]]:
+        """Return by member the scores of the last certified model, and why files could not be read."""
+        assert self._last is not None
+        scores, problems = {}, []
+        for address, name in self._members.items():
+            try:
+                report = self._folder.read_report(address, OF_LAST_MODEL)
+            except (VerificationError, StoreError) as error:
+                problems.append(str(error))
+                continue
+            if report is not None and (score := report.score_of(self._last.hash())) is not None:
+                scores[name] = score
+        return scores, tuple(problems)
 
     def contribute(self, site: Site, consent: Callable[[list[str]], None], *, again: bool = False) -> None:
         """Write what the folder lacks of this site: its model, and its scores of all models.
@@ -120,7 +188,7 @@ class CrossSiteMember:
         self._require_allowed(site)
         shards = self._first_shards() if own is None else []
         consent([*self._disclosure(shares_model=own is None)])
-        with self._book.draft() as scratch, self._learner(site, scratch) as learner:
+        with self._book.draft() as scratch, self._learner(site, scratch, CROSS_SITE) as learner:
             if own is None:
                 first = first_vector(self._basis, shards)
                 model = train_alone(learner, first, "training alone", lambda text: site.tell("fit", text))
@@ -128,6 +196,10 @@ class CrossSiteMember:
                     raise ConfigurationError(HAS_PERSONAL_LAYERS)
                 own = unscored[self._name] = self._share_model(site, model)
             self._share_scores(site, own, self._score_models(site, learner, unscored, scratch))
+
+    def has_models(self) -> bool:
+        """Return whether any member has shared a model of its own."""
+        return bool(self._read_reports()[0])
 
     def state(self) -> FolderState:
         """Return what the folder's authentic files say."""
@@ -182,7 +254,7 @@ class CrossSiteMember:
         yield f"Let only {partners} read that folder. They keep what they read, even if they then decline."
 
     def _first_shards(self) -> list[bytes]:
-        if self._is_proposer:
+        if self._is_proposer or self._last is not None:
             return [*map(BlobStore(self._record.folder / "blobs").get, self._basis.initial)]
         try:
             return [*map(self._folder.read_shard, self._basis.initial)]
@@ -193,11 +265,11 @@ class CrossSiteMember:
             ) from error
 
     @contextmanager
-    def _learner(self, site: Site, scratch: Path) -> Iterator[Learner]:
+    def _learner(self, site: Site, scratch: Path, keys: Mapping[str, bool]) -> Iterator[Learner]:
         """Yield the site's client with its state in `scratch`; only its log is kept."""
         if (withdrawals := self._record.folder / withdrawal_record.FILE).exists():
             shutil.copy(withdrawals, scratch)
-        client = replace(site.client, config={**site.client.config, **CROSS_SITE})
+        client = replace(site.client, config={**site.client.config, **keys})
         apart = replace(site, home=scratch, client=client)
         try:
             with self._task.learners(apart, self._record.name, self._basis) as learners:

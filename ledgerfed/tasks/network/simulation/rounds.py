@@ -79,10 +79,11 @@ class NetworkRun(TaskRun):
 
     def as_node(self, index: int, name: str, signer: Signer) -> SimulatedMember:
         """Return a member as a node; only the founder has the genesis model at first."""
-        from ledgerfed.tasks.network.simulation.nodes import NetworkMember
+        from ledgerfed.tasks.network.simulation.nodes import NetworkMember, WatchedLearner
 
         shards = self._genesis if index == 0 else ()
-        return NetworkMember(name, self._given[index], signer, shards, self.metrics)
+        learner = WatchedLearner(self._given[index], index, self.unscored, self.unmeasured)
+        return NetworkMember(name, learner, signer, shards, self.metrics)
 
     def reveals(self, given: RoundInput) -> tuple[ScoreVector, ...]:
         """Return the committee's scores, and note the sizes of the updates and who abstains."""

@@ -14,6 +14,7 @@ from ledgerfed.audit.results.network_credit import credit_of
 from ledgerfed.audit.results.network_harm import STATISTICAL, simulation_notes
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.limits import some_of
 from ledgerfed.membership.course_notes import draw_notes, finish_notes
 from ledgerfed.membership.optimizer_plan import proximal_keys
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
@@ -36,6 +37,7 @@ from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.store.round_metrics import RoundMetrics, standing
 from ledgerfed.tasks.network.clients.client_calls import Array
 from ledgerfed.tasks.network.clients.clients import (
+    NO_VALIDATION,
     Client,
     ClientLearner,
     check_pinned,
@@ -56,6 +58,7 @@ from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.options import GROUPS
 from ledgerfed.tasks.network.simulation.apps import AppArguments, NodeConfigs, app_members
 from ledgerfed.tasks.network.simulation.attacks import with_attacks
+from ledgerfed.tasks.network.simulation.last_model import check_last_model
 from ledgerfed.tasks.network.simulation.members import ROUNDS, SimulatedMembers
 from ledgerfed.tasks.network.simulation.recording import recording
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
@@ -256,14 +259,19 @@ def _simulated(
 
         until = Until(rounds=rounds, is_over=lambda: bool(stopped))
         played = play_task(run, until, watch, workspace=directory, names=named)
+    played = replace(played, unscored=tuple(run.unscored))  # the record of a workspace lacks them
     notes = (*_notes(named, played, run.unmeasured), *run.metrics.notes())
     if not played.decided:
         raise FitError(f"no round was certified; {notes[0]}")
     notes += (*members.finish(), *draw_notes(run.config, len(named)))
     warnings, doubts = simulation_notes(played.decided, named)
-    notes += tuple(warnings)
+    numbers = [one.round for one in played.decided]
+    misfits, unchecked = check_last_model(
+        learners, read_model(basis, played.model, played.shards.get), RoundNumber.among(numbers[-1], numbers)
+    )
+    notes += (*warnings, *misfits)
     warn(notes)
-    notes += tuple(doubts)
+    notes += (*doubts, *unchecked)
     notes += tuple(_rejections(named, played, is_told=lambda verdict: verdict.reason in STATISTICAL))
     notes += lighter_updates(played.decided, lambda index: repr(named[index]))
     notes += (*finish_notes(played.finish), *stopped, *members.notes, *class_notes(learners))
@@ -472,6 +480,8 @@ def _founded(
         basis, shards = turns.run("get_parameters", lambda: found(founder, config=config))
         learners = {n: ClientLearner(c, basis, config, timeout=timeout) for n, c in clients.items()}
         check_pinned(basis, learners)
+        if lacking := [name for name, learner in learners.items() if learner.lacks_validation]:
+            warn([f"at {some_of(lacking)}, {NO_VALIDATION}"])
         return basis, shards, {**learners}
     shared = read_public(Path(public) if isinstance(public, os.PathLike) else public)
     basis, shards = turns.run("predict", lambda: found_distillation(founder, shared, config=config))
@@ -499,7 +509,7 @@ def _notes(names: Sequence[str], played: PlayedRounds, unmeasured: Sequence[SatO
         if isinstance(done.result, str):
             rounds.setdefault(("nothing was certified in", done.result), []).append(str(done.number))
     for (who, why), numbers in rounds.items():
-        yield decisive(f"{who} round {', '.join(numbers)}: {why}", why)
+        yield decisive(f"{who} round {', '.join(dict.fromkeys(numbers))}: {why}", why)
     yield from _rejections(names, played, is_told=lambda verdict: verdict.reason not in STATISTICAL)
 
 
