@@ -16,6 +16,7 @@ from ledgerfed.audit.results.feature_words import parts_of
 from ledgerfed.display.labels import LevelOf, TitleOf, UnitOf
 from ledgerfed.display.wording import Wording, column_name, compose, join
 from ledgerfed.protocol.canonical import parse_canonical
+from ledgerfed.protocol.certified_model import is_validated_at_entry
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.risk_basis import RiskBasis, Shape
@@ -49,11 +50,13 @@ def risk_heading(
         event = compose("{} within {}", event, horizon_in_words(basis))
     if events is None or cases is None:
         counts = ""
+    elif units is None and is_validated_at_entry(basis):  # members declare periods at risk, not patients
+        counts = f" ({_pluralize(events, 'event')} over all follow-up, as the members declare)"
     elif units is None:
         counts = f" ({_pluralize(events, 'event')}) in {_pluralize(cases, 'case')}, as the members declare,"
     elif units == cases:
         counts = f" ({_pluralize(events, 'event')}) in {units:,} patients or machines"
-    elif basis.horizon:
+    elif basis.horizon and not is_validated_at_entry(basis):
         counts = f" ({events:,} of {cases:,} cases, over all follow-up) in {units:,} patients or machines"
     else:
         counts = f" ({events:,} of {cases:,} cases) in {units:,} patients or machines"

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -40,6 +40,7 @@ class Shown:
 def print_report(federation: RiskSimulation, shown: Shown, notes: Sequence[str]) -> None:
     """Print whether joining pays, with the training's notes; with cases or an output also the risks."""
     from ledgerfed.data.modalities.variables import UNUSED_COLUMNS
+    from ledgerfed.tasks.risk.simulation.single_predictors import describe_predictors
 
     level, output, details = shown.level, shown.output, shown.details
     with warnings.catch_warnings(record=True) as warned:
@@ -63,7 +64,9 @@ def print_report(federation: RiskSimulation, shown: Shown, notes: Sequence[str])
     document["gain"] = splits.gain().document()
     document["splits"] = len(splits.each)
     document["gains_without_signal"] = splits.gains_without_signal()
+    document["single_predictors"] = [*map(asdict, federation.single_predictors)]
     tables = [*_tables(federation, found, level, details=details)]
+    tables[0] += describe_predictors(federation.single_predictors)
     last = [] if details else ["for calibration and odds ratios, add --details; --json has all"]
     if len(federation.basis.modalities) > 1 and not shown.by_modality:
         last.append("--by-modality shows what each modality adds")
@@ -86,10 +89,10 @@ def _verdict(federation: RiskSimulation) -> Iterator[str]:
     splits = federation.splits
     gain, counted = splits.gain(), len(federation.held_out().with_both_outcomes())
     answer, *evidence = verdict(gain, "the log loss", counted)
-    if splits.gains_without_signal():
+    if (baseline := splits.unbeaten_baseline()) is not None:
         answer = (
             "It is not clear whether joining pays: the federated model is not shown to predict better than "
-            f"each member's event rate, though its log loss is {gain.size()} than with local models."
+            f"{baseline}, though its log loss is {gain.size()} than with local models."
         )
     yield answer
     yield from evidence
@@ -106,6 +109,7 @@ def _tables(
     federation: RiskSimulation, found: Mapping[str, pd.DataFrame], level: float, *, details: bool
 ) -> Iterator[list[str]]:
     from ledgerfed.audit.risk_heading import horizon_in_words
+    from ledgerfed.protocol.certified_model import is_validated_at_entry
     from ledgerfed.tasks.risk.model.model_kinds import LEGEND
 
     if details:
@@ -117,7 +121,7 @@ def _tables(
         ]
     else:
         lines = [*_by_member(federation.compare(certified=True)), LEGEND]
-        if federation.basis.horizon:
+        if federation.basis.horizon and not is_validated_at_entry(federation.basis):
             lines.append(
                 "a case is a patient or machine at one time; it counts as an event if that happens within "
                 f"the next {horizon_in_words(federation.basis)}"
@@ -135,13 +139,18 @@ def _tables(
 
 def _by_member(compared: pd.DataFrame) -> list[str]:
     """Return a row for each of the first members, with the AUROC of each model."""
+    from ledgerfed.tasks.risk.model.measuring import AUROC_OF_TIME
+    from ledgerfed.tasks.risk.model.time_alone import TIME_ALONE
+
     models = {str(name): risk_text.columns_of(rows) for name, rows in compared.groupby("model", sort=False)}
     own = models["federated"]
+    aurocs = {TIME_ALONE: own[AUROC_OF_TIME]} if AUROC_OF_TIME in own else {}
+    aurocs |= {name: rows["auroc"] for name, rows in models.items()}
     columns = {
         **{name: own[name] for name in ("member", "cases", "events")},
         **{
-            name: ["-" if auroc is None else f"{auroc:.3f}" for auroc in rows["auroc"]]
-            for name, rows in models.items()
+            name: ["-" if auroc is None else f"{auroc:.3f}" for auroc in of_members]
+            for name, of_members in aurocs.items()
         },
         **{name: values for name, values in own.items() if name.startswith("gain")},
     }

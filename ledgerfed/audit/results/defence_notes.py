@@ -46,6 +46,7 @@ from ledgerfed.audit.results.feature_words import column_words, flag_words
 from ledgerfed.audit.results.odds_ratios import NO_INTERVALS, OWN_INTERVALS
 from ledgerfed.display.notes import SHARE_THAT_MATTERS, Note, Weight, decisive, routine, weight_of
 from ledgerfed.display.wording import Wording, column_name, compose, join, setting_key
+from ledgerfed.protocol.certified_model import is_validated_at_entry
 from ledgerfed.protocol.column_mark import EVENTS, NON_EVENTS
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.newton import OWN_INTERCEPT
@@ -293,6 +294,8 @@ def _note_one_pass_weights(defences: Defences, name: Name) -> Iterator[str]:
     known_members = [member for member in defences.members if member.cases and member.counted]
     if known_members:  # only in a simulation
         cases, which_cases = _total_cases(known_members), "cases"
+        if is_validated_at_entry(defences.basis):  # these members count patients, and the sums cases
+            counted = sum(member.counted or 0 for member in known_members)
     else:
         cases, which_cases = defences.fit.cases, "cases that members declare"
     share = counted / max(1, cases)

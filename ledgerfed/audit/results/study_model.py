@@ -83,6 +83,11 @@ def note_case_definition(basis: RiskBasis) -> Iterator[str]:
         yield f"each patient counts once, with the risk at entry for the horizon {basis.horizon}"
     elif basis.horizon:
         yield f"a row is a prediction for the horizon {basis.horizon}, made at most every {basis.every}"
+        if basis.knots:
+            yield (
+                "the time since entry alone can rank such rows, so an AUROC above 0.5 does not show that the "
+                "predictors help; each site's results of the training have the AUROC of that time"
+            )
 
 
 def note_epsilon(training: FederationConfig) -> Iterator[str]:

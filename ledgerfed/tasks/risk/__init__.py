@@ -23,7 +23,8 @@ and step 8. For risk:
   (`audit/results/defences.py`, `audit/results/defence_notes.py`, `simulation/defences.py`).
 - A member blends the model with its own, and predicts (`model/personal.py`, `model/predict.py`,
   `model/doubtful_values.py`).
-- Risks are measured, with weights under censoring (`model/measuring.py`, `data/censoring.py`).
+- Risks are measured, with weights under censoring (`model/measuring.py`, `data/censoring.py`); survival at
+  entry, and recurring cases beside their elapsed time (`model/time_alone.py`).
 - A member exports the global model as JSON (`model/export.py`).
 - A member withdraws a patient, and learns what remains (`withdrawal/erasing.py`, `withdrawal/history.py`).
 

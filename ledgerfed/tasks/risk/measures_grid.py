@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from ledgerfed.audit.results.value import NO_FIGURE, Grid
 from ledgerfed.data.gain import GAIN, HIGH, LOW
-from ledgerfed.tasks.risk.model.measuring import CENSORED
+from ledgerfed.tasks.risk.model.measuring import AUROC_OF_TIME, CENSORED
 
 _MEASURES: Final = {
     "cases": ("Cases", ",.0f"),
@@ -20,6 +20,7 @@ _MEASURES: Final = {
     "left_out": ("Left out", ",.0f"),
     "mean_risk": ("Mean predicted risk", ".1%"),
     "auroc": ("AUROC", ".3f"),
+    AUROC_OF_TIME: ("AUROC of elapsed time alone", ".3f"),
     "concordance": ("Concordance", ".3f"),
     "auprc": ("AUPRC", ".3f"),
     "brier": ("Brier score", ".3f"),

@@ -142,7 +142,7 @@ class TransformerRiskMember(Withdrawing):
         last = last or self.blended()
         if (held := last.ensemble.held_out_risks()) is None:
             raise NotFoundError(last.notes[0] if last.notes else last.ensemble.in_words())
-        return comparison(*held)
+        return comparison(*held, self.basis)
 
     def rounds(self) -> pd.DataFrame:
         """Return the certified rounds: the model, and the admitted and refused members."""

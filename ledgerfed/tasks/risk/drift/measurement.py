@@ -38,12 +38,16 @@ _MEASURES: Final = ("auroc", "calibration_intercept", "calibration_slope")
 
 @dataclass(frozen=True, eq=False)
 class Drift:
-    """A member's cases with the certified model's `log_odds` [n, K], and the number of each `arrival` [n]."""
+    """A member's cases with the certified model's `log_odds` [n, K], and the number of each `arrival` [n].
+
+    All cases are tested. The figures are of the `measured` ones, by default all.
+    """
 
     cohort: Cohort
     log_odds: Floats
     arrival: Codes
     was_warned: bool = False
+    measured: Flags | bool = True
 
     @property
     def evidence(self) -> float:
@@ -68,7 +72,8 @@ class Drift:
         for period, chosen in periods.items():
             if not chosen.any():
                 continue
-            cases, risk = self.cohort[chosen], risk_of(self.log_odds[chosen])
+            counts = chosen & self.measured
+            cases, risk = self.cohort[counts], risk_of(self.log_odds[counts])
             measures = Measured.of(cases, weighted=ends_early(self.cohort)).measures(risk)
             is_later = period != "baseline"
             rows.append(
@@ -77,7 +82,7 @@ class Drift:
                     KIND: CERTIFIED,
                     "cases": len(cases),
                     "events": cases.events,
-                    "mean_risk": float(risk.mean()),
+                    "mean_risk": float(risk.mean()) if len(cases) else np.nan,
                     **{name: measures[name] for name in _MEASURES},
                     "evidence": self.evidence if is_later else np.nan,
                     "drift": is_later and self.warns,

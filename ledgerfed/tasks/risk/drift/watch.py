@@ -26,6 +26,7 @@ from ledgerfed.tasks.risk.drift.arrivals import FILE, LOCK, Arrivals, read_arriv
 from ledgerfed.tasks.risk.drift.measurement import Drift
 from ledgerfed.tasks.risk.model.certified_risks import certified_log_odds
 from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.measuring import measured_cases
 from ledgerfed.tasks.risk.model.totals import in_units
 
 RETRY_SECONDS: Final = 60.0
@@ -123,4 +124,4 @@ def _measure(member: Member, last: Certified, cohort: Cohort, arrivals: Arrivals
     trained = np.array([case.is_trained for case in arrivals.cases], np.bool_)
     log_odds = certified_log_odds(cohort, basis, last.model, last.fit, weight=last.weight, trained=trained)
     was_warned = bool(read_drift_note(member.directory).warning)
-    return Drift(cohort, log_odds, arrivals.numbers, was_warned=was_warned)
+    return Drift(cohort, log_odds, arrivals.numbers, was_warned, measured_cases(basis, cohort))

@@ -88,7 +88,7 @@ def leaks(outcomes: Outcomes, encoded: Mapping[str, Encoded], origins: Mapping[s
     for name, modality in encoded.items():
         named = set[str]()
         for feature, values in zip(modality.features, modality.values[chosen].T, strict=True):
-            if feature.variable not in named and (area := _separation(y, values)) >= NEARLY_PERFECT:
+            if feature.variable not in named and (area := separation(y, values)) >= NEARLY_PERFECT:
                 named.add(feature.variable)
                 yield alarm(
                     f"{origins[name]}: {feature.name!r} alone gives the outcome away (AUROC {area:.3f}); if "
@@ -97,15 +97,15 @@ def leaks(outcomes: Outcomes, encoded: Mapping[str, Encoded], origins: Mapping[s
                 )
 
 
-def _separation(y: Floats, values: Floats) -> float:
+def separation(y: Floats, values: Floats, weights: Floats | None = None) -> float:
     """Return the AUROC of a feature in its better direction, with unknown values at either end."""
     known = ~np.isnan(values)
     if not known.any():
         return 0.5
     ends = (0.0,) if known.all() else (-np.inf, np.inf)
-    areas = [auroc(y, np.where(known, values, end)) for end in ends]
+    areas = [auroc(y, np.where(known, values, end), weights) for end in ends]
     if not known.all() and min(y[known].sum(), (1 - y[known]).sum()) >= FEWEST_UNITS:
-        areas.append(auroc(y[known], values[known]))
+        areas.append(auroc(y[known], values[known], None if weights is None else weights[known]))
     return 0.5 + max(abs(area - 0.5) for area in areas)
 
 

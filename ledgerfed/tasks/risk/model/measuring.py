@@ -13,14 +13,18 @@ import numpy as np
 
 from ledgerfed.data.censoring import censoring_weights, concordance
 from ledgerfed.data.gain import Losses, gain_over_units
-from ledgerfed.data.metrics import all_measures
+from ledgerfed.data.metrics import all_measures, auroc
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.wording import Wording, compose
+from ledgerfed.protocol.certified_model import is_validated_at_entry
+from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort
 
 CENSORED: Final = "censored"
 """The column that only tables of weighted figures have."""
+AUROC_OF_TIME: Final = "auroc_time_alone"
+"""The column that only tables of recurring cases have (`risk.model.time_alone`)."""
 WEIGHTED: Final = compose(
     "the figures are weighted for censoring (IPCW); {} counts cases at times since entry from which too few "
     "were followed for a whole horizon",
@@ -43,9 +47,7 @@ class Measured:
             return cls(cohort, None, np.ones(len(cohort), np.bool_))
         since_entry = cohort.cases.since_entry
         if since_entry is None:
-            first = np.full(cohort.units, np.inf)
-            np.minimum.at(first, cohort.unit, cohort.cases.times)
-            since_entry = np.round(cohort.cases.times - first[cohort.unit], 6)
+            since_entry = np.round(time_since_first_case(cohort), 6)
         return cls(cohort, *censoring_weights(cohort.y, cohort.followed, since_entry))
 
     @property
@@ -72,11 +74,35 @@ class Measured:
         own = {name: risk[known] for name, risk in risks.items()}
         return Losses.of_risks(cohort.cases.clusters[known], cohort.y[known], own, weights)
 
-    def compared(self, risks: Mapping[str, Floats], other: str) -> Iterator[dict[str, Any]]:
-        """Yield a row for each model, with its gain over the `other`."""
-        losses = [self.losses(risks)]
+    def compared(
+        self, risks: Mapping[str, Floats], other: str, time_alone: Floats | None = None
+    ) -> Iterator[dict[str, Any]]:
+        """Yield a row for each model, with its gain over the `other`, and the AUROC of any `time_alone`."""
+        losses, known, baseline = [self.losses(risks)], self.known, {}
+        if time_alone is not None:
+            weights = None if self.weights is None else self.weights[known]
+            baseline[AUROC_OF_TIME] = auroc(self.cohort.y[known], time_alone[known], weights)
         for name, risk in risks.items():
-            yield {"model": name, **self.measures(risk), **gain_over_units(losses, name, other).columns()}
+            gain = gain_over_units(losses, name, other).columns()
+            yield {"model": name, **self.measures(risk), **gain, **baseline}
+
+
+def measured_cases(basis: RiskBasis, cohort: Cohort) -> Flags:
+    """Return the cases [n] that a model is measured on: all, or for survival each patient's first.
+
+    A patient's later cases then differ only in how long the patient has survived, and a measure of all cases
+    would reward knowing that.
+    """
+    if is_validated_at_entry(basis):
+        return np.asarray(time_since_first_case(cohort) == 0)
+    return np.ones(len(cohort), np.bool_)
+
+
+def time_since_first_case(cohort: Cohort) -> Floats:
+    """Return the time [n] from the first case of each case's patient or machine."""
+    first = np.full(cohort.units, np.inf)
+    np.minimum.at(first, cohort.unit, cohort.cases.times)
+    return np.asarray(cohort.cases.times - first[cohort.unit])
 
 
 def ends_early(cohort: Cohort) -> bool:

@@ -20,12 +20,13 @@ from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.imputation import completed
 from ledgerfed.tasks.risk.model.likelihood import INTERCEPT_RIDGE, RiskRows, risk_of
 from ledgerfed.tasks.risk.model.local import LocalFit, own_model
-from ledgerfed.tasks.risk.model.measuring import Measured
+from ledgerfed.tasks.risk.model.measuring import Measured, measured_cases
 from ledgerfed.tasks.risk.model.model_kinds import CERTIFIED, FEDERATED, KIND, LOCAL, kind_of
 from ledgerfed.tasks.risk.model.newton import SITE_VARIANCE
 from ledgerfed.tasks.risk.model.overlap import Overlap
 from ledgerfed.tasks.risk.model.own_information import as_member_sees, assumed_fit
 from ledgerfed.tasks.risk.model.shared_model import SharedModel, in_floats
+from ledgerfed.tasks.risk.model.time_alone import has_recurring_cases, own_time_alone
 from ledgerfed.tasks.risk.model.validation import held_out
 
 if TYPE_CHECKING:
@@ -135,7 +136,10 @@ def own_comparison(
         risks[CERTIFIED] = risk_of(
             certified_log_odds(cohort, basis, model, fit, weight=weight, trained=everybody)
         )
-    rows = Measured.of(cohort, weighted=bool(basis.horizon)).compared(risks, LOCAL)
+    chosen = measured_cases(basis, cohort)
+    risks = {name: risk[chosen] for name, risk in risks.items()}
+    time_alone = own_time_alone(basis, cohort) if has_recurring_cases(basis) else None
+    rows = Measured.of(cohort[chosen], weighted=bool(basis.horizon)).compared(risks, LOCAL, time_alone)
     return pd.DataFrame(row | {KIND: kind_of(row["model"])} for row in rows)
 
 

@@ -15,7 +15,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.likelihood import RiskRows, risk_of
 from ledgerfed.tasks.risk.model.local import LocalFit
-from ledgerfed.tasks.risk.model.measuring import Measured
+from ledgerfed.tasks.risk.model.measuring import Measured, measured_cases
 from ledgerfed.tasks.risk.model.newton import open_gap, site_intercept
 from ledgerfed.tasks.risk.model.shared_model import SharedModel
 
@@ -67,10 +67,12 @@ def validation(cohort: Cohort, basis: RiskBasis, federated: Floats, local: Local
     A bin holds at least twice `min_events` cases. The figures are weighted for censoring if the basis has
     knots; other members of an earlier federation could not read the keys that say so.
     """
+    chosen = measured_cases(basis, cohort)
+    cohort, risks = cohort[chosen], (risk_of(federated[chosen]), risk_of(local.held_out[chosen]))
     measured = Measured.of(cohort, weighted=bool(basis.knots))
     known = measured.known if basis.knots else cohort.known
     weights = measured.weights[known] if basis.knots and measured.weights is not None else None
-    y, risks = cohort.y[known], (risk_of(federated), risk_of(local.held_out))
+    y = cohort.y[known]
     if min(y.sum(), (1 - y).sum()) < basis.min_events:
         return None
     area, loss, local_area, local_loss = (

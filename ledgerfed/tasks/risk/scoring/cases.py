@@ -13,10 +13,11 @@ import numpy as np
 from ledgerfed.data.modalities.durations import parse_duration
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.membership.scored_cases import ScoredCases
-from ledgerfed.protocol.certified_model import RiskKind, is_validated_at_entry
+from ledgerfed.protocol.certified_model import RiskKind
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort, EncodedCases
 from ledgerfed.tasks.risk.model.likelihood import risk_of
+from ledgerfed.tasks.risk.model.measuring import measured_cases, time_since_first_case
 from ledgerfed.tasks.risk.scoring.further_columns import further_columns
 from ledgerfed.tasks.risk.scoring.predictors import check_predictors
 
@@ -33,7 +34,7 @@ def scored_cases(
     """Return the cases that count, with the risks of their `log_odds` [n, K] and the further `columns`."""
     since_first = _horizons_since_first_case(basis, cohort)
     since_entry = since_first if cohort.cases.since_entry is None else cohort.cases.since_entry
-    chosen = since_first == 0 if is_validated_at_entry(basis) else np.ones(len(cohort), np.bool_)
+    chosen = measured_cases(basis, cohort)
     predictors, on_predictors = check_predictors(basis, read.encoded, cohort, chosen)
     further, doubts = further_columns(read, columns, is_log=bool(basis.horizon))
     return ScoredCases(
@@ -54,8 +55,6 @@ def scored_cases(
 def _horizons_since_first_case(basis: RiskBasis, cohort: Cohort) -> Floats:
     if not basis.horizon:
         return np.zeros(len(cohort))
-    first = np.full(cohort.units, np.inf)
-    np.minimum.at(first, cohort.unit, cohort.cases.times)
     horizon = parse_duration(basis.horizon, cohort.cases.clock, "the horizon")
-    horizons: Floats = (cohort.cases.times - first[cohort.unit]) / horizon
+    horizons: Floats = time_since_first_case(cohort) / horizon
     return horizons.round(6)

@@ -51,7 +51,7 @@ class ByModality:
             found = f"the log loss is {gain.size()} with all modalities than with {name} alone"
             if not gain.shown():
                 found = f"no difference between all modalities and {name} alone is shown"
-            sentences.append(f"{found} ({gain.interval()}), on average over {len(losses)} members")
+            sentences.append(f"{found} ({gain.interval()}), as the geometric mean of {len(losses)} members")
         return sentences
 
 
@@ -91,7 +91,8 @@ class SingleModalities:
         """Return their risks in the folds that gave those of the `whole` federation."""
 
         def measured(name: str) -> HeldOut:
-            return cross_validated(self.federations[name], attacks, lambda s: on_progress(f"{name}: {s}"))
+            alone = cross_validated(self.federations[name], attacks, lambda s: on_progress(f"{name}: {s}"))
+            return alone.of_measured_cases(self.basis)
 
         return self._beside(whole, {name: measured(name) for name in self.federations})
 
@@ -111,7 +112,7 @@ class SingleModalities:
         risks = {
             member: np.array([one.risks[member][row] for one in each.values()]) for member in whole.tests
         }
-        return ByModality(HeldOut(whole.tests, risks, tuple(each)), tuple(alone), together)
+        return ByModality(replace(whole, risks=risks, models=tuple(each)), tuple(alone), together)
 
 
 def _with_columns(basis: RiskBasis) -> list[str]:

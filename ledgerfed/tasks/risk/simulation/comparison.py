@@ -7,7 +7,7 @@ interval excludes zero (`data.gain`).
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -18,10 +18,12 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.notes import routine
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.limits import some_of
+from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.cohort import FOLDS, Cohort
-from ledgerfed.tasks.risk.model.measuring import WEIGHTED, Measured, ends_early
+from ledgerfed.tasks.risk.model.measuring import WEIGHTED, Measured, ends_early, measured_cases
 from ledgerfed.tasks.risk.model.model_kinds import CERTIFIED, KIND, PERSONAL, kind_of
 from ledgerfed.tasks.risk.model.rule_columns import with_rules_of_fold
+from ledgerfed.tasks.risk.model.time_alone import TIME_ALONE, has_recurring_cases, time_alone_risks
 from ledgerfed.tasks.risk.model.totals import in_units
 from ledgerfed.tasks.risk.simulation.federation import FEDERATED, LOCAL, MODELS, Attack, RiskFederation
 from ledgerfed.tasks.risk.simulation.shortage import for_fold
@@ -35,11 +37,25 @@ FEW_EVENTS: Final = 10
 
 @dataclass(frozen=True, slots=True, eq=False)
 class HeldOut:
-    """Each member's test cases, and the `risks` [models, cases] of `models` that were not trained on them."""
+    """Each member's test cases, and the `risks` [models, cases] of `models` that were not trained on them.
+
+    Where cases recur, `time_alone` has the risks [cases] that the time since entry gives by itself.
+    """
 
     tests: Mapping[str, Cohort]
     risks: Mapping[str, Floats]
     models: tuple[str, ...] = MODELS
+    time_alone: Mapping[str, Floats] = field(default_factory=dict)
+
+    def of_measured_cases(self, basis: RiskBasis) -> HeldOut:
+        """Return the cases that a model with this basis is measured on."""
+        chosen = {name: measured_cases(basis, test) for name, test in self.tests.items()}
+        return HeldOut(
+            tests={name: test[chosen[name]] for name, test in self.tests.items()},
+            risks={name: risks[:, chosen[name]] for name, risks in self.risks.items()},
+            models=self.models,
+            time_alone={name: risks[chosen[name]] for name, risks in self.time_alone.items()},
+        )
 
     def table(self, other: str = LOCAL, *, certified: bool = False) -> pd.DataFrame:
         """Return a row for each member and model, with its gain over the `other`.
@@ -52,14 +68,18 @@ class HeldOut:
         rows = (
             {"member": name, **row, KIND: kind_of(row["model"]) if self.models == MODELS else PERSONAL}
             for name, test in self._measured().items()
-            for row in test.compared(self._by_model(name), other)
+            for row in test.compared(self._by_model(name), other, self.time_alone.get(name))
         )
         return pd.DataFrame(row for row in rows if certified or row[KIND] != CERTIFIED)
 
     def losses(self) -> dict[str, Losses]:
         """Return the log losses of each member that has a case which can be measured."""
-        measured = self._measured().items()
-        return {name: test.losses(self._by_model(name)) for name, test in measured if test.known.any()}
+        losses = {}
+        for name, test in self._measured().items():
+            baseline = {TIME_ALONE: self.time_alone[name]} if self.time_alone else {}
+            if test.known.any():
+                losses[name] = test.losses(self._by_model(name) | baseline)
+        return losses
 
     def gain(self, other: str = LOCAL) -> Gain:
         """Return the members' mean gain of the federated model over another of MODELS."""
@@ -72,7 +92,8 @@ class HeldOut:
         """
         counting = self.with_both_outcomes()
         each = {name: gain_over_units([own], FEDERATED, LOCAL) for name, own in counting.items()}
-        mean = f"{(gain or self.gain()).of_joining('the log loss is')}, on average over {len(each)} members"
+        worth = (gain or self.gain()).of_joining("the log loss is")
+        mean = f"{worth}, as the geometric mean of {len(each)} members"
         if splits > 1:
             mean += f" and {splits} random splits"
         if others := [name for name in self.losses() if name not in counting]:
@@ -104,10 +125,10 @@ class HeldOut:
 
 def on_test_cases(federation: RiskFederation, tests: Mapping[str, Cohort]) -> HeldOut:
     """Return the risks of each member's models on its test cases."""
-    return HeldOut(
-        tests,
-        {name: federation.risks(name, test.design, test.cases.since_entry) for name, test in tests.items()},
-    )
+    risks = {
+        name: federation.risks(name, test.design, test.cases.since_entry) for name, test in tests.items()
+    }
+    return HeldOut(tests, risks, time_alone=_time_alone(federation.basis, federation.cohorts, tests))
 
 
 def cross_validated(
@@ -129,6 +150,7 @@ def cross_validated(
         own = cohort.fold if rng is None else cohort.folds_by(rng.permutation(cohort.clusters))
         folds[name] = (own + place) % FOLDS
     risks = {name: np.zeros((len(MODELS), len(cohort))) for name, cohort in cohorts.items()}
+    time_alone: dict[str, Floats] = {}
     for k in range(FOLDS):
         training = [cohort[folds[name] != k] for name, cohort in cohorts.items()]
         of_fold = with_rules_of_fold(federation.first_basis, cohorts, training)
@@ -143,11 +165,26 @@ def cross_validated(
         for name, cohort in of_fold.items():
             held = in_units(cohort[folds[name] == k], trained.basis)
             risks[name][:, folds[name] == k] = trained.risks(name, held.design, held.cases.since_entry)
+        tests = {name: cohort[folds[name] == k] for name, cohort in cohorts.items()}
+        for name, of_time in _time_alone(basis, rest, tests).items():
+            time_alone.setdefault(name, np.zeros(len(cohorts[name])))[folds[name] == k] = of_time
         on_progress(f"fold {k + 1} of {FOLDS} is measured")
     for name, cohort in cohorts.items():
         local = MODELS.index(LOCAL)
         risks[name][local] = _or_event_rate(cohort, folds[name], risks[name][local])
-    return HeldOut(cohorts, risks)
+    return HeldOut(cohorts, risks, time_alone=time_alone)
+
+
+def _time_alone(
+    basis: RiskBasis, training: Mapping[str, Cohort], tests: Mapping[str, Cohort]
+) -> dict[str, Floats]:
+    """Return the risks of each member's test cases by their time since entry; none unless cases recur."""
+    if not has_recurring_cases(basis):
+        return {}
+    # a member without test cases still trains the common hazard
+    tested = [tests.get(name, cohort) for name, cohort in training.items()]
+    risks = dict(zip(training, time_alone_risks(basis, [*training.values()], tested), strict=True))
+    return {name: risks[name] for name in tests}
 
 
 def _or_event_rate(cohort: Cohort, fold: npt.NDArray[np.intp], local: Floats) -> Floats:

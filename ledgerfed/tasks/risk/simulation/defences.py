@@ -15,6 +15,7 @@ from ledgerfed.audit.results.estimable import CASES_PER_COLUMN, ColumnFacts, cen
 from ledgerfed.data.metrics import auroc
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.node.simulation.loop import NAME
+from ledgerfed.protocol.certified_model import is_validated_at_entry
 from ledgerfed.protocol.column_mark import EVENTS, NON_EVENTS, Values, read_mark
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.defaults import risk_configuration
@@ -23,6 +24,7 @@ from ledgerfed.tasks.risk.model.column_marks import at_limit, column_marks
 from ledgerfed.tasks.risk.model.disclosure import shortage
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.masking import masked
+from ledgerfed.tasks.risk.model.measuring import measured_cases
 from ledgerfed.tasks.risk.model.shared_model import in_floats
 from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
@@ -69,6 +71,27 @@ def defences_of(federation: RiskFederation, alike: Collection[str] = ()) -> Defe
         columns=facts,
         own=federation.covariance(),
     )
+
+
+def in_patients(defences: Defences, federation: RiskFederation) -> Defences:
+    """Return the facts with patients for cases, and the events within the horizon, if it measures at entry.
+
+    A member's patients are sent and count in the same shares as its cases.
+    """
+    if not is_validated_at_entry(federation.basis):
+        return defences
+    members = []
+    for member, cohort in zip(defences.members, federation.cohorts.values(), strict=True):
+        patients = cohort[measured_cases(federation.basis, cohort)]
+        share = len(patients) / max(1, len(cohort))
+        sent = None if member.sent is None else round(member.sent * share)
+        counted = member.counted
+        if sent and member.sent and counted is not None:
+            counted = counted * sent / member.sent
+        members.append(
+            replace(member, cases=len(patients), events=patients.events, sent=sent, counted=counted)
+        )
+    return replace(defences, members=tuple(members))
 
 
 def _in_round(said: MemberCases, cohort: Cohort, fitted: Cohort, basis: RiskBasis) -> MemberCases:

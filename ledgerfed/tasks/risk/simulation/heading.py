@@ -11,12 +11,14 @@ from ledgerfed.audit.risk_heading import risk_heading
 from ledgerfed.data.modalities.labels import coded
 from ledgerfed.data.modalities.source import Source, find_name
 from ledgerfed.data.tables.answers import answers_of
+from ledgerfed.tasks.risk.model.measuring import measured_cases
 from ledgerfed.tasks.risk.simulation.sites import Sites
 
 
 def heading_of(sites: Sites) -> str:
     """Return the line that names the event, the patients or machines of all members, and the predictors."""
-    cohorts, values = sites.cohorts.values(), _event_values(sites)
+    cohorts = [cohort[measured_cases(sites.basis, cohort)] for cohort in sites.cohorts.values()]
+    values = _event_values(sites)
     is_owned = sites.data.checks.has_named_owners
     patients = (cohort.cases.clusters if is_owned else cohort.cases.units for cohort in cohorts)
     return risk_heading(

@@ -19,6 +19,7 @@ from ledgerfed.data.modalities.read import Data
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.verdicts import released_first, round_table, verdict_table
+from ledgerfed.protocol.certified_model import is_validated_at_entry
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
@@ -30,9 +31,14 @@ from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.units import design_of
 from ledgerfed.tasks.risk.simulation.by_modality import ByModality, SingleModalities
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
-from ledgerfed.tasks.risk.simulation.defences import defences_of
+from ledgerfed.tasks.risk.simulation.defences import defences_of, in_patients
 from ledgerfed.tasks.risk.simulation.federation import Attack, RiskFederation
 from ledgerfed.tasks.risk.simulation.heading import heading_of
+from ledgerfed.tasks.risk.simulation.single_predictors import (
+    SinglePredictor,
+    describe_predictors,
+    strongest_predictors,
+)
 from ledgerfed.tasks.risk.simulation.sites import (
     Sites,
     encoded_of,
@@ -56,7 +62,9 @@ class RiskSimulation:
 
     def __repr__(self) -> str:
         rounds = self._federation.rounds
-        counts = f"{rounds.fit.events} events in {rounds.fit.cases} cases, " if rounds.fit.cases else ""
+        counts = ""
+        if rounds.fit.cases and not is_validated_at_entry(self.basis):
+            counts = f"{rounds.fit.events} events in {rounds.fit.cases} cases, "
         return (
             f"{self.heading}\n<risk federation of {len(self.members)} members: {counts}{self.basis.width} "
             f"columns, {len(rounds.decided)} rounds>"
@@ -162,7 +170,8 @@ class RiskSimulation:
     ) -> pd.DataFrame:
         """Return AUROC, AUPRC, log loss and calibration by member and model.
 
-        The models are `local`, `federated` (the member's personal one) and `centralized`.
+        The models are `local`, `federated` (the member's personal one) and `centralized`. With a survival
+        time and predictors that do not change, each patient counts once, at entry.
 
         Parameters
         ----------
@@ -183,6 +192,7 @@ class RiskSimulation:
         pandas.DataFrame
             The measures of each member and model. `gain` is how much lower the log loss is than the local
             model's, in per cent, with its 95 % confidence interval from `gain-lo-95` to `gain-hi-95`.
+            Where cases recur, `auroc_time_alone` is what the time since entry achieves without predictors.
         """
         compared = self._compared(outcomes, modalities, by)
         return compared.table(certified=certified) if isinstance(compared, HeldOut) else compared.table()
@@ -195,7 +205,8 @@ class RiskSimulation:
         Parameters
         ----------
         outcomes : DataFrame or path, optional
-            As for `compare`. Without them, the first sentence is on the mean gain of all `splits`.
+            As for `compare`. Without them, the first sentence is on the mean gain of all `splits`, and the
+            last names the strongest single predictors.
         modalities : dict, optional
             The tables that go with `outcomes`, by name.
         by : str, default "model"
@@ -207,7 +218,7 @@ class RiskSimulation:
             The sentences.
         """
         if outcomes is None and by == "model":
-            return self.splits.summary()
+            return [*self.splits.summary(), *describe_predictors(self.single_predictors)]
         return self._compared(outcomes, modalities, by).summary()
 
     @one_thread()
@@ -227,7 +238,7 @@ class RiskSimulation:
                 for name, own in self._sites.by_member(found.members, len(found.y))
                 if name
             }
-        return on_test_cases(federation, tests)
+        return on_test_cases(federation, tests).of_measured_cases(basis)
 
     @cached_property
     @one_thread()
@@ -238,6 +249,11 @@ class RiskSimulation:
             return further_splits(
                 self._federation, self._attacks, first, tell, has_random_members=self._is_random
             )
+
+    @cached_property
+    def single_predictors(self) -> list[SinglePredictor]:
+        """The three variables that rank the outcome best by themselves, with their AUROC on all rows."""
+        return strongest_predictors(self.basis, self._federation.cohorts.values())
 
     def coefficients(self, level: float = 95) -> pd.DataFrame:
         """Return the global model's odds ratios with their confidence intervals.
@@ -264,9 +280,10 @@ class RiskSimulation:
         Returns
         -------
         pandas.DataFrame
-            Each member's `cases`, those that it `sent`, as how many they `counted`, and `why` fewer.
+            Each member's `cases`, those that it `sent`, as how many they `counted`, and `why` fewer. Where
+            `compare` measures at entry, these are patients, and `events` are those within the horizon.
         """
-        return member_table(self._defences, self.members.__getitem__)
+        return member_table(in_patients(self._defences, self._federation), self.members.__getitem__)
 
     def rounds(self) -> pd.DataFrame:
         """Return the certified rounds.
@@ -347,7 +364,7 @@ class RiskSimulation:
     @cached_property
     def _cross_validated(self) -> HeldOut:
         with self._sites.progress.steps() as tell:
-            return cross_validated(self._federation, self._attacks, tell)
+            return cross_validated(self._federation, self._attacks, tell).of_measured_cases(self.basis)
 
     @one_thread()
     def _compared(

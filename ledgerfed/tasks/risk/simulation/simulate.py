@@ -42,7 +42,7 @@ from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.rule_columns import proposals_of, rules_note
 from ledgerfed.tasks.risk.model.site_differences import under_other_names, with_other_codes
 from ledgerfed.tasks.risk.options import GROUPS, HiddenFit, Predictors, RiskPlan
-from ledgerfed.tasks.risk.simulation.defences import defences_of
+from ledgerfed.tasks.risk.simulation.defences import defences_of, in_patients
 from ledgerfed.tasks.risk.simulation.federation import ATTACKS, Attack, RiskFederation
 from ledgerfed.tasks.risk.simulation.given_tables import read_as_given
 from ledgerfed.tasks.risk.simulation.kept_tables import KeptTables, stamps_of
@@ -232,7 +232,7 @@ def simulate_risk(
     alike = [name for name in cohorts if name not in attacks] if is_random else []
     done = defences_of(federation, alike)
     names = [*cohorts]
-    changes = notes_on(done, lambda node: repr(names[node]))
+    changes = notes_on(in_patients(done, federation), lambda node: repr(names[node]))
     of_rounds = (*federation.rounds.notes, *_sat_out(federation))
     warn((*of_rounds, *filter(is_grave, changes)))
     notes = (

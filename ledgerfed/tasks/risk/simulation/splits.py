@@ -6,7 +6,8 @@ Rules:
 - the gain is the mean over the splits. Its jackknife leaves a unit out of all splits at once, so a unit
   counts once, and the variance of the mean between splits is added (`data.gain.gain_over_splits`);
 - on an outcome that nothing predicts, the model with more cases fits less noise. That is no reason to join,
-  so a gain counts only if the federated model is also shown to beat each member's constant event rate.
+  so a gain counts only if the federated model is also shown to beat each member's constant event rate;
+  and where cases recur, to beat the time since entry alone.
 
 Internal: it may change in any release.
 """
@@ -24,6 +25,7 @@ from ledgerfed.data.gain import Gain, Losses, gain_over_splits
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.simulation.notes import warn
+from ledgerfed.tasks.risk.model.time_alone import TIME_ALONE
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated
 from ledgerfed.tasks.risk.simulation.federation import FEDERATED, LOCAL, Attack, RiskFederation
 from ledgerfed.tasks.risk.simulation.random_members import reassigned
@@ -32,12 +34,8 @@ SPLITS: Final = 5
 SPLITS_IF_LARGE: Final = 3
 LARGE: Final = 100_000
 """With more cases times columns than this, a split takes ten seconds or longer."""
-NO_SIGNAL: Final = decisive(
-    "the federated model is not shown to predict better than each member's event rate alone; its gain may "
-    "only be that it fits less noise",
-    "no signal",
-)
 _EVENT_RATE: Final = "event rate"
+_BASELINES: Final = {_EVENT_RATE: "each member's event rate", TIME_ALONE: "elapsed time"}
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -51,16 +49,29 @@ class Splits:
         return gain_over_splits(self._losses(), FEDERATED, LOCAL)
 
     def gains_without_signal(self) -> bool:
-        """Return whether a gain over local models is shown, but none over the members' event rates."""
+        """Return whether a gain over local models is shown, but none over a model without predictors."""
+        return self.unbeaten_baseline() is not None
+
+    def unbeaten_baseline(self) -> str | None:
+        """Return in words such a model that a shown gain does not extend to, if there is one."""
         if self.gain().shown() != 1:
-            return False
+            return None
         losses = [[_with_event_rate(member) for member in split] for split in self._losses()]
-        return gain_over_splits(losses, FEDERATED, _EVENT_RATE).shown() != 1
+        for baseline, words in _BASELINES.items():
+            if baseline in losses[0][0].sums and gain_over_splits(losses, FEDERATED, baseline).shown() != 1:
+                return words
+        return None
 
     def summary(self) -> list[str]:
         """Return the sentences of the first split, with the mean gain of all."""
         mean, *others = self.each[0].summary(self.gain(), len(self.each))
-        return [mean, NO_SIGNAL, *others] if self.gains_without_signal() else [mean, *others]
+        if (baseline := self.unbeaten_baseline()) is None:
+            return [mean, *others]
+        no_signal = (
+            f"the federated model is not shown to predict better than {baseline} alone; its gain may only be "
+            "that it fits less noise"
+        )
+        return [mean, decisive(no_signal, "no signal"), *others]
 
     def _losses(self) -> list[list[Losses]]:
         return [[*split.with_both_outcomes().values()] for split in self.each]
@@ -84,7 +95,8 @@ def further_splits(
         if has_random_members:
             other = replace(federation, cohorts=reassigned(federation.cohorts, federation.basis, rng))
         try:
-            splits.append(cross_validated(other, attacks, _told(on_progress, name), rng))
+            held_out = cross_validated(other, attacks, _told(on_progress, name), rng)
+            splits.append(held_out.of_measured_cases(federation.basis))
         except InvalidValueError as error:
             warn([decisive(f"the mean gain lacks random {name}: {error.__cause__}", "lost split")])
     return Splits(tuple(splits))

@@ -15,13 +15,14 @@ import numpy as np
 
 from ledgerfed.data.modalities.labels import counted
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.network.clients.learner import Vector
 from ledgerfed.tasks.risk.model.checks import Variable
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.confirmed_units import Confirmed
 from ledgerfed.tasks.risk.model.likelihood import RiskRows, intercepts, risk_of
 from ledgerfed.tasks.risk.model.local import fit_alone
-from ledgerfed.tasks.risk.model.measuring import Measured
+from ledgerfed.tasks.risk.model.measuring import Measured, measured_cases
 from ledgerfed.tasks.risk.model.model_kinds import CERTIFIED, KIND, LOCAL, PERSONAL
 from ledgerfed.tasks.risk.model.personal import SHARES, own_offset
 from ledgerfed.tasks.risk.model.units import Design
@@ -122,12 +123,16 @@ class Ensemble:
         return {LINEAR: risk_of(linear), TRANSFORMER: risk_of(made), ENSEMBLE: risk_of(mixed)}
 
 
-def comparison(cases: Cohort, risks: Mapping[str, Floats]) -> pd.DataFrame:
-    """Return a row of measures for each model, weighted for any censoring; gains are over LINEAR."""
+def comparison(cases: Cohort, risks: Mapping[str, Floats], basis: RiskBasis | None = None) -> pd.DataFrame:
+    """Return a row of measures for each model, weighted for any censoring; gains are over LINEAR.
+
+    With the `basis`, survival is measured at entry.
+    """
     import pandas as pd
 
     kinds = {TRANSFORMER: CERTIFIED, ENSEMBLE: PERSONAL}
-    rows = Measured.of(cases).compared(risks, LINEAR)
+    chosen = np.ones(len(cases), np.bool_) if basis is None else measured_cases(basis, cases)
+    rows = Measured.of(cases[chosen]).compared({name: risk[chosen] for name, risk in risks.items()}, LINEAR)
     return pd.DataFrame(row | {KIND: kinds.get(row["model"], LOCAL)} for row in rows)
 
 

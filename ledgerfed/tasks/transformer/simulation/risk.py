@@ -387,7 +387,7 @@ class RiskTransformerSimulation:
             if alone:
                 by_itself = Ensemble(self.network, self._alone(name))
                 risks[ALONE] = by_itself.risks(design, test.waveforms)[TRANSFORMER]
-            tables.append(comparison(test.cohort, risks).assign(member=name))
+            tables.append(comparison(test.cohort, risks, self._sites.basis).assign(member=name))
         if not tables:
             raise InvalidValueError("no member has a case to be measured on; give outcomes of other units")
         table = pd.concat(tables, ignore_index=True)

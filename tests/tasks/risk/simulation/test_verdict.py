@@ -137,7 +137,7 @@ def test_joining_does_not_pay_by_fitting_less_noise(fed, lead, answer, capsys):
     print_report(made_up, Shown(None, None, 95, by_modality=False, details=False, as_json=False), [])
     heading, _, verdict, *_ = capsys.readouterr().out.splitlines()
     assert (heading, verdict.partition(":")[0]) == (fed.heading, answer)
-    assert (splits.NO_SIGNAL in made_up.summary()) == (not lead)
+    assert any("event rate alone" in line for line in made_up.summary()) == (not lead)
 
 
 def test_the_verdict_is_the_mean_of_splits_with_other_members(fed, monkeypatch):
@@ -149,7 +149,7 @@ def test_the_verdict_is_the_mean_of_splits_with_other_members(fed, monkeypatch):
         (first.gain().log_ratio + second.gain().log_ratio) / 2
     )
     assert fed.summary()[0].endswith(
-        f"({fed.splits.gain().interval()}), on average over 2 members and 2 random splits"
+        f"({fed.splits.gain().interval()}), as the geometric mean of 2 members and 2 random splits"
     )
 
 
