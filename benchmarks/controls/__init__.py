@@ -1,0 +1,1 @@
+"""Negative controls: each figure is computed on generated data whose truth is known."""

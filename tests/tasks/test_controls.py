@@ -1,0 +1,75 @@
+"""A small seeded part of the negative controls, and that their limits can fail."""
+
+import numpy as np
+import pytest
+
+import ledgerfed as lf
+from benchmarks.controls import intervals, noise
+from benchmarks.controls.draws import mean_at_most, share_at_least, share_at_most
+from benchmarks.controls.layouts import early_deaths, machine_runs
+from benchmarks.limits import FAILS, HOLDS
+from ledgerfed.tasks.risk.model.personal import own_comparison
+from ledgerfed.tasks.risk.model.validation import validation
+
+pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
+
+
+@pytest.fixture(scope="module")
+def survival():
+    study = early_deaths(np.random.default_rng(0))
+    return study.outcomes, lf.simulate_risk(study.outcomes, horizon=study.horizon)
+
+
+def test_noise_with_early_deaths_is_at_chance_in_every_way(survival, tmp_path):
+    study, new = (early_deaths(np.random.default_rng(seed)) for seed in (0, 1))
+    figures = noise.by_python(study, new, tmp_path)
+    figures["cross-validated"] = noise.above_chance(survival[1].compare())
+    assert len(figures) == 4
+    assert max(figures.values()) < 0.08
+
+
+def test_survival_counts_patients_and_the_events_within_the_horizon(survival):
+    table, fed = survival
+    events = int((table.y.eq(1) & (table.ds <= 190)).sum())
+    assert f"({events} events) in 240 patients" in fed.heading
+    assert (fed.cases().cases.tolist(), fed.cases().events.sum()) == ([60] * 4, events)
+    assert fed.compare().cases.eq(60).all()
+    assert "auroc_time_alone" not in fed.compare()
+
+
+def test_a_node_publishes_its_measures_at_entry(survival):
+    _, fed = survival
+    task = fed.trained.tasks["site-0"]
+    published = validation(task.cohort, fed.basis, task.local.held_out, task.local)
+    assert sum(risk_bin.cases for risk_bin in published.bins) <= 60 < len(task.cohort)
+
+
+def test_machines_that_wear_out_show_what_elapsed_time_achieves():
+    study = machine_runs(np.random.default_rng(0))
+    fed = lf.simulate_risk(study.outcomes, study.modalities, horizon=study.horizon)
+    own = own_comparison(fed.trained.cohorts["site-0"], fed.basis, fed.trained.rounds.model, 1.0)
+    for compared in (fed.compare(), own):
+        assert compared.auroc_time_alone.min() > 0.7
+        assert noise.above_chance(compared) < 0.02
+
+
+def test_the_strongest_single_predictors_begin_with_a_planted_leak():
+    rng = np.random.default_rng(0)
+    table = early_deaths(rng).outcomes
+    table = table.assign(c=rng.normal(size=240), stay=(np.log(table.ds) + rng.normal(0, 3, 240)).round(1))
+    strongest = lf.simulate_risk(table, horizon=190).single_predictors
+    assert (len(strongest), strongest[0].feature) == (3, "stay")
+    assert strongest[0].auroc > 0.75 > 0.62 > strongest[1].auroc
+
+
+def test_a_released_curve_covers_the_truth_at_its_thin_end():
+    released = [intervals.draw("thin tail", seed)[intervals.RELEASED] for seed in range(12)]
+    assert sum(one["survival at 3"] for one in released) >= 11
+
+
+def test_the_limits_allow_for_the_draws_and_can_fail():
+    assert share_at_most("", [True] * 3 + [False] * 17, 0.05).verdict({}) == HOLDS
+    assert share_at_most("", [True] * 6 + [False] * 14, 0.05).verdict({}) == FAILS
+    assert share_at_least("", [True] * 180 + [False] * 20, 0.92).verdict({}) == HOLDS
+    assert share_at_least("", [True] * 162 + [False] * 38, 0.92).verdict({}) == FAILS
+    assert mean_at_most("", [0.2, 0.25, 0.3, 0.22], 0.02).verdict({}) == FAILS
