@@ -150,7 +150,10 @@ def test_a_finished_study_is_left_alone_when_a_member_is_removed(nodes):
     until(lambda: "coast" not in founded(nodes.home("east")).places, seconds=studies.SECONDS)
     time.sleep(5)
     assert "coast" in founded(nodes.home("east") / "studies" / "guest").places
-    assert not [line for line in nodes.nodes["east"].said[before:] if line.get("study") == "guest"]
+    # A change of members lets a resting study check itself, which signs nothing and casts no vote.
+    said = {line["event"] for line in nodes.nodes["east"].said[before:] if line.get("study") == "guest"}
+    assert said <= {"started", "privacy", "no update", "converged", "wait"}
+    assert not (nodes.home("east") / "studies" / "guest" / "votes.json").exists()
     found = {(one.kind, one.members) for one in concerns_in(nodes.home("east"))}
     assert found <= {("members-unheard", ("west",))}  # the test before has killed its node
 
