@@ -7,7 +7,7 @@ import pytest
 from support.network.labelled_sites import Site
 
 import ledgerfed as lf
-from ledgerfed.tasks.network.cross_site.last_model import last_model_warnings
+from ledgerfed.tasks.network.cross_site.last_model import last_model_warnings, unchecked_notes
 from ledgerfed.tasks.network.cross_site.local import Gap, Score
 
 
@@ -52,9 +52,10 @@ def test_sampling_error_alone_seldom_names_a_site():
     assert sum(bool([*last_model_warnings(scores)]) for scores in studies) <= 5
 
 
-def test_constant_predictions_are_a_guess():
-    (warning,) = last_model_warnings(dict.fromkeys("abc", Score(gap=Gap.UNDEFINED)))
-    assert "no better than a guess at 3 of 3" in warning
+def test_outputs_that_give_no_agreement_get_a_note_and_no_warning():
+    scores = dict.fromkeys("abc", Score(gap=Gap.UNDEFINED))
+    (note,) = unchecked_notes(scores)
+    assert ([*last_model_warnings(scores)], "not checked at a, b, c" in note) == ([], True)
 
 
 class WithoutValidation(Site):

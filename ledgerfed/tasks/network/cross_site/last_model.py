@@ -33,6 +33,7 @@ _THOUSAND: Final = 1000
 _GAPS: Final = {
     Gap.NO_METRIC: "evaluate returns no metric 'agreement' there, or the client trains with DP-SGD",
     Gap.CONSTANT_LABELS: "the evaluated rows there have only one class or value",
+    Gap.UNDEFINED: "its predictions there do not vary, are not finite, or cannot be paired with the labels",
     Gap.FAILED: "the client failed there",
 }
 
@@ -69,8 +70,7 @@ class LastModelCheck:
 
 def last_model_warnings(scores: Mapping[str, Score]) -> Iterator[str]:
     """Yield the warnings from each site's score of the model on its own rows."""
-    # Predictions that do not vary have the agreement 0, and are a guess.
-    measured = {site: score for site, score in scores.items() if score.gap in (None, Gap.UNDEFINED)}
+    measured = {site: score for site, score in scores.items() if score.gap is None}
     guessing = sum(score.thousandths * isqrt(score.rows) < _THOUSAND for score in measured.values())
     if 2 * guessing > len(measured):
         yield alarm(

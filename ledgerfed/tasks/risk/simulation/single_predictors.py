@@ -33,11 +33,10 @@ def strongest_predictors(basis: RiskBasis, cohorts: Iterable[Cohort]) -> list[Si
     """Return the NAMED best variables on all members' measured cases; none without both outcomes."""
     outcomes, weights, values = [], [], []
     for cohort in cohorts:
-        measured = Measured.of(cohort[measured_cases(basis, cohort)], weighted=True)
+        measured = Measured.of(cohort[measured_cases(basis, cohort)])
         known = measured.cohort[measured.known]
-        assert measured.weights is not None
         outcomes.append(known.y)
-        weights.append(measured.weights[measured.known])
+        weights.append(np.ones(len(known)) if measured.weights is None else measured.weights[measured.known])
         values.append(known.design.X if known.design.recorded is None else known.design.recorded)
     chosen = slice(None, None, 1 + sum(map(len, outcomes)) // MOST_CHECKED)
     y, w = np.concatenate(outcomes)[chosen], np.concatenate(weights)[chosen]
