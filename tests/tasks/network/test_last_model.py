@@ -81,6 +81,8 @@ def test_a_failing_evaluate_is_reported_in_a_workspace(tmp_path):
     assert any("'broken'" in line and "no held-out rows" in line for line in said)
 
 
+@pytest.mark.slow
+@pytest.mark.ci
 @pytest.mark.torch
 def test_a_torch_client_under_dp_sgd_leaves_its_training_rows_out():
     import torch
