@@ -68,7 +68,8 @@ def test_the_largest_site_with_wrong_labels_is_rejected_named_and_ends_with_the_
     with pytest.warns(UserWarning, match="'0' raised the other members' loss .* Check its labels") as said:
         fed = lf.simulate_network(sites(count, wrong=True), 8)
     last = fed.verdicts().query("round == 8")
-    assert len(said) == 1
+    _, misfit = said
+    assert "the last model does not work at '0'" in str(misfit.message)
     assert last.rejected.tolist() == [True] + [False] * (count - 1)
     assert last.reputation.argmin() == 0
     assert fed.evaluate().loss[1:].max() < 0.5
