@@ -40,7 +40,7 @@ def above_chance(compared: pd.DataFrame) -> float:
 def by_command(study: Study, folder: Path) -> dict[str, float]:
     """Return the figures of `ledgerfed simulate --json`."""
     study.outcomes.to_csv(folder / "outcomes.csv", index=False)
-    words = ["simulate", str(folder / "outcomes.csv"), "--task", "risk", "--json"]
+    words = ["simulate", str(folder / "outcomes.csv"), "--task", "risk", "--event", "1", "--json"]
     if study.horizon:
         words += ["--horizon", study.horizon]
     for name, table in study.modalities.items():

@@ -33,7 +33,8 @@ def question_on_roles(
             "Which columns are known only after the outcome? Add those to --ignore, or they are predictors: "
             f"{some_columns(_free_columns(line, roles, outcome), _LISTED_PREDICTORS)}."
         )
-    if not line["time"] and not any("--time" in hint for hint in hints):
+    has_time = line["time"] or (line["horizon"] and roles.source.find("ds"))
+    if not has_time and not any("--time" in hint for hint in hints):
         hints.append("A time to the event or to censoring belongs in --time, with --horizon.")
     question = "Which column is the outcome?" if outcome is None else "Please confirm its columns' roles."
     meaning = ", ".join(_meaning(asked, line, outcome, ids))
