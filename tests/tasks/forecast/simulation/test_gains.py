@@ -93,4 +93,4 @@ def test_a_tiny_site_without_events_does_not_decide_the_mean_gain():
     gains = held.table().query("model == 'federated'").set_index("member").gain
     assert gains["D"] < -50
     assert held.gain().ratio == pytest.approx(np.prod(1 - gains[[*"ABC"]] / 100) ** (1 / 3))
-    assert held.summary()[0].endswith("over 3 members; without D, whose cases have only one outcome")
+    assert held.summary()[0].endswith("mean of 3 members; without D, whose cases have only one outcome")
