@@ -24,7 +24,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from decimal import ROUND_CEILING, Context
 from itertools import accumulate, groupby
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from ledgerfed.audit.results.study import AnalysisResult
 from ledgerfed.audit.results.study_curves import LogRank, estimate_of, note_adjustment
@@ -153,7 +153,10 @@ def _round_life_table(
         shares: Row = _NO_ESTIMATE
         if bin_index < len(estimates) and record[estimate_name(analysis)] is not None:
             estimate = estimates[bin_index]
-            shares = _round_shares(estimate_of(analysis, estimate.survival, estimate.greenwood), size)
+            shares = estimate_of(analysis, estimate.survival, estimate.greenwood)
+            if None not in shares:
+                shares = shares[0], *estimate.widen(*cast("tuple[float, float, float]", shares))
+            shares = _round_shares(shares, size)
         row = record["group"], record["time"], at_risk, events, censored, *shares
         yield (*row, competing) if analysis.competing else row
         at_risk = remaining

@@ -9,7 +9,7 @@ and 0 for 0.
 Rules:
 1. the size, and the events, competing events and censored up to each time, go to the middle of their steps;
 2. estimate and interval are Aalen and Johansen's on these counts, and so show nothing that rounding hides.
-   The interval also allows for the error of the rounding;
+   The interval is then widened for the error of the rounding;
 3. there is none once fewer than two steps seem to be at risk;
 4. weights multiply the cumulative hazard, and its relative error, by what they did at the first event of the
    current step. While the events so far are too few to be shown, that would show their weights, and there is
@@ -22,7 +22,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from math import log
+from math import hypot, log
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -31,8 +31,8 @@ from ledgerfed.audit.results.study_incidence import aalen_johansen, to_survival
 from ledgerfed.audit.results.study_release_counts import Rule
 from ledgerfed.audit.results.study_risk_sets import RiskSet
 
-_ERRORS_IN_A_MOVE: Final = 4
-"""A `move` is the worst case of several roundings at once; their standard error is about a quarter of it."""
+_MARGIN_OF_A_MOVE: Final = 0.5
+"""A `move` is the worst case of several roundings at once; about 95 % of errors are within this share."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +42,7 @@ class RoundedEstimate:
     Attributes:
         at_risk: the rounded number at risk.
         survival: the share without the event; None if it is redacted.
-        greenwood: the variance of its logarithm, rounding included; None if the share is redacted or 0.
+        greenwood: the variance of its logarithm; None if the share is redacted or 0.
         move: how far rounding can have moved the share, to first order.
     """
 
@@ -50,6 +50,11 @@ class RoundedEstimate:
     survival: float | None = None
     greenwood: float | None = None
     move: float = 0.0
+
+    def widen(self, share: float, lower: float, upper: float) -> tuple[float, float]:
+        """Return the interval of a share with the rounding's margin added in squares, within 0 and 1."""
+        margin = _MARGIN_OF_A_MOVE * self.move
+        return max(0.0, share - hypot(share - lower, margin)), min(1.0, share + hypot(upper - share, margin))
 
 
 class _WeightEffect(NamedTuple):
@@ -74,10 +79,10 @@ def estimate_bins(
     rounded = list(_round_counts(size, exact, rule))
     curve = _estimate_curve(rounded)
     moves = _bound_rounding_errors(rule.midpoint(size), rounded, rule)
-    estimates = []
-    for risk_set, (survival, greenwood), move in zip(rounded, curve, moves, strict=True):
-        variance = greenwood + (move / _ERRORS_IN_A_MOVE / survival) ** 2 if greenwood else greenwood
-        estimates.append(RoundedEstimate(risk_set.at_risk, survival, variance, move))
+    estimates = [
+        RoundedEstimate(risk_set.at_risk, survival, greenwood, move)
+        for risk_set, (survival, greenwood), move in zip(rounded, curve, moves, strict=True)
+    ]
     if weighted is not None:
         estimates = list(_apply_weights(estimates, exact, iter(weighted), rule))
     return [estimate for estimate, risk_set in zip(estimates, rounded, strict=True) if risk_set.ends_bin]
