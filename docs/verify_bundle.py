@@ -776,7 +776,7 @@ def below_edge(gram, edge):
     return kept
 
 
-def spectral_shares(steps, weights, penalty, harmless):
+def spectral_shares(steps, weights, penalty, harmless, margin):
     kept, voters = [1.0] * len(steps), [i for i, weight in enumerate(weights) if weight > 0]
     for _ in range(4):
         precision, moment = summed(steps, [*map(mul, weights, kept)], penalty)
@@ -794,7 +794,7 @@ def spectral_shares(steps, weights, penalty, harmless):
         hat = [*map(solution, information)]
         square = product(hat, hat)
         dimensions = sum(diagonal_of(square)) ** 2 / sum(map(dot, square, turned(square)))
-        edge = median(gram[i][i] for i in voters) * (1 + sqrt(len(voters) / dimensions)) ** 2
+        edge = margin * median(gram[i][i] for i in voters) * (1 + sqrt(len(voters) / dimensions)) ** 2
         before, kept = kept, below_edge(gram, max(edge, harmless**2 * information[-1][-1]))
         if all(abs(a - b) <= 0.01 + 1e-5 * b for a, b in zip(before, kept, strict=True)):
             break
@@ -818,13 +818,13 @@ def calibration(one, theta, intervals):
     return ((dot(slopes, moment) - dot(explained, moment[-intervals:])) / precision, precision), level
 
 
-def spreads_off(figures, voters, effect):
-    centre = median_high(figures[i][0] for i in voters)
+def spreads_off(figures, voters, effect, middle=median_high):
+    centre = middle(figures[i][0] for i in voters)
     off = [(value - centre) * sqrt(precision) for value, precision in figures]
     return [value / max(sqrt(effect), 1.48 * median(abs(off[i]) for i in voters)) for value in off]
 
 
-def calibrated_shares(steps, weights, penalty, intervals, effect, excused, caps):
+def calibrated_shares(steps, weights, penalty, intervals, effect, excused, caps, lenient):
     """Return the places of the steps that contradict the others, and the shares that calibration allows."""
     refused, at_first = set(), [i for i, weight in enumerate(weights) if weight > 0]
     while True:
@@ -850,8 +850,9 @@ def calibrated_shares(steps, weights, penalty, intervals, effect, excused, caps)
         slopes, levels = (
             [(v, p * c) for (v, p), c in zip(one, caps, strict=True)] for one in (slopes, levels)
         )
-    pairs = zip(spreads_off(slopes, voters, effect), spreads_off(levels, voters, effect), strict=True)
-    return refused, [(2 / max(abs(a), abs(b) * (0.8 if caps else 1), 2)) ** 3 for a, b in pairs]
+    limit, factor, middle = (3.5, 1, median) if lenient else (2, 0.8 if caps else 1, median_high)
+    pairs = zip(*(spreads_off(one, voters, effect, middle) for one in (slopes, levels)), strict=True)
+    return refused, [(limit / max(abs(a), abs(b) * factor, limit)) ** 3 for a, b in pairs]
 
 
 def shares_beyond(steps, usual, beyond, penalty, effect, tiny):
@@ -876,7 +877,9 @@ def shares_beyond(steps, usual, beyond, penalty, effect, tiny):
     return [0.0] * len(steps)
 
 
-def step_scores(steps, prior, basis, base, penalty, effect, trusted, full=(), caps=(), tiny=(), spared=()):
+def step_scores(
+    steps, prior, basis, base, penalty, effect, trusted, full=(), caps=(), tiny=(), spared=(), rules=10
+):
     """Return the Q16 score of each step; `prior` are the usual weights. Rules 7 add `full` and `caps`."""
     clipped, is_penalised = [1.0] * len(steps), has_ridge(basis)
     claimed = [sqrt(sum(dot(row, row) for row in information)) for information, _ in steps]
@@ -887,13 +890,12 @@ def step_scores(steps, prior, basis, base, penalty, effect, trusted, full=(), ca
         clipped = [min(share, most / value) for share, value in zip(clipped, weighted, strict=True)]
 
     def filtered(shares):
-        return [
-            *map(mul, shares, spectral_shares(steps, [*map(mul, prior, shares)], penalty, 0.1 * bool(full)))
-        ]
+        weights, margin = [*map(mul, prior, shares)], 1.5 if rules >= 11 else 1
+        return [*map(mul, shares, spectral_shares(steps, weights, penalty, 0.1 * bool(full), margin))]
 
     first, excused = filtered(clipped), [is_trusted and not is_penalised for is_trusted in trusted]
     refused, agreed = calibrated_shares(
-        steps, [*map(mul, prior, first)], penalty, basis["intervals"], effect, excused, caps
+        steps, [*map(mul, prior, first)], penalty, basis["intervals"], effect, excused, caps, rules >= 11
     )
     agreed = [1.0 if i in spared else share for i, share in enumerate(agreed)]
     kept = [0 if i in refused else share for i, share in enumerate(map(mul, clipped, agreed))]
@@ -990,7 +992,17 @@ def scores_among(authors, config, turn, openings, blobs):
         random = Random(seed)
         steps = [(evenly(each(shaken, matrix)), [*map(shaken, moment)]) for matrix, moment, _ in updates]
         return step_scores(
-            steps, prior, basis, base, penalty, effect, trusted, *sizes, tiny=tiny, spared=spared
+            steps,
+            prior,
+            basis,
+            base,
+            penalty,
+            effect,
+            trusted,
+            *sizes,
+            tiny=tiny,
+            spared=spared,
+            rules=config["rules"],
         )
 
     return scores
@@ -4150,6 +4162,7 @@ class Closing:
 # also yield a list of tracks: they then run in its place, and it receives their results.
 
 TOTALS, HISTOGRAM, BINS, BANDS, PLACEMENTS, SQUARES, DERIVATIVES, ESTIMATING, MOMENTS, BETWEEN = range(10)
+FOLLOW_UP, LIFE_TABLE, WEIGHTS = range(10, 13)
 STRATUM_COUNTS = "rows patients members events non_events censored unfollowed heavy clipped left_out"
 
 
@@ -4184,8 +4197,8 @@ class Track:
         return [self] if self.question else []
 
 
-def run_tracks(generators):
-    """Yield the asks of these tracks, turn by turn, and return their results."""
+def run_tracks(generators, preface=()):
+    """Yield the asks of these tracks, turn by turn, and return their results; `preface` begins each ask."""
     roots = [*map(Track, generators)]
     while tracks := [track for root in roots for track in root.waiting()]:
         asks, totals = [([], [])], []
@@ -4194,7 +4207,7 @@ def run_tracks(generators):
                 asks.append(([], []))
             asks[-1] = asks[-1][0] + quantities, asks[-1][1] + numbers
         for quantities, numbers in asks:
-            values, _ = yield asked("validate", quantities, numbers)
+            values, _ = yield asked("validate", quantities, [*preface, *numbers])
             for (kind, *_), own in zip(quantities, values, strict=True):
                 ends_if(kind == "count" and min(own) < 0, "inconsistent")
                 totals.append(fine(own) if kind == "real" else own)
@@ -4218,13 +4231,27 @@ class ValidatedStratum:
         self.place, self.banded, self.bands = place, banded, len(analysis["thresholds"]) + 1
         self.scores = 2 if "against" in analysis else 1
         self.is_robust = "horizon" in analysis or "cluster_col" in plan
+        self.pooled, self.preface, self.heaviest = {}, [], 1
+
+    def ask(self, code, quantities, *arguments):
+        factors = {"real": self.heaviest, "count": self.heaviest**2 if code == TOTALS else 1}
+        return posed(code, self.place, [(k, n, bound * factors[k]) for k, n, bound in quantities], *arguments)
+
+    def follow_up(self):
+        ((sites, short, heavy),) = yield self.ask(FOLLOW_UP, [("count", 3, 2)])
+        if sites > 1 and short + heavy:
+            (cells,) = yield self.ask(LIFE_TABLE, [("count", 201, 1)])
+            self.pooled, (_, self.preface) = {"is_pooled": True, "short": short}, self.ask(WEIGHTS, [], cells)
+            if cells[-1]:
+                before, after = (prod(sum(cells[j + k :]) for j in range(1, 200, 2)) for k in (0, 1))
+                self.heaviest = before // after + 1
 
     def totals(self):
         quantities = [("count", 11, 4), ("real", 3, 2), ("real", 2, 1024)]
-        (*counts, w), plain, logits = yield posed(TOTALS, self.place, quantities)
+        (*counts, w), plain, logits = yield self.ask(TOTALS, quantities)
         n, patients, members, events, non_events = counts[:5]
         ends_if(members > 1024 or patients > n or max(members, events, non_events) > patients, "inconsistent")
-        self.table = dict(zip(STRATUM_COUNTS.split(), counts, strict=True), status="too-few")
+        self.table = dict(zip(STRATUM_COUNTS.split(), counts, strict=True), status="too-few", **self.pooled)
         self.n, self.w, self.stands = n, max(1, w), events >= 2 and non_events >= 2
         if self.stands:
             self.o, self.expected, self.brier, self.mean, square = (total // n for total in plain + logits)
@@ -4245,7 +4272,7 @@ class ValidatedStratum:
         quantities = [("count", 3 * k, 2), ("real", 2 * k, 2)]
         if code == BINS and arguments[0] == [0]:
             quantities.append(("real", k, 1))
-        counts, weights, *risks = yield posed(code, self.place, quantities, *arguments)
+        counts, weights, *risks = yield self.ask(code, quantities, *arguments)
         halves = chunks(weights, k)
         ends_if(sum(counts[:k]) != self.n or min(weights) < 0 or 0 in map(sum, halves), "inconsistent")
         keys = "rows", "events", "non_events", "event_weight", "non_event_weight", "expected"
@@ -4258,7 +4285,7 @@ class ValidatedStratum:
         n, cells, split, parts = self.n, {0: (2**30, self.n)}, [0], 64
         while split:
             width, quantity = cells[split[0]][0] // parts, ("count", parts * len(split), 1)
-            (counts,) = yield posed(HISTOGRAM, self.place, [quantity], [score, width, parts], split)
+            (counts,) = yield self.ask(HISTOGRAM, [quantity], [score, width, parts], split)
             for start, tally in zip(split, chunks(counts, parts), strict=True):
                 ends_if(cells.pop(start)[1] != sum(tally), "inconsistent")
                 cells |= {start + j * width: (width, tally[j]) for j in range(parts) if tally[j]}
@@ -4293,11 +4320,11 @@ class ValidatedStratum:
         self.table["commonest"] = [None] * s
         bins, of_bins, by_score = zip(*(yield [*map(self.binned, range(s))]), strict=True)
         arguments = [argument for three in by_score for argument in three]
-        (totals,) = yield posed(PLACEMENTS, self.place, [("real", 2 * s, 2)], *arguments)
+        (totals,) = yield self.ask(PLACEMENTS, [("real", 2 * s, 2)], *arguments)
         means = [held_to_unit(total * FINE // sizes[j % 2]) for j, total in enumerate(totals)]
         areas = [held_to_unit(means[2 * j] + means[2 * j + 1] - of_bins[j]) for j in range(s)]
         centres = shifted([self.o, held_to_unit(self.brier), *means])
-        (squares,) = yield posed(SQUARES, self.place, [("real", 2 * s + 1, 16 * self.w)], centres, *arguments)
+        (squares,) = yield self.ask(SQUARES, [("real", 2 * s + 1, 16 * self.w)], centres, *arguments)
         self.table.update(bins=bins[0], against_bins=bins[1] if s == 2 else None, against=None, gain=None)
         self.table["observed"] = as_estimate(self.o, squares[0] // (n * n - n))
         self.table["brier"] = as_estimate(self.brier, squares[1] // (n * n - n))
@@ -4317,7 +4344,7 @@ class ValidatedStratum:
         theta, step, loss_before, floor = [0, FINE], [0, 0], None, self.n * FINE // 2**30
         for _ in range(30):
             point = column_sums((theta, step))
-            (loss, *g, a, b, c), *meat = yield posed(DERIVATIVES, self.place, quantities, shifted(point))
+            (loss, *g, a, b, c), *meat = yield self.ask(DERIVATIVES, quantities, shifted(point))
             if 64 * self.length(step) > FINE and loss > loss_before:
                 step = [x // 2 for x in step]
                 continue
@@ -4339,14 +4366,14 @@ class ValidatedStratum:
     def heterogeneity(self, measure, least):
         unit, line = self.unit(measure), dict.fromkeys(("q", "tau2", "coef", "variance"))
         arguments, square = ([measure], shifted([unit])), unit**2 // FINE
-        ((k,),) = yield posed(ESTIMATING, 0, [("count", 1, 1)], *arguments)
+        ((k,),) = yield self.ask(ESTIMATING, [("count", 1, 1)], *arguments)
         ends_if(k > self.table["members"], "inconsistent")
         if k >= least:
-            (moments,) = yield posed(MOMENTS, 0, [("real", 4, 4096)], *arguments)
+            (moments,) = yield self.ask(MOMENTS, [("real", 4, 4096)], *arguments)
             q, tau2 = q_and_tau2(k, *moments)
             line.update(q=fine_figure(q), tau2=fine_figure(tau2 * square // FINE))
         if k > least:
-            ((w, first),) = yield posed(BETWEEN, 0, [("real", 2, 4096)], *arguments, shifted([tau2]))
+            ((w, first),) = yield self.ask(BETWEEN, [("real", 2, 4096)], *arguments, shifted([tau2]))
             if w > 0:
                 line.update(
                     coef=fine_figure(unit * first // w), variance=fine_figure(square * (FINE + tau2) // w)
@@ -4361,11 +4388,14 @@ def validation(plan, analysis, table):
     if "by" in analysis:
         banded += [0] * len(group_names(plan, analysis["by"]))
     strata = [ValidatedStratum(plan, analysis, place, scores) for place, scores in enumerate(banded)]
-    yield from run_tracks(stratum.totals() for stratum in strata)
+    if "horizon" in analysis and plan["rules"] >= 11:
+        yield from run_tracks(stratum.follow_up() for stratum in strata)
+    preface = [number for stratum in strata for number in stratum.preface]
+    yield from run_tracks((stratum.totals() for stratum in strata), preface)
     if strata[0].stands:
         tracks = [stratum.measures() for stratum in strata if stratum.stands]
         tracks += [strata[0].heterogeneity(measure, plan.get("min_sites", 4)) for measure in range(3)]
-        table["heterogeneity"] = (yield from run_tracks(tracks))[-3:]
+        table["heterogeneity"] = (yield from run_tracks(tracks, preface))[-3:]
         lines = lines_with_names(plan, table["heterogeneity"])
         measures = map(table["heterogeneity"].index, lines)
         yield from open_slots(plan, lines, [*measures], lambda _, b, s: (fine_figure(b), fine_figure(s)))
@@ -4770,9 +4800,9 @@ def verify(path, genesis="", block="", code="", transcript="", checkpoint=""):
     home, events, head = words(chain["chain_id"], chain["contract"]), chain["events"], chain["head"]
     same("the federation", words(told["chain_id"], told["contract"]), home)
     rules = config.get("rules", 2)
-    need(rules <= 10, f"this verifier does not know rules {rules}; take a newer one")
+    need(rules <= 11, f"this verifier does not know rules {rules}; take a newer one")
     task = kind_of_rounds(config)
-    need(rules in (*FIRST_RULES[task], 7, 8, 9, 10), f"rules {rules} do not decide {task}")
+    need(rules in (*FIRST_RULES[task], 7, 8, 9, 10, 11), f"rules {rules} do not decide {task}")
     plug_in = plug_in_of(config)
     certified = [event for event in events if event["name"] == "Certified"]
     for event, certificate in zip(certified, chain["certificates"], strict=True):

@@ -313,6 +313,16 @@ weighted_for_censoring <- function(rows, horizon) {
   transform(rows, w = ifelse(is_lost, 0, 1 / just_before(pmin(time, horizon))))
 }
 
+# Returns a group's rows with each site's own weights. If a site has none, or one above 10, the weights are of
+# all rows, with times in hundredths of the horizon; the rows then have a `horizon` and one `site`.
+weighted_group <- function(rows, horizon) {
+  sites <- split(rows, rows$site, drop = TRUE)
+  own <- do.call(rbind, lapply(sites, weighted_for_censoring, horizon))
+  if (length(sites) == 1 || (NROW(own) == nrow(rows) && all(own$w <= 10))) return(own)
+  hundredths <- ifelse(rows$time > horizon, 101, pmax(1, ceiling(round(100 * rows$time / horizon, 9))))
+  weighted_for_censoring(transform(rows, time = hundredths, horizon = 100.5, site = factor(1)), 100.5)
+}
+
 areas_by_proc <- function(rows, scores) {
   rocs <- lapply(rows[scores], function(score) pROC::roc(rows$y, score, direction = "<", quiet = TRUE))
   areas <- lapply(rocs, function(roc) c(roc$auc, sqrt(pROC::var(roc))))
@@ -326,7 +336,8 @@ areas_by_proc <- function(rows, scores) {
 areas_by_score <- function(rows, scores, horizon) {
   as_shares <- lapply(rows[scores], function(score) rank(score) / (length(score) + 1))
   shifted <- with(rows, data.frame(time = time + 1, status, site = droplevels(site)))
-  scored <- riskRegression::Score(as_shares, Hist(time, status) ~ strat(site), shifted,
+  censoring <- if (nlevels(shifted$site) == 1) Hist(time, status) ~ 1 else Hist(time, status) ~ strat(site)
+  scored <- riskRegression::Score(as_shares, censoring, shifted,
     times = horizon + 1, cause = 1, metrics = "auc", cens.model = "cox", null.model = FALSE, conservative = TRUE
   )$AUC
   areas <- setNames(Map(c, scored$score$AUC, scored$score$se), scores)
@@ -397,12 +408,14 @@ validation <- function(outcome, risk, against = NULL, by = NULL, trained = NULL,
   groups <- list(all = d)
   if (!is.null(trained)) groups[c("not in the training", "in the training")] <- split(d, d$trained)
   if (!is.null(by)) groups <- c(groups, split(d, paste(by, "=", d$by)))
+  with_own_weights <- d
   if (!is.null(horizon)) {
-    groups <- lapply(groups, function(rows) do.call(rbind, lapply(split(rows, rows$site), weighted_for_censoring, horizon)))
+    groups <- lapply(groups, weighted_group, horizon)
+    with_own_weights <- do.call(rbind, lapply(split(d, d$site), weighted_for_censoring, horizon))
   }
   figures_of <- function(rows) {
     areas <- if (!is.null(horizon)) {
-      areas_by_score(rows, scores, horizon)
+      areas_by_score(rows, scores, c(rows$horizon, horizon)[1])
     } else {
       (if (is_robust) areas_by_pairs else areas_by_proc)(rows, scores)
     }
@@ -414,7 +427,7 @@ validation <- function(outcome, risk, against = NULL, by = NULL, trained = NULL,
   if (!is.null(against) && all(d$against >= 0 & d$against <= 1)) risks$against <- leading$against
   list(
     nobs = nrow(groups$all), groups = lapply(groups, figures_of), net_benefit = lapply(risks, net_benefit, leading),
-    heterogeneity = spread_between_sites(groups$all, is_robust)
+    heterogeneity = spread_between_sites(with_own_weights, is_robust)
   )
 }
 

@@ -215,7 +215,8 @@ class Member(NumPyClient):
 
     def evaluate(self, parameters: Parameters, config: Config) -> tuple[float, int, Config]:
         """Return the loss on the held-out rows."""
-        self.evaluations += 1
+        if "last_model" not in config:  # that check follows the rounds
+            self.evaluations += 1
         outputs, y = perceptron(parameters, self.validation.x), self.validation.y
         return mean_loss(outputs, y), len(y), scoring_metrics(config, outputs, y)
 

@@ -64,7 +64,7 @@ class Site:
 
     def evaluate(self, parameters: Parameters, config: Config) -> tuple[float, int, Config]:
         """Return what the site reports; unless it `refits`, that is the plain loss alone."""
-        if self.evaluations:
+        if self.evaluations and "last_model" not in config:  # that check follows the rounds
             self.evaluations[-1] += 1
         loss, examples, metrics = self.client.evaluate(parameters, config if self.refits else {})
         if self.fault == "false size":

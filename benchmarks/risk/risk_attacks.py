@@ -11,7 +11,7 @@ from itertools import product
 
 import numpy as np
 
-from ledgerfed.audit.results.step_scores import Sizes, shares
+from ledgerfed.audit.results.step_scores import LIMITS_11, Sizes, shares
 from ledgerfed.consensus import RoundInput
 from ledgerfed.consensus.newton.descent import standing
 from ledgerfed.consensus.newton.sizes import GROWTH
@@ -129,7 +129,7 @@ class Ring:
                 *(self._forged(place, step, pulls[place], truth) for place, step in enumerate(own)),
             ]
             kept = sizes.full * np.maximum(
-                shares(steps, sizes.caps, basis, truth, penalty, 1.0, sizes=sizes), 0
+                shares(steps, sizes.caps, basis, truth, penalty, 1.0, sizes=sizes, limits=LIMITS_11), 0
             )
             summed = total([Step(k * s.information, k * s.moment) for k, s in zip(kept, steps, strict=True)])
             move = np.linalg.solve(summed.information + penalty, summed.moment) - truth

@@ -19,6 +19,7 @@ from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.certified_model import is_validated_at_entry
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.newton import EARLY_EVENTS, PATIENTS
 from ledgerfed.protocol.risk_basis import RiskBasis, Shape
 
 MOST_NAMED: Final = 40
@@ -44,10 +45,6 @@ def risk_heading(
         cases: how many there are; None if that is not known.
         units: the patients or machines that they are of; None where members only declare their cases.
     """
-    outcome = basis.outcome
-    event = event or Wording(f"{outcome} = 1", TitleOf(outcome), " = ", LevelOf(outcome, "1"))
-    if basis.horizon:
-        event = compose("{} within {}", event, horizon_in_words(basis))
     if events is None or cases is None:
         counts = ""
     elif units is None and is_validated_at_entry(basis):  # members declare periods at risk, not patients
@@ -60,7 +57,7 @@ def risk_heading(
         counts = f" ({events:,} of {cases:,} cases, over all follow-up) in {units:,} patients or machines"
     else:
         counts = f" ({events:,} of {cases:,} cases) in {units:,} patients or machines"
-    return compose("Predicting {}{} from {}.", event, counts, _describe_predictors(basis))
+    return _sentence(basis, event, counts)
 
 
 def certified_heading(
@@ -70,10 +67,19 @@ def certified_heading(
     settings = {} if proposal is None else parse_canonical(proposal.settings.encode())
     label, _, level = str(settings.get("outcome_event") or "").partition("=")
     event = f"{label.strip()} = {level.strip()}" if level else ""
-    fit = next((manifest.fit for manifest in reversed(manifests) if manifest.fit is not None), None)
-    if fit is None or not fit.cases:  # differential privacy counts nothing
+    newest = next((manifest for manifest in reversed(manifests) if manifest.fit is not None), None)
+    if newest is None or newest.fit is None or not newest.fit.cases:  # differential privacy counts nothing
         return risk_heading(basis, event)
-    return risk_heading(basis, event, events=fit.events, cases=fit.cases)
+    declared = [dict(verdict.measures) for verdict in newest.verdicts if verdict.weight]
+    if not (declared and all(PATIENTS in measures for measures in declared)):
+        return risk_heading(basis, event, events=newest.fit.events, cases=newest.fit.cases)
+    events = _pluralize(sum(measures.get(EARLY_EVENTS, 0) for measures in declared), "event")
+    if not all(EARLY_EVENTS in measures for measures in declared):  # a member does not declare a few
+        events = f"at least {events}"
+    patients = sum(measures[PATIENTS] for measures in declared)
+    return _sentence(
+        basis, event, f" ({events}) in {patients:,} patients or machines, as the members declare,"
+    )
 
 
 def horizon_in_words(basis: RiskBasis) -> str:
@@ -81,6 +87,14 @@ def horizon_in_words(basis: RiskBasis) -> str:
     if not basis.horizon[-1].isdigit():
         return basis.horizon
     return Wording(f"{basis.horizon} time units", basis.horizon, UnitOf("ds", otherwise="time units"))
+
+
+def _sentence(basis: RiskBasis, event: str, counts: str) -> Wording:
+    outcome = basis.outcome
+    event = event or Wording(f"{outcome} = 1", TitleOf(outcome), " = ", LevelOf(outcome, "1"))
+    if basis.horizon:
+        event = compose("{} within {}", event, horizon_in_words(basis))
+    return compose("Predicting {}{} from {}.", event, counts, _describe_predictors(basis))
 
 
 def _describe_predictors(basis: RiskBasis) -> Wording:

@@ -33,7 +33,7 @@ def censoring_weights(
     since entry, on which both censoring and risk depend: a study's last cases are all censored.
     """
     weights, measured, least = np.zeros(len(y)), np.zeros(len(y), np.bool_), 0.0
-    for cases in _strata(since_entry):
+    for cases in runs_by_entry(since_entry):
         own, to_the_end = _weights(y[cases], followed[cases])
         if to_the_end > least:
             weights[cases], measured[cases] = own, True
@@ -64,7 +64,7 @@ def _weights(y: Floats, followed: Floats) -> tuple[Floats, float]:
     return np.where(censored, 0, 1 / staying[place]), float(staying[-1])
 
 
-def _strata(since_entry: Floats) -> Iterator[npt.NDArray[np.intp]]:
+def runs_by_entry(since_entry: Floats) -> Iterator[npt.NDArray[np.intp]]:
     """Yield the cases in runs of ascending time, which never part equal times."""
     order, start = np.argsort(since_entry, kind="stable"), 0
     for end in np.flatnonzero(np.diff(since_entry[order])) + 1:

@@ -28,7 +28,9 @@ OFFSETS: Final = range(-6 * ONE, 6 * ONE + 1, ONE // 2)
 """The changes of the intercept, Q16, at which a member declares the events that it expects."""
 OWN_INTERCEPT: Final = "own_intercept"
 """The measure of a verdict whose update was made beside an intercept of its author's."""
-_LATER_IN_SUMMARY: Final = ("marks", "limit", "calibration")
+PATIENTS, EARLY_EVENTS = "patients", "early_events"
+"""The measures of a verdict that repeat these keys of its update's summary."""
+_LATER_IN_SUMMARY: Final = ("marks", "limit", "calibration", PATIENTS, EARLY_EVENTS)
 _LATER_IN_FIT: Final = ("information", "limit", "offset", "apart")
 _HEADER: Final = struct.Struct("<4sH")
 _Count = Annotated[int, 0, MAX_SAMPLES]
@@ -113,7 +115,9 @@ class Summary(Document):
     machine inflate variances, both Q16. `absent` are the positions of the modalities that it lacks.
     `validation` is None in the first round. `marks` has one for each column, from rules 7 on. From rules 8
     on, a member that cuts its columns at a wider `limit` than the basis's declares it. From rules 9 on,
-    there is a `calibration` after the first round of a fit with a ridge or with site intercepts.
+    there is a `calibration` after the first round of a fit with a ridge or with site intercepts. From rules
+    11 on, a member with survival times declares its `patients`, and the `early_events` within the horizon
+    from their entry, unless these are fewer than the basis's `min_events`.
     """
 
     events: _Count = 0
@@ -125,6 +129,8 @@ class Summary(Document):
     marks: tuple[Mark, ...] | None = None
     limit: _Limit | None = None
     calibration: Calibration | None = None
+    patients: _Count | None = None
+    early_events: _Count | None = None
 
     def document(self) -> Any:
         """Return the JSON object; it has the keys of later rules only if they are set."""

@@ -22,7 +22,7 @@ class ScoreInputs:
     (`trusted`) are in the order of `authors`. `ridge` and `design_effect` are their median votes, Q16.
     From rules 7 on, there are also the `full` weights, and the `caps` on the cases in the earned ones
     (`consensus.newton.sizes`). From rules 9 on, some authors may be `tiny`, or `bridging`
-    (`consensus.newton.calibration`).
+    (`consensus.newton.calibration`). `allows_for_chance` is that of the rules.
     """
 
     basis: RiskBasis
@@ -38,3 +38,4 @@ class ScoreInputs:
     caps: tuple[int, ...] = ()
     tiny: tuple[bool, ...] = ()
     bridging: tuple[bool, ...] = ()
+    allows_for_chance: bool = False

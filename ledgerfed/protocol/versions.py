@@ -64,7 +64,7 @@ class Format:
         return self.require(int(found[1]), source)
 
 
-RULES: Final = Format("rules", 10)
+RULES: Final = Format("rules", 11)
 CONTRACT: Final = Format("contract", 3)
 BUNDLE: Final = Format("audit bundle", 5)
 DIRECTORY: Final = Format("directory", 4)
@@ -183,6 +183,12 @@ class Rules:
             otherwise from one arbitrary row.
         counts_distinct_values: Table 1 finds out whether a number has at most three values; otherwise a
             release judges that by the histogram and the quartiles.
+        pools_censoring: a validation takes its censoring weights from all sites where one's own fail;
+            otherwise it leaves out a site that followed nobody to the horizon.
+        allows_for_chance: a risk model's scores lower a weight only beyond what alike members show by chance;
+            otherwise from about two standard errors on.
+        declares_patients: a risk update with survival times counts its patients, and their events within the
+            horizon; otherwise only cases, of which a patient has one for each horizon at risk.
     """
 
     version: int
@@ -239,6 +245,9 @@ class Rules:
     joins_visits: bool = False
     matches_labels_to_levels: bool = False
     rederives_all_analyses: bool = False
+    pools_censoring: bool = False
+    allows_for_chance: bool = False
+    declares_patients: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False, lets_epochs_change_weighing=True)
@@ -322,9 +331,13 @@ RULES_10: Final = replace(
     steadies_own_model=True,
     warns_of_harm=True,
 )
+RULES_11: Final = replace(
+    RULES_10, version=11, pools_censoring=True, allows_for_chance=True, declares_patients=True
+)
+"""Only what they change names them, so that nodes with rules 10 take part in all else."""
 _BY_VERSION: Final = {
     rules.version: rules
-    for rules in (RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, RULES_7, RULES_8, RULES_9, RULES_10)
+    for rules in (RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, RULES_7, RULES_8, RULES_9, RULES_10, RULES_11)
 }
 
 

@@ -186,8 +186,9 @@ def test_a_threshold_that_another_machine_rounds_the_other_way_refuses_nobody(tm
     assert [claim.standing for claim in report.claims if claim.about == "scores"] == ["only signed"]
 
 
+@pytest.mark.parametrize(("version", "limits"), [(6, None), (11, rules.LIMITS_11)])
 @pytest.mark.parametrize("ridge", ["auto", "0"])
-def test_the_second_verifier_computes_the_same_shares_where_every_rule_bites(ridge):
+def test_the_second_verifier_computes_the_same_shares_where_every_rule_bites(ridge, version, limits):
     """Twelve members: one flips its outcomes, one claims too much, two pull one way, one is miscalibrated."""
     basis, random = replace(RiskWalk().config.risk, ridge=ridge), np.random.default_rng(1)
     truth, steps = np.array([1.0, 0.5, -0.6, -1.5]), []
@@ -197,9 +198,10 @@ def test_the_second_verifier_computes_the_same_shares_where_every_rule_bites(rid
         own = {0: -truth, 2: pulled, 3: pulled, 4: truth * 1.8}.get(member, truth)
         steps.append(Step(X.T @ X, X.T @ (X @ own + random.normal(size=200))))
     prior, penalty = np.linspace(0.6, 1, 12), penalty_matrix(basis, np.array([1.0, 2.0]))
-    ours = np.round(ONE * rules.shares(steps, prior, basis, truth / 2, penalty, 1.0))
+    ours = np.round(ONE * rules.shares(steps, prior, basis, truth / 2, penalty, 1.0, limits=limits))
     plain = [(step.information.tolist(), step.moment.tolist()) for step in steps]
     told = prior.tolist(), {"ridge": ridge, "intervals": 1}, (truth / 2).tolist(), np.diag(penalty).tolist()
-    assert second_verifier().step_scores(plain, *told, 1.0, [False] * 12) == pytest.approx(ours, abs=1)
+    theirs = second_verifier().step_scores(plain, *told, 1.0, [False] * 12, rules=version)
+    assert theirs == pytest.approx(ours, abs=1)
     assert ours[0] == -ONE
     assert (sum(0 < score < ONE for score in ours) >= 4) == (ridge == "auto")

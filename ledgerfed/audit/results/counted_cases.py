@@ -18,6 +18,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.descent import Descent
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.versions import rules_of
 
 # The reasons that a manifest gives, as results show them.
 SIZE_CAP: Final = "size cap"
@@ -26,6 +27,9 @@ UNLIKE: Final = "unlike the others"
 """The validators' scores have lowered its update's weight."""
 LARGE_OR_UNLIKE: Final = "large or unlike the others"
 """Likewise for a large member, whose score also says how many of its further cases count."""
+TRIMMED: Final = "slightly trimmed"
+"""Its score is at least SLIGHT. The filter that cuts an outlying update takes a little from all."""
+SLIGHT: Final = ONE - ONE // 20
 REPUTATION: Final = "reputation"
 """Its record in earlier rounds has lowered the weight."""
 SENT_NOTHING: Final = "sent nothing"
@@ -81,7 +85,8 @@ def published_cases(config: FederationConfig, manifest: Manifest) -> tuple[Membe
     # fixed-point factor, in which ONE stands for 1, as it does in scores and weights.
     sizes = [dict(verdict.measures).get("samples", 0) for verdict in manifest.verdicts if verdict.admitted]
     size_cap = config.gates.sample_cap * median_low(sizes or [0]) / ONE
-    return tuple(_count_by_verdict(verdict, size_cap) for verdict in manifest.verdicts)
+    slight = SLIGHT if rules_of(config).allows_for_chance else ONE
+    return tuple(_count_by_verdict(verdict, size_cap, slight) for verdict in manifest.verdicts)
 
 
 def _count_in_descent(descent: Descent, node: int) -> MemberCases:
@@ -95,8 +100,11 @@ def _count_in_descent(descent: Descent, node: int) -> MemberCases:
     return MemberCases(node, cases, sent=cases, counted=float(counted), reasons=reasons)
 
 
-def _count_by_verdict(verdict: Verdict, size_cap: float) -> MemberCases:
-    """Return the cases of a member with an open update; with more than `size_cap`, it is large."""
+def _count_by_verdict(verdict: Verdict, size_cap: float, slight: int) -> MemberCases:
+    """Return the cases of a member with an open update; with more than `size_cap`, it is large.
+
+    Its score makes it unlike the others only below `slight`.
+    """
     if verdict.reason is Reason.ABSENT:
         return MemberCases(verdict.index, sent=0, counted=0.0, reasons=(SENT_NOTHING,))
     measures = dict(verdict.measures)
@@ -108,8 +116,10 @@ def _count_by_verdict(verdict: Verdict, size_cap: float) -> MemberCases:
         is_large = (sent or 0) > size_cap
         if verdict.weight < score:
             reasons.append(SIZE_CAP if is_large else REPUTATION)
-        if score < ONE:
+        if score < slight:
             reasons.append(LARGE_OR_UNLIKE if is_large else UNLIKE)
+        elif score < ONE:
+            reasons.append(TRIMMED)
     else:
         reasons.append(verdict.reason.words)
     return MemberCases(

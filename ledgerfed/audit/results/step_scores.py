@@ -15,7 +15,8 @@ validators agree. A step passes five stages:
 
 Without a ridge penalty only stage 3 has an effect, so that honest members get the pooled maximum likelihood.
 Auditors compute the scores of old rounds with this file, so a change needs a new version of the protocol's
-rules (`protocol.versions`). Stage 5, and all else that depends on `Sizes`, came with version 7.
+rules (`protocol.versions`). Stage 5, and all else that depends on `Sizes`, came with version 7. The
+number in the name of some `Limits` is that of their first version.
 
 Shapes: m steps, d coefficients. The last coefficient is the common intercept.
 
@@ -27,7 +28,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from math import ldexp
-from typing import Final, TypeAlias
+from typing import Final, Literal, TypeAlias
 
 import numpy as np
 import numpy.typing as npt
@@ -38,6 +39,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.score_inputs import ScoreInputs
 
 Flags: TypeAlias = npt.NDArray[np.bool_]
+Median: TypeAlias = Literal["higher", "midpoint"]
 INFORMATION: Final = 3.0
 """Stage 1: the largest Frobenius norm of a weighted information matrix, in units of the median one."""
 GRADIENT: Final = 6.0
@@ -47,7 +49,7 @@ REFITS: Final = 4
 REFUSED: Final = 4.0
 """Stage 3: a negative calibration slope is rejected from so many spreads below the median."""
 UNUSUAL: Final = 2.0
-"""Stage 4: a calibration costs weight from so many spreads beside the median."""
+"""Stage 4 before rules 11: a calibration costs weight from so many spreads beside the median."""
 UNUSUAL_LEVEL: Final = 2.5
 """UNUSUAL for an intercept, if there are `Sizes`: honest sites differ in their event rates most of all."""
 MANY: Final = 8
@@ -62,6 +64,30 @@ CUTS: Final = 64
 """Stage 5: if so many cuts leave the move too large, no weight beyond the usual counts."""
 _DEEPEST_CUT: Final = 0.5
 """The largest share of its weight that a step loses in one pass of stage 2 or 5."""
+
+
+@dataclass(frozen=True, slots=True)
+class Limits:
+    """Where a step begins to lose weight.
+
+    Attributes:
+        slope: stage 4, in spreads of the calibration slope beside the median.
+        level: the same for the intercept.
+        edge: stage 2, as a factor on the largest eigenvalue that independent steps give on average.
+        median: numpy's name for the median of an even number that stage 4 compares with.
+    """
+
+    slope: float
+    level: float
+    edge: float = 1.0
+    median: Median = "higher"
+
+
+LIMITS_4: Final = Limits(UNUSUAL, UNUSUAL)
+LIMITS_7: Final = Limits(UNUSUAL, UNUSUAL_LEVEL)
+LIMITS_11: Final = Limits(3.5, 3.5, edge=1.5, median="midpoint")
+"""Under the earlier limits, most consortia of alike sites lost weight somewhere: real rows have heavy tails,
+and an average eigenvalue is passed often. 3.5 is the usual limit of a z-score from a median and its MAD."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -114,6 +140,7 @@ def step_scores(given: ScoreInputs, steps: Sequence[Step] | None = None) -> tupl
         design_effect=given.design_effect / ONE,
         excused=excused,
         sizes=sizes,
+        limits=LIMITS_11 if given.allows_for_chance else None,
     )
     for index, share in zip(given.authors, kept_shares, strict=True):
         scores[index] = round(ONE * share)
@@ -129,6 +156,7 @@ def shares(
     design_effect: float,
     excused: Flags | bool = False,
     sizes: Sizes | None = None,
+    limits: Limits | None = None,
 ) -> Floats:
     """Return the share [m] of its weight that each step keeps, or -1 if it contradicts the others.
 
@@ -141,7 +169,9 @@ def shares(
         design_effect: the factor by which several cases of one patient or machine inflate a variance.
         excused: the steps [m] that stage 3 spares while their event rate is far from the others' model's.
         sizes: with these, stage 5 runs, and a share is one of the full weight instead of `prior`.
+        limits: by default those of the rules before 11.
     """
+    limits = limits or (LIMITS_7 if sizes else LIMITS_4)
     H = np.array([step.information for step in steps])
     moments = np.array([step.moment for step in steps])
 
@@ -155,11 +185,11 @@ def shares(
 
     # 2. Filter.
     harmless = HARMLESS if sizes else 0.0
-    filtered = clipped * _filter_steps(H, moments, prior * clipped, penalty, harmless)
+    filtered = clipped * _filter_steps(H, moments, prior * clipped, penalty, harmless, limits)
 
     # 3. Reject, and 4. calibrate.
     rejected, calibrated = _judge_calibrations(
-        steps, prior * filtered, penalty, basis.intervals, design_effect, excused, sizes
+        steps, prior * filtered, penalty, basis.intervals, design_effect, excused, sizes, limits
     )
     if not basis.is_penalised:
         return np.where(rejected, -1.0, 1.0)
@@ -169,7 +199,7 @@ def shares(
     if np.array_equal(kept, clipped):
         kept = filtered
     else:
-        kept = kept * _filter_steps(H, moments, prior * kept, penalty, harmless)
+        kept = kept * _filter_steps(H, moments, prior * kept, penalty, harmless, limits)
 
     # 5. Size.
     if sizes:
@@ -189,7 +219,9 @@ def _clip_to_median(norms: Floats, weights: Floats, factor: float) -> Floats:
     return np.asarray(np.minimum(1, factor * np.median(weighted[weights > 0]) / weighted))
 
 
-def _filter_steps(H: Floats, moments: Floats, weights: Floats, penalty: Floats, harmless: float) -> Floats:
+def _filter_steps(
+    H: Floats, moments: Floats, weights: Floats, penalty: Floats, harmless: float, limits: Limits
+) -> Floats:
     """Return the shares [m] that the spectral filter leaves (stage 2).
 
     Pulls are measured from the pooled model, which they have already moved. So the model is fitted again
@@ -213,7 +245,7 @@ def _filter_steps(H: Floats, moments: Floats, weights: Floats, penalty: Floats, 
         edge = np.median(np.diag(gram)[has_weight]) * (1 + np.sqrt(has_weight.sum() / dimensions)) ** 2
 
         previous = kept
-        kept = _limit_top_eigenvalue(gram, max(edge, harmless**2 * information[-1, -1]))
+        kept = _limit_top_eigenvalue(gram, max(limits.edge * edge, harmless**2 * information[-1, -1]))
         if np.allclose(previous, kept, atol=0.01):
             break
     return kept
@@ -241,6 +273,7 @@ def _judge_calibrations(
     design_effect: float,
     excused: Flags | bool,
     sizes: Sizes | None,
+    limits: Limits,
 ) -> tuple[Flags, Floats]:
     """Return which steps [m] are rejected (stage 3), and the shares [m] that calibration allows (stage 4)."""
     # 3. The worst step is rejected first, and then the others are judged again without it.
@@ -262,17 +295,21 @@ def _judge_calibrations(
             break
         rejected[worst] = True
 
-    # 4. Beyond UNUSUAL spreads, a share falls with the cube of the distance.
+    # 4. Beyond its limit, a share falls with the cube of the distance.
     if remains.sum() < MANY:
         return rejected, np.ones(len(steps))
     # With sizes, a calibration is only as precise as the cases in the member's usual weight make it.
     caps: Floats | float = sizes.caps if sizes else 1.0
-    level_discount = UNUSUAL / UNUSUAL_LEVEL if sizes else 1.0
-    slope_spreads = _spreads_from_median(slopes, caps * slope_precisions, remains, design_effect)
-    level_spreads = _spreads_from_median(levels, caps * level_precisions, remains, design_effect)
+    level_discount = limits.slope / limits.level
+    slope_spreads = _spreads_from_median(
+        slopes, caps * slope_precisions, remains, design_effect, limits.median
+    )
+    level_spreads = _spreads_from_median(
+        levels, caps * level_precisions, remains, design_effect, limits.median
+    )
     distances = np.maximum(np.abs(slope_spreads), np.abs(level_spreads) * level_discount)
     is_bridging = sizes.bridging if sizes else False
-    return rejected, np.where(is_bridging, 1, UNUSUAL / np.maximum(distances, UNUSUAL)) ** 3
+    return rejected, np.where(is_bridging, 1, limits.slope / np.maximum(distances, limits.slope)) ** 3
 
 
 def _calibrate_on_each_step(
@@ -298,12 +335,18 @@ def _calibrate_on_each_step(
     return np.array(calibrations)
 
 
-def _spreads_from_median(values: Floats, precisions: Floats, voters: Flags, design_effect: float) -> Floats:
+def _spreads_from_median(
+    values: Floats,
+    precisions: Floats,
+    voters: Flags,
+    design_effect: float,
+    median: Median = "higher",
+) -> Floats:
     """Return how far each value [m] lies above the median of the `voters`' values, in *spreads*.
 
     A spread is a standard error, widened by the design effect, or by the voters' scatter if that is more.
     """
-    z_scores = (values - np.quantile(values[voters], 0.5, method="higher")) * np.sqrt(precisions)
+    z_scores = (values - np.quantile(values[voters], 0.5, method=median)) * np.sqrt(precisions)
     spread = max(np.sqrt(design_effect), MAD * np.median(np.abs(z_scores[voters])))
     return np.asarray(z_scores / spread)
 

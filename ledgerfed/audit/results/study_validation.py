@@ -151,7 +151,7 @@ def _describe_censoring(result: AnalysisResult, row: Record) -> Iterator[str]:
     if groups := result.table[SHORT_FOLLOW_UP]:
         where = "" if row["group"] in groups else f" of {', '.join(map(repr, groups))}"
         yield (
-            f"Over {100 * MOST_UNFOLLOWED:.0f} % of the rows{where} were left out because their site "
+            f"Over {100 * MOST_UNFOLLOWED:.0f} % of the rows{where} are of sites that "
             "followed none of them to the horizon. That can bias the observed risk: choose an earlier "
             "horizon or larger groups, or wait for more follow-up."
         )

@@ -3,7 +3,7 @@
 Rules, for n cases, each of them a row in at most K intervals, and columns that are cut at L, which is
 the basis's limit or the wider one that the update declares:
 - V5 the update declares at least `min_events` events and as many non-events, which sum to n, and votes on the
-  penalty of every group;
+  penalty of every group. It has no more patients than cases, and no more early events than either allows;
 - V5 a row's weight p(1 - p) is at most 1/4, so the information is at most nK/4 about an intercept and nKL^2/4
   about any other column; no component of the gradient exceeds 2nKL;
 - V6 an update is a copy if its R points in the direction of another member's and its z lies within
@@ -27,7 +27,7 @@ from ledgerfed.protocol.configuration import FederationConfig, Gates
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import OWN_INTERCEPT, NewtonUpdate, Summary
+from ledgerfed.protocol.newton import EARLY_EVENTS, OWN_INTERCEPT, PATIENTS, NewtonUpdate, Summary
 from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import AnyUpdate
@@ -56,6 +56,8 @@ def check_form(config: FederationConfig, update: AnyUpdate) -> Reason | None:
         return Reason.UNDECODABLE
     if summary.calibration is not None and not rules.fits_unlike_members:
         return Reason.UNDECODABLE
+    if _counts_at_entry(summary) and not rules.declares_patients:
+        return Reason.UNDECODABLE
     is_wider = 0 < read_risk_basis(config.basis).limit < (summary.limit or 0)
     if summary.limit is not None and not (is_wider and rules.fits_unlike_columns):
         return Reason.UNDECODABLE
@@ -67,12 +69,16 @@ def check_values(config: FederationConfig, base: GlobalModel, candidate: Candida
     information, summary = step_of(candidate)
     basis = read_risk_basis(config.basis).cut_at(summary.limit)
     cases = information.update.n_samples
-    counts = {"events": summary.events, "samples": cases}
+    counts = {"events": summary.events, "samples": cases, **_counts_at_entry(summary)}
     if summary.calibration and summary.calibration.own_intercept:
         counts[OWN_INTERCEPT] = 1
     if min(summary.events, summary.non_events) < basis.min_events:
         return replace(candidate, reason=Reason.TOO_FEW_EVENTS, measures=measured(counts))
     if summary.events + summary.non_events != cases or not _fits(summary, basis):
+        return replace(candidate, reason=Reason.INCONSISTENT_INFORMATION, measures=measured(counts))
+    if (summary.patients or 0) > cases or (summary.early_events or 0) > min(
+        summary.events, summary.patients or 0
+    ):
         return replace(candidate, reason=Reason.INCONSISTENT_INFORMATION, measures=measured(counts))
     claimed = _claimed(information, basis)
     gradient = _gradient(information, basis, base.theta)
@@ -94,6 +100,11 @@ def copies(
         ]
 
     return find_copies(before, now, alike, rank)
+
+
+def _counts_at_entry(summary: Summary) -> dict[str, int]:
+    declared = {PATIENTS: summary.patients, EARLY_EVENTS: summary.early_events}
+    return {name: count for name, count in declared.items() if count is not None}
 
 
 def _fits(summary: Summary, basis: RiskBasis) -> bool:

@@ -42,4 +42,5 @@ def score_inputs(given: RoundInput, candidates: Sequence[Candidate]) -> ScoreInp
         caps=tuple(size.cap for size in large),
         tiny=tuple(is_tiny(step_of(c)[0].update.n_samples, config.gates.stated_cases) for c in survivors),
         bridging=bridging(summaries, len(basis.encodings)) if given.rules.fits_unlike_members else (),
+        allows_for_chance=given.rules.allows_for_chance,
     )

@@ -19,7 +19,7 @@ from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.risk_rule import Rule
 from ledgerfed.protocol.task import RISK
-from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8, RULES_10, Rules, numbered_rules
+from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8, RULES_10, RULES_11, Rules, numbered_rules
 from ledgerfed.released import keep_positions
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.tasks.risk.noise_defaults import with_noise
@@ -100,11 +100,12 @@ class RiskDecisions(Settings):
         """Return a founder's decisions with the `fit` and `rules` of its federation, or else the newest."""
         by_descent = founded is None or founded.has_descent
         fit = self.fit or (None if self.privacy is None else DESCENT if by_descent else ONE_PASS)
+        newest = RULES_11 if self.privacy is None else RULES_10  # rules 11 change only open rounds
         return replace(
             self,
             fit=fit,
             stated_cases=None,
-            rules=RULES_10.version if founded is None else _named_rules(founded),
+            rules=newest.version if founded is None else _named_rules(founded),
         )
 
     def in_force(self, config: FederationConfig, members: int) -> Self:

@@ -31,7 +31,7 @@ from ledgerfed.protocol.certified_model import CertifiedModel
 from ledgerfed.protocol.fit_methods import ATE
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.validation import VALIDATE, Validation
-from ledgerfed.protocol.versions import RULES, RULES_9, plan_rules
+from ledgerfed.protocol.versions import RULES, RULES_9, RULES_10, RULES_11, plan_rules
 from ledgerfed.tasks.statistics.cases import columns_of
 from ledgerfed.tasks.statistics.derived_columns import codebook_of, with_sources
 from ledgerfed.tasks.statistics.entries import written_analysis
@@ -79,6 +79,8 @@ _KEYS: Final = {
     COX: COX_KEYS,
     VALIDATE: VALIDATION_KEYS,
 }
+NEEDED_RULES: Final = 0
+"""In place of a version: the first whose results for this plan are those of the newest."""
 _TICKS: Final = 20
 _MOST_ROWS_PER_COLUMN: Final = 1 << 20
 _AGAIN: Final = "do not take part, and ask the founder to make the plan with ledgerfed"
@@ -88,7 +90,7 @@ def make_plan(
     analyses: Sequence[Mapping[str, Any]],
     columns: Mapping[str, Any],
     *,
-    rules: int | None = RULES.version,
+    rules: int | None = NEEDED_RULES,
     risk_model: CertifiedModel | None = None,
     **chosen: Any,
 ) -> AnalysisPlan:
@@ -100,7 +102,11 @@ def make_plan(
     Raises:
         InvalidValueError: anything in them is wrong; the line names the analysis or column, and the remedy.
     """
-    controls, codebook, entries = Controls(**chosen), codebook_of(columns, rules), _named(analyses)
+    controls, entries = Controls(**chosen), _named(analyses)
+    if rules == NEEDED_RULES:
+        is_censored = any(entry["kind"] == VALIDATE and "horizon" in entry for entry in entries.values())
+        rules = RULES_11.version if is_censored else RULES_10.version
+    codebook = codebook_of(columns, rules)
     has_flags, found = chosen.get("round_to", ROUND_TO) is None, list[Analysis]()
     named_rules = None if has_flags else rules
     if named_rules is not None:

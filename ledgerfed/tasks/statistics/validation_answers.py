@@ -32,10 +32,11 @@ from ledgerfed.tasks.statistics.counts import Sums, triangle
 from ledgerfed.tasks.statistics.named_answers import fill_slots, validation_estimates
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_performance import Estimate, site_performance
-from ledgerfed.tasks.statistics.validation_cases import SMALLEST_RISK, ValidationCases, validation_cases
+from ledgerfed.tasks.statistics.validation_cases import SMALLEST_RISK, StratumRows, ValidationCases
+from ledgerfed.tasks.statistics.validation_weights import HEAVY_WEIGHT
 
-HEAVY_WEIGHT: Final = 10
-"""Cases that stand for more than so many are counted, since a few of them can decide a figure."""
+_LARGEST_COUNT: Final = 1 << 30
+"""A count must stay below 2^31, which the squares of extreme weights could pass."""
 
 _Arguments = Sequence[Sequence[int]]
 
@@ -44,26 +45,33 @@ class ValidationAnswers:
     """Holds a site's cases in each stratum; its `rows` have passed the filters."""
 
     def __init__(self, plan: AnalysisPlan, analysis: Validation, rows: Rows) -> None:
-        self._strata = [
-            validation_cases(plan, analysis, stratum, rows) for stratum in strata_of(plan, analysis)
-        ]
+        self._strata = [StratumRows(plan, analysis, stratum, rows) for stratum in strata_of(plan, analysis)]
         self._thresholds = np.array(analysis.thresholds) / MILLION
         self._is_robust = is_robust(plan, analysis)
         self._min_cell = plan.min_cell
 
     @cached_property
     def own_estimates(self) -> list[Estimate | None]:
-        """The site's estimate of each measure of heterogeneity."""
-        return site_performance(self._strata[0], robust=self._is_robust)
+        """The site's estimate of each measure of heterogeneity, always with its own weights."""
+        return site_performance(self._strata[0].own_cases, robust=self._is_robust)
 
     def answer(self, ask: Ask) -> Sums:
         """Return the sums for each quantity of an ask."""
         if ask.step == SITES:
             asked = [self.own_estimates[int(measure)] for measure in ask.numbers]
-            return fill_slots(validation_estimates(asked, self._strata[0], self._min_cell), ask.quantities)
+            estimates = validation_estimates(asked, self._strata[0].own_cases, self._min_cell)
+            return fill_slots(estimates, ask.quantities)
         sums: Sums = []
+        cases = [stratum.own_cases for stratum in self._strata]
         for step, stratum, arguments in unpack(ask):
-            sums += self._answer_question(step, self._strata[stratum], arguments)
+            if step == Step.FOLLOW_UP:
+                sums.append(self._strata[stratum].outcomes.follow_up_counts())
+            elif step == Step.LIFE_TABLE:
+                sums.append(self._strata[stratum].outcomes.life_table())
+            elif step == Step.WEIGHTS:
+                cases[stratum] = self._strata[stratum].pooled_cases(arguments[0])
+            else:
+                sums += self._answer_question(step, cases[stratum], arguments)
         return sums
 
     def _answer_question(self, step: Step, cases: ValidationCases, arguments: _Arguments) -> Sums:
@@ -94,7 +102,9 @@ class ValidationAnswers:
         if (estimate := self.own_estimates[measure]) is None:
             return 0.0, 0.0
         value, precision = estimate[0] / unit, unit * unit / estimate[1]
-        if np.linalg.norm([1, value, *_moments(value, precision)]) > MOMENT_BOUND * len(self._strata[0]):
+        if np.linalg.norm([1, value, *_moments(value, precision)]) > MOMENT_BOUND * len(
+            self._strata[0].own_cases
+        ):
             return 0.0, 0.0
         return value, precision
 
@@ -117,7 +127,7 @@ def _totals(cases: ValidationCases, _: _Arguments) -> Sums:
         "heavy": int((weights > HEAVY_WEIGHT).sum()),
         "clipped": int((np.minimum(risk, 1 - risk) < SMALLEST_RISK).sum()),
         "left_out": cases.left_out,
-        "weight_bound": ceil(squared_weights / max(1, len(cases))),
+        "weight_bound": min(ceil(squared_weights / max(1, len(cases))), _LARGEST_COUNT),
     }
     return [
         [counts[name] for name in COUNTS],

@@ -2,9 +2,7 @@
 
 Rules:
 - a case has every column of the validation;
-- with a horizon, the outcome is an event up to and at that time. A case that is censored before it has the
-  weight 0, and the others stand for it (`data.censoring`), within the site and the stratum;
-- if cases are censored and none was followed to the horizon, no case can stand for them: all are left out;
+- a row is left out if no censoring weight stands for it (`validation_weights`);
 - for the logit, a risk of exactly 0 or 1 is taken to be rounded. It moves halfway to the site's nearest other
   risk, but by at most LARGEST_ROUNDING. Any other risk is kept SMALLEST_RISK away from 0 and 1.
 
@@ -26,13 +24,13 @@ from ledgerfed.consensus.totals.statistics.validation.strata import (
     LOGIT_BOUND,
     Stratum,
 )
-from ledgerfed.data.censoring import censoring_weights
 from ledgerfed.data.metrics import expit
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan, Variable
 from ledgerfed.protocol.validation import Validation
 from ledgerfed.tasks.statistics.levels import numbers_of
 from ledgerfed.tasks.statistics.rows import PATIENT, Rows
+from ledgerfed.tasks.statistics.validation_weights import WeightedOutcomes, weigh_outcomes
 
 SMALLEST_RISK: Final = 1e-8
 LARGEST_ROUNDING: Final = 0.005
@@ -50,7 +48,7 @@ class ValidationCases:
         y: 1 for an event, else 0 [n].
         scores: the risk [n], and then any existing score.
         positions: each score as whole numbers below POSITIONS, in the same order.
-        weights: the censoring weights [n]; they add up to n.
+        weights: the censoring weights [n]; those of all sites add up to all sites' cases.
         patient: the number of each case's patient [n].
         unfollowed: the rows that were left out because nobody like them was followed to the horizon.
         left_out: those, and the incomplete rows.
@@ -102,44 +100,37 @@ class ValidationCases:
         return float(self.weights @ losses), scores, information
 
 
-def validation_cases(
-    plan: AnalysisPlan, analysis: Validation, stratum: Stratum, rows: Rows
-) -> ValidationCases:
-    """Return a stratum's cases among the rows that have passed the filters."""
-    if stratum.column is not None:
-        rows = rows[rows.values[stratum.column] == stratum.level]
-    complete = Rows(rows.complete(analysis.columns))
-    y, weights, is_used = _weigh_outcomes(plan, analysis, complete)
-    used = complete[is_used]
-    variables = [plan.variable(name) for name in analysis.scores]
-    scores = [numbers_of(used.values[variable.name], variable) for variable in variables]
-    return ValidationCases(
-        y=y[is_used],
-        scores=scores,
-        positions=[*map(_positions, scores, variables)],
-        weights=weights[is_used],
-        patient=used.values.get(PATIENT, np.arange(len(used))).astype(np.intp),
-        unfollowed=len(complete) - len(used),
-        left_out=len(rows) - len(used),
-    )
+class StratumRows:
+    """A stratum's complete rows, among those that have passed the filters, and their `outcomes`."""
 
+    def __init__(self, plan: AnalysisPlan, analysis: Validation, stratum: Stratum, rows: Rows) -> None:
+        if stratum.column is not None:
+            rows = rows[rows.values[stratum.column] == stratum.level]
+        self._all_rows, self._complete = len(rows), Rows(rows.complete(analysis.columns))
+        self._variables = [plan.variable(name) for name in analysis.scores]
+        self.outcomes = weigh_outcomes(plan, analysis, self._complete)
 
-def _weigh_outcomes(plan: AnalysisPlan, analysis: Validation, rows: Rows) -> tuple[Floats, Floats, Booleans]:
-    """Return each row's outcome and weight, and whether the weights stand for it."""
-    event = rows.values[analysis.outcome]
-    if analysis.time is None or analysis.horizon is None:
-        return event, np.ones(len(rows)), np.ones(len(rows), np.bool_)
-    time = numbers_of(rows.values[analysis.time], plan.variable(analysis.time))
-    followed = time / (analysis.horizon / MILLION)
-    any_event = event if analysis.competing is None else np.maximum(event, rows.values[analysis.competing])
-    has_ended = np.where(followed <= 1, any_event, 0)
-    since_entry: Floats = np.zeros(len(rows))
-    if analysis.since_entry is not None:
-        since_entry = numbers_of(rows.values[analysis.since_entry], plan.variable(analysis.since_entry))
-    weights, is_used = censoring_weights(has_ended, np.minimum(followed, 1), since_entry)
-    if (followed < 1).all() and not has_ended.all():
-        is_used[:] = False
-    return np.where(followed <= 1, event, 0), weights, is_used
+    @cached_property
+    def own_cases(self) -> ValidationCases:
+        """The cases with the site's own weights."""
+        return self._cases(self.outcomes)
+
+    def pooled_cases(self, life_table: Sequence[int]) -> ValidationCases:
+        """Return the cases with the weights of all sites."""
+        return self._cases(self.outcomes.pooled(life_table))
+
+    def _cases(self, outcomes: WeightedOutcomes) -> ValidationCases:
+        used = self._complete[outcomes.is_used]
+        scores = [numbers_of(used.values[variable.name], variable) for variable in self._variables]
+        return ValidationCases(
+            y=outcomes.y[outcomes.is_used],
+            scores=scores,
+            positions=[*map(_positions, scores, self._variables)],
+            weights=outcomes.weights[outcomes.is_used],
+            patient=used.values.get(PATIENT, np.arange(len(used))).astype(np.intp),
+            unfollowed=len(self._complete) - len(used),
+            left_out=self._all_rows - len(used),
+        )
 
 
 def _positions(score: Floats, variable: Variable) -> NDArray[np.int64]:

@@ -31,6 +31,7 @@ ANALYSES = {
     "plain": {},
     "tied score and a small subgroup": {"against": "pain", "by": "rare", "subset": "age > 35"},
     "censored": {"outcome": "dead", "time": "days", "horizon": 15, "against": "old", "trained": "arm"},
+    "short follow-up": {"outcome": "dead", "time": "days", "horizon": 15, "by": "rare"},
     "by patient": {"thresholds": [0.5]},
     "widest": {"against": "old", "trained": "arm", "by": "ward", "thresholds": [*np.arange(1, 33) / 40]},
 }
@@ -47,6 +48,8 @@ def honest_replies(plan):
     """Return the function that adds up the answers of five generated sites."""
     frame = sites(rows=600)
     frame = frame.assign(risk=expit(frame.level / 20 - 2.5), old=frame.age / 100, ward=frame.index % 8)
+    if plan.validations[0].horizon and plan.validations[0].by:
+        frame.loc[frame.site == frame.site[0], "days"] //= 10
     members = [
         SiteAnswers(plan, rows_of(rows, plan, place="a site"), b"") for _, rows in frame.groupby("site")
     ]
@@ -84,6 +87,8 @@ class Inventor:
         totals = arbitrary(ask, self.rng)
         rest = iter(totals)
         for step, stratum, arguments in unpack(ask) if ask.step == "validate" else ():
+            if step == Step.WEIGHTS:
+                continue
             has_risks = step == Step.BINS and arguments[0] == [0]
             self.mend(step, stratum, arguments, *islice(rest, 3 if has_risks else self.sizes.get(step, 1)))
         return totals
@@ -112,6 +117,8 @@ class Inventor:
         elif step == Step.DERIVATIVES:
             shift = rng.choice([0, 0, 0, 8, 30])
             first[1:] = first[1] >> shift, first[2] >> shift, abs(first[3]), first[4] // 8, abs(first[5])
+        elif step in (Step.FOLLOW_UP, Step.LIFE_TABLE):
+            first[:] = map(abs, first)
         elif step == Step.ESTIMATING:
             first[0] = min(self.rows[0], rng.choice([0, 3, 4, 5, 9, 1024]))
 
@@ -121,7 +128,9 @@ def test_honest_totals_give_the_same_asks_and_table(name):
     plan = plan_of(name)
     table, asks = played(plan, honest_replies(plan))
     assert table["status"] == "done"
-    assert {step for ask in asks if ask.step == "validate" for step, *_ in unpack(ask)} == {*Step}
+    unasked = {*Step} - {step for ask in asks if ask.step == "validate" for step, *_ in unpack(ask)}
+    of_censoring = {Step.FOLLOW_UP, Step.LIFE_TABLE, Step.WEIGHTS}
+    assert unasked <= ({Step.BETWEEN} if name == "short follow-up" else of_censoring)
     show_and_release(plan, table)
 
 
@@ -156,7 +165,7 @@ def test_changed_totals_end_in_the_same_table_which_can_be_shown(name):
 def test_invented_totals_end_in_the_same_table_which_can_be_shown(name):
     plan, tables = plan_of(name), []
     for seed in range(60):
-        inventor = Inventor(Random(seed), is_robust=name in ("censored", "by patient"))
+        inventor = Inventor(Random(seed), is_robust=name in ("censored", "short follow-up", "by patient"))
         consent = Consent((0, 1), 0) if seed % 2 else NO_CONSENT
         for reply_to in (inventor, partial(arbitrary, rng=Random(seed))):
             tables.append(played(plan, reply_to, consent=consent)[0])

@@ -1696,6 +1696,10 @@ VALIDATIONS = (
     validation("flchain_risks-censored", "death", against="simple", by="sex", time="years", horizon=13),
     validation("rotterdam_risks-censored", "death", against="nodes", by="meno", time="dtime", horizon=3652),
     validation("dnase_risks-censored-tiny-sites", "event", by="trt", time="time", horizon=168),
+    validation(
+        "rotterdam_risks-short-follow-up", "death", against="nodes", by="meno", time="dtime", horizon=5479
+    ),
+    validation("pbc_risks-short-follow-up", "dead", time="years", horizon=11.5, competing="transplanted"),
     validation("mgus_risks-competing", "pstat", by="sex", time="ptime", horizon=120, competing="died"),
     validation(
         "pbc_risks-competing", "dead", against="bili", time="years", horizon=8, competing="transplanted"

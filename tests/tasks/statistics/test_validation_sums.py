@@ -28,7 +28,7 @@ COLUMNS = {
 SITES = 6
 
 
-def plan_of(cluster_col=None, rules=10, **keys):
+def plan_of(cluster_col=None, rules=11, **keys):
     analysis = {"kind": "validate", "outcome": "y", "risk": "risk"} | keys
     plan = make_plan([analysis], COLUMNS, rules=rules, cluster_col=cluster_col)
     return AnalysisPlan.from_bytes(plan.to_bytes())
@@ -179,16 +179,83 @@ def test_heterogeneity_is_that_of_dersimonian_and_laird():
     assert validate(rows[rows["site"] < 3])["heterogeneity"][1]["q"] is None
 
 
-def test_the_observed_risk_is_kaplan_meiers_and_a_site_with_short_follow_up_is_counted_out():
+def test_under_rules_10_a_site_with_short_follow_up_is_counted_out():
     rows, random = generated(), np.random.default_rng(1)
     death = np.ceil(random.exponential(-100 / np.log1p(-rows["risk"])))
     loss = random.integers(1, np.where(rows["site"] == 0, 50, 250))
     rows = rows.assign(y=(death <= loss).astype(float), days=np.minimum(death, loss))
-    (stratum,) = validate(rows, time="days", horizon=100)["strata"]
+    (stratum,) = validate(rows, time="days", horizon=100, rules=10)["strata"]
     curves = [SurvfuncRight(own["days"], own["y"]) for site, own in rows.groupby("site") if site]
     survival = np.mean([curve.surv_prob[curve.surv_times <= 100][-1] for curve in curves])
     assert (stratum["unfollowed"], stratum["members"]) == (500, 5)
     assert read(stratum["observed"])[0] == pytest.approx(1 - survival)
+
+
+def followed_unequally(seed):
+    """Return sites of 1 to 400 patients, each with its own risk and its own longest follow-up."""
+    random = np.random.default_rng(seed)
+    sizes = [400, *random.choice([1, 3, 8, 50, 400], random.integers(2, 12))]
+    site = np.repeat(range(len(sizes)), sizes)
+    death = random.weibull(random.uniform(0.5, 2), len(site)) * random.uniform(60, 300, len(sizes))[site]
+    longest = np.array([300, 70, *random.uniform(10, 250, len(sizes) - 2)])
+    loss = random.uniform(0, longest[site])
+    rows = pd.DataFrame({"site": site, "y": 1.0 * (death <= loss), "days": np.minimum(death, loss).round(2)})
+    rows.loc[sizes[0], ["y", "days"]] = 0, 30  # so the second site is short
+    return rows.assign(risk=random.uniform(0.1, 0.9, len(site)), group=random.integers(2, size=len(site)))
+
+
+def kaplan_meier_risk(rows, horizon=100):
+    curve = SurvfuncRight(rows["days"], rows["y"])
+    return 1 - curve.surv_prob[curve.surv_times <= horizon][-1]
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_no_site_is_left_out_for_its_follow_up_and_the_observed_risk_is_the_pooled_one(seed):
+    rows = followed_unequally(seed)
+    whole, *groups = validate(rows, time="days", horizon=100, by="group")["strata"]
+    assert (whole["rows"], whole["unfollowed"], whole["members"]) == (len(rows), 0, rows["site"].nunique())
+    assert whole["short"] >= (rows["site"] == 1).sum()
+    assert read(whole["observed"])[0] == pytest.approx(kaplan_meier_risk(rows), abs=0.005)
+    assert sum(group["rows"] for group in groups) == len(rows)
+    for group, (_, own) in zip(groups, rows.groupby("group"), strict=True):
+        assert read(group["observed"])[0] == pytest.approx(kaplan_meier_risk(own), abs=0.02)
+
+
+def test_a_tiny_site_can_stand_for_a_large_one_within_the_bounds_of_its_sums():
+    random, site = np.random.default_rng(0), np.repeat([0, 1], [3000, 4])
+    rows = pd.DataFrame({"site": site, "risk": random.uniform(size=len(site)), "days": 150.0, "y": 0.0})
+    rows.loc[site == 0, ["days", "y"]] = np.c_[random.integers(1, 60, 3000), random.random(3000) < 0.1]
+    (whole,) = validate(rows, time="days", horizon=100)["strata"]
+    assert (whole["rows"], whole["heavy"] >= 4) == (3004, True)
+    assert read(whole["observed"])[0] == pytest.approx(kaplan_meier_risk(rows))
+
+
+def test_without_anybody_at_the_horizon_there_is_no_estimate():
+    table = validate(followed_unequally(0), time="days", horizon=400)
+    assert (table["status"], table["rows"]) == ("too-few", 0)
+
+
+def test_sites_that_follow_enough_patients_keep_their_own_weights():
+    rows = followed_unequally(0).query("site == 0").assign(site=lambda own: own.index % 2)
+    before, now = (validate(rows, time="days", horizon=100, rules=rules) for rules in (10, 11))
+    assert now == before
+
+
+def test_where_cases_recur_a_short_site_counts_and_later_cases_keep_their_weights():
+    rows = followed_unequally(1).query("site < 2").assign(score=0)
+    later = rows.query("site == 0").assign(score=100, y=lambda own: own["y"] * (own.index % 2))
+    keys = {"time": "days", "horizon": 100, "since_entry": "score"}
+    (whole,) = validate(pd.concat([rows, later]), **keys)["strata"]
+    risks = kaplan_meier_risk(rows), kaplan_meier_risk(later)
+    assert whole["rows"] == len(rows) + len(later)
+    assert read(whole["observed"])[0] == pytest.approx(
+        np.average(risks, weights=[len(rows), len(later)]), abs=0.005
+    )
+
+
+@pytest.mark.parametrize(("keys", "rules"), [({}, 10), ({"time": "days", "horizon": 100}, 11)])
+def test_a_new_plan_names_rules_11_only_with_a_horizon(keys, rules):
+    assert make_plan([{"kind": "validate", "outcome": "y", "risk": "risk"} | keys], COLUMNS).rules == rules
 
 
 def test_copies_of_a_patients_row_do_not_narrow_the_intervals():

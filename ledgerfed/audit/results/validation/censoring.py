@@ -1,11 +1,12 @@
 """Finds where censoring speaks against the calibration figures of a validation.
 
 A risk can refer to a time, the *horizon*. A row is *censored* if its follow-up ends earlier without an event.
-Its site's other rows are then weighted to stand for it (inverse probability of censoring weights). That can
+Other rows are then weighted to stand for it (inverse probability of censoring weights). That can
 fail in two ways, for which the result's headline warns and withholds its verdict on calibration:
 
-1. short follow-up: a site followed nobody of a group to the horizon, so those rows are left out. The group's
-   totals (its *stratum*) count them as `unfollowed`, and not among its `rows`;
+1. short follow-up: a site followed nobody of a group to the horizon. If other sites' rows stand for these,
+   the group's totals (its *stratum*) count them as `short`. Else, as always before rules 11, they are left
+   out, and count as `unfollowed` and not among its `rows`;
 2. censoring by risk: the weights assume that censoring does not depend on the risk. If it does, they move the
    mean predicted risk, which is known for all rows.
 
@@ -26,7 +27,7 @@ from ledgerfed.audit.results.validation.groups import Groups, Record, design_eff
 SHORT_FOLLOW_UP, CENSORED_BY_RISK = "short_follow_up", "is_censored_by_risk"
 """The keys of the two findings in a result's table."""
 MOST_UNFOLLOWED: Final = 0.03
-"""Leaving out a larger share of a group's rows can bias its observed risk visibly."""
+"""Short follow-up in a larger share of a group's rows can bias its observed risk visibly."""
 
 
 def censoring_findings(groups: Groups, records: Sequence[Record]) -> Table:
@@ -44,7 +45,10 @@ def censoring_findings(groups: Groups, records: Sequence[Record]) -> Table:
 
 
 def _has_short_follow_up(stratum: Table) -> bool:
-    return bool(stratum["unfollowed"] > MOST_UNFOLLOWED * (stratum["rows"] + stratum["unfollowed"]))
+    return bool(
+        stratum["unfollowed"] + stratum.get("short", 0)
+        > MOST_UNFOLLOWED * (stratum["rows"] + stratum["unfollowed"])
+    )
 
 
 def _is_censored_by_risk(stratum: Table) -> bool:

@@ -33,13 +33,15 @@ SOUND_EVENTS: Final = 100
 _TREATMENTS: Final = {
     "unfollowed": "left out, because their site followed nobody to the horizon; at small sites that lowers "
     "the observed risk, so try an earlier horizon",
-    "censored": "censored before the horizon; the site's other rows are weighted to stand for them (IPCW), "
+    "short": "at sites that followed nobody to the horizon; other sites' patients stand for them, which "
+    "assumes that their late risks are alike",
+    "censored": "censored before the horizon; other rows are weighted to stand for them (IPCW), "
     "which assumes that censoring does not depend on the risk",
     "heavy": "weighted more than tenfold for censoring, so the figures are unstable; try an earlier horizon",
     "clipped": "predicted within 1e-8 of 0 or 1, and moved away from that for intercept and slope",
 }
 """The keys of a stratum that count specially treated rows, each with the end of "12 rows were …"."""
-_DEPEND_ON_GROUP: Final = ("unfollowed", "heavy")
+_DEPEND_ON_GROUP: Final = ("unfollowed", "short", "heavy")
 """Each group has its own censoring curves, so it can have such rows where the whole has none."""
 
 
@@ -58,6 +60,13 @@ def notes_of(
     groups = groups_of(analysis, table, plan)
     estimated = [record for record in records if record["observed"] is not None]
     yield from _note_treated_rows(groups, estimated, show_count)
+    if pooled := [
+        record["group"] for record in estimated if groups.by_name[record["group"]].get("is_pooled")
+    ]:
+        yield (
+            "a site followed too few to the horizon for censoring weights of its own, so these come from all "
+            f"sites' Kaplan-Meier estimate in: {', '.join(pooled)}"
+        )
     if groups.whole["patients"] < groups.whole["rows"]:
         yield "each of a patient's rows counts, and errors are clustered by patient"
     if is_weighted(groups.whole):  # some rows are censored, or a patient has several
@@ -82,16 +91,16 @@ def has_few_events(record: Record) -> bool:
 def _note_treated_rows(groups: Groups, estimated: Sequence[Record], show_count: Counter) -> Iterator[str]:
     """Yield a note for each of the _TREATMENTS that any row had."""
     for key, treatment in _TREATMENTS.items():
-        if groups.whole[key]:
+        if groups.whole.get(key):
             yield f"{_say_rows_were(groups.whole[key], show_count)} {treatment}"
         if key not in _DEPEND_ON_GROUP:
             continue
         if show_count is exactly:
             for name, stratum in (*groups.by_training.items(), *groups.by_level.items()):
-                if stratum[key]:
+                if stratum.get(key):
                     yield f"within the group {name!r}, {_say_rows_were(stratum[key], show_count)} {treatment}"
         else:  # a release gives no count by group, and names no redacted group
-            names = [record["group"] for record in estimated[1:] if groups.by_name[record["group"]][key]]
+            names = [record["group"] for record in estimated[1:] if groups.by_name[record["group"]].get(key)]
             if names:
                 yield f"within {', '.join(map(repr, names))}, some rows were {treatment}"
 

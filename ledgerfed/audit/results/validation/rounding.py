@@ -103,8 +103,14 @@ class RoundedGroup:
     def observed(self) -> dict[str, float]:
         """Return the columns of the observed share with an event, of the mean risk and of their ratio."""
         bins = read_cells(self.stratum["bins"])
-        share, lower, upper = self._estimate_share(self._round_events(bins), self._round_non_events(bins))
-        rows = self.counts()["rows"]
+        events, non_events = self._round_events(bins), self._round_non_events(bins)
+        rows = self.counts()["rows"]  # the sum of three rounded counts, or one
+
+        # All weights add up to the rows. So where few non-events stand for many, the rest is nearer.
+        rest = Rounded(rows, 3 * (self.rule.round_to // 2)) - events
+        if rest.error < non_events.error and rest.least > 0:
+            non_events = rest
+        share, lower, upper = self._estimate_share(events, non_events)
         mean_risk = float(self.stratum["expected"])
         # Three significant digits, or more where the last still stands for at least one of the rows.
         decimals = max(share_decimals(mean_risk, 2) + 1, decimals_for_size(rows))

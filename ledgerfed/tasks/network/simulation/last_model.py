@@ -21,14 +21,15 @@ def check_last_model(
 
     Members that distil share no model, and a Flower app's ServerApp decides when its clients evaluate.
     """
-    scores = {}
+    scores, failures = {}, []
     for name, learner in learners.items():
         if not isinstance(learner, ClientLearner):
             continue
         try:
             scores[name] = score_model(learner.with_config(LAST_MODEL), model, round_number)
-        except FitError:
+        except FitError as error:
             scores[name] = Score(gap=Gap.FAILED)
+            failures.append(f"as {name!r} scored the last model, {error}")
     if all(score.gap is Gap.NO_METRIC for score in scores.values()):
         return [], []
-    return [*last_model_warnings(scores)], [*unchecked_notes(scores)]
+    return [*last_model_warnings(scores)], [*unchecked_notes(scores), *failures]

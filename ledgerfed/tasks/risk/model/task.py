@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache
 from statistics import median_low
 from typing import Final
@@ -14,6 +14,7 @@ from ledgerfed.data.regression import family_tag, quantise
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.training.task import RoundStart
+from ledgerfed.protocol.certified_model import is_validated_at_entry
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.newton import NewtonUpdate, Summary
@@ -28,6 +29,7 @@ from ledgerfed.tasks.risk.model.disclosure import shortage
 from ledgerfed.tasks.risk.model.imputation import Donor, absent_from, completed, completed_from
 from ledgerfed.tasks.risk.model.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.masking import masked
+from ledgerfed.tasks.risk.model.measuring import measured_cases
 from ledgerfed.tasks.risk.model.newton import calibration_of, newton_step, open_gap, square_root
 from ledgerfed.tasks.risk.model.overlap import Overlap
 from ledgerfed.tasks.risk.model.own_limit import widened
@@ -103,6 +105,10 @@ class RiskTask:
         wider = basis.limit if basis.limit > read_risk_basis(start.config.basis).limit else None
         counts = cohort.events, len(cohort) - cohort.events
         summary = Summary(*counts, vote, effect, absent, checked, marks, wider, calibration)
+        if rules.declares_patients and is_validated_at_entry(basis):
+            entered = cohort[measured_cases(basis, cohort)]
+            early_events = entered.events if entered.events >= basis.min_events else None
+            summary = replace(summary, patients=len(entered), early_events=early_events)
         return NewtonUpdate.of(information, summary)
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:

@@ -1,5 +1,6 @@
 """The analysis `validate`, from opened totals to its table, in integers.
 
+0. With a horizon, each stratum decides whose rows give its censoring weights (`follow_up.py`).
 1. Each stratum counts its patients, and adds up outcomes, risks and squared errors (`strata.py`).
 2. The sites find the pooled distribution of each score, without outcomes (`ranks.py`).
 3. Outcomes in bins of the score, and each row's placement, give the AUROC and its error (`performance.py`).

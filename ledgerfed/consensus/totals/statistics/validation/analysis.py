@@ -5,6 +5,9 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from functools import partial
+
 from ledgerfed.consensus.totals.statistics.figures import (
     DONE,
     INCONSISTENT,
@@ -15,6 +18,12 @@ from ledgerfed.consensus.totals.statistics.figures import (
 )
 from ledgerfed.consensus.totals.statistics.linear import ONE
 from ledgerfed.consensus.totals.statistics.validation.calibration import fit_calibration
+from ledgerfed.consensus.totals.statistics.validation.follow_up import (
+    PooledFollowUp,
+    pool_follow_up,
+    weights_preface,
+    widen_bounds,
+)
 from ledgerfed.consensus.totals.statistics.validation.heterogeneity import add_named_sites, compare_sites
 from ledgerfed.consensus.totals.statistics.validation.performance import count_bands, measure_performance
 from ledgerfed.consensus.totals.statistics.validation.questions import (
@@ -36,17 +45,28 @@ from ledgerfed.protocol.validation import Validation
 
 def validation_steps(plan: AnalysisPlan, analysis: Validation, index: int, consent: Consent) -> Steps:
     """Ask for the sums of a validation, and return its table."""
+    pooled: dict[int, PooledFollowUp] = {}
     try:
-        table = yield from run_in_asks(_validate(plan, analysis), index)
+        if analysis.horizon is not None and plan.rule_set.pools_censoring:
+            pooled = yield from run_in_asks(pool_follow_up(len(strata_of(plan, analysis))), index)
+        validation = _validate(plan, analysis, pooled)
+        table = yield from run_in_asks(
+            validation, index, weights_preface(pooled), partial(widen_bounds, pooled)
+        )
     except InconsistentTotalsError:
         return table_of(analysis, INCONSISTENT)
     yield from add_named_sites(table.get("heterogeneity", ()), index, consent, plan.min_sites)
     return table
 
 
-def _validate(plan: AnalysisPlan, analysis: Validation) -> Computation[Table]:
+def _validate(
+    plan: AnalysisPlan, analysis: Validation, pooled: Mapping[int, PooledFollowUp]
+) -> Computation[Table]:
     strata = strata_of(plan, analysis)
     opened = yield from run_together(*(open_stratum(plan, analysis, at) for at in range(len(strata))))
+    for at, follow_up in pooled.items():
+        counts, sample = opened[at]
+        opened[at] = counts | {"is_pooled": True, "short": follow_up.short}, sample
     overall, everybody = opened[0]
     sizes = {key: overall[key] for key in ("rows", "left_out", "members")}
     if everybody is None:

@@ -12,7 +12,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
 from dataclasses import dataclass
 from enum import IntEnum
 from itertools import islice
@@ -42,6 +42,9 @@ class Step(IntEnum):
     ESTIMATING = 7
     MOMENTS = 8
     BETWEEN = 9
+    FOLLOW_UP = 10
+    LIFE_TABLE = 11
+    WEIGHTS = 12
 
 
 class InconsistentTotalsError(LedgerFedError):
@@ -85,8 +88,15 @@ def run_together(*computations: Computation[Any]) -> Computation[list[Any]]:
         answers = {place: [*islice(totals, len(questions))] for place, questions in waiting.items()}
 
 
-def run_in_asks(computation: Computation[Result], index: int) -> Generator[Ask, Reply, Result]:
+def run_in_asks(
+    computation: Computation[Result],
+    index: int,
+    preface: Sequence[Question] = (),
+    adapt: Callable[[Question], Question] = lambda question: question,
+) -> Generator[Ask, Reply, Result]:
     """Put a computation's questions into asks of the analysis `index`, and return its result.
+
+    Every ask begins with the `preface`, which has no quantities. Each question first passes through `adapt`.
 
     Raises:
         InconsistentTotalsError: no rows give the totals.
@@ -95,7 +105,7 @@ def run_in_asks(computation: Computation[Result], index: int) -> Generator[Ask, 
     while True:
         answers: list[Totals] = []
         for batch in _batches(questions):
-            reply = yield _pack(batch, index)
+            reply = yield _pack([*preface, *map(adapt, batch)], index)
             values = iter(reply.values)
             answers += ([*map(_read_total, question.quantities, values)] for question in batch)
         try:
