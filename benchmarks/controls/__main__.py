@@ -1,9 +1,10 @@
 """Holds risk measures, verdicts and intervals to a known truth, on generated data.
 
-    python -m benchmarks.controls [noise] [alike] [intervals] [--draws 20] [--jobs 2]
+    python -m benchmarks.controls [PART ...] [--draws 8] [--jobs 2]
 
 A reference tool cannot see that it was given the wrong cases, and a control can. The command prints the
-tables of docs/measurements/controls.md, and ends with 1 if a check fails.
+tables of docs/measurements/controls.md, and ends with 1 if a check fails. The part `transformer` needs
+PyTorch.
 """
 
 from __future__ import annotations
@@ -14,15 +15,17 @@ import warnings
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack
+from functools import partial
 
 from threadpoolctl import threadpool_limits
 
-from benchmarks.controls import alike, intervals, noise
+from benchmarks.controls import alike, intervals, noise, other_models
 from benchmarks.controls.draws import Mapper
 from benchmarks.limits import Check, exit_status
 
 PARTS: dict[str, Callable[[int, Mapper], Iterator[Check]]] = {
     "noise": noise.checks,
+    **{way: partial(other_models.checks, way) for way in other_models.WAYS},
     "alike": alike.checks,
     "intervals": intervals.checks,
 }
@@ -39,7 +42,7 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("parts", nargs="*", help=f"default: {', '.join(PARTS)}")
-    parser.add_argument("--draws", type=int, default=20, help="tables of a layout; intervals get ten times")
+    parser.add_argument("--draws", type=int, default=8, help="tables of a layout; shares get more")
     parser.add_argument("--jobs", type=int, default=1, help="how many processes")
     arguments = parser.parse_args()
     if unknown := set(arguments.parts) - set(PARTS):

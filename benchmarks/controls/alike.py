@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Final
 
@@ -15,12 +15,12 @@ from benchmarks.controls.draws import Mapper, share_at_most
 from benchmarks.limits import Check, head, say
 
 MOST_UNLIKE: Final = 0.05
+DRAWS_EACH: Final = 3
+"""A share of sites needs this many times the draws of a mean."""
 SLOPES: Final = np.array([1.0, -0.7, 0.5, 0.3, 0, 0])
-CONSORTIA: Final = ((4, 100), (8, 40), (8, 200), (20, 60))
-"""Numbers of sites, each with that of a site's patients."""
 
 
-def draw(sites: int, patients: int, seed: int) -> pd.DataFrame:
+def generated(sites: int, patients: int, seed: int) -> pd.DataFrame:
     """Return `cases()` of a federation whose sites have one logistic model."""
     rng = np.random.default_rng([seed, sites, patients])
     x = rng.normal(size=(sites * patients, len(SLOPES))).round(2)
@@ -29,12 +29,30 @@ def draw(sites: int, patients: int, seed: int) -> pd.DataFrame:
     return lf.simulate_risk(table).cases()
 
 
+def liver_trial(seed: int) -> pd.DataFrame:
+    """Return the same for the shipped trial's patients at eight sites; real rows have heavier tails."""
+    log, modalities = lf.load_liver(event_log=True)
+    labs = modalities["labs"].query("ds == 0").pivot(index="unique_id", columns="variable", values="value")
+    signs = modalities["signs"].query("ds == 0").drop(columns="ds")
+    table = modalities["patients"].join(labs, on="unique_id").merge(signs).merge(log.drop(columns="clinic"))
+    members = np.random.default_rng(seed).permutation(len(table)) % 8
+    return lf.simulate_risk(table.assign(member=members), horizon=1826).cases()
+
+
+CONSORTIA: Final[dict[str, Callable[[int], pd.DataFrame]]] = {
+    "4 × 100": partial(generated, 4, 100),
+    "8 × 40": partial(generated, 8, 40),
+    "8 × 200": partial(generated, 8, 200),
+    "20 × 60": partial(generated, 20, 60),
+    "8 × 39, of the liver trial": liver_trial,
+}
+
+
 def checks(draws: int, mapper: Mapper) -> Iterator[Check]:
     """Print how many sites are called unlike, and yield the checks."""
-    head("sites × patients", "called unlike", "counts for under half", "cases that count")
-    for sites, patients in CONSORTIA:
-        members = pd.concat(mapper(partial(draw, sites, patients), range(draws)))
-        is_unlike, kept = members.why.str.contains("unlike"), members.counted / members.cases.astype(float)
-        shares = is_unlike.mean(), (kept < 0.5).mean(), kept.mean()
-        say(f"{sites} × {patients}", *(f"{share:.1%}" for share in shares))
-        yield share_at_most(f"{sites} × {patients}: the share called unlike", [*is_unlike], MOST_UNLIKE)
+    head("sites × patients", "called unlike", "lose any weight", "cases that count")
+    for name, draw in CONSORTIA.items():
+        members = pd.concat(mapper(draw, range(DRAWS_EACH * draws)))
+        is_unlike, kept = members.why.str.contains("unlike"), members.counted / members.sent.astype(float)
+        say(name, *(f"{share:.1%}" for share in (is_unlike.mean(), (kept < 1).mean(), kept.mean())))
+        yield share_at_most(f"{name}: the share called unlike", [*is_unlike], MOST_UNLIKE)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Any, Final
 
@@ -19,7 +19,7 @@ from benchmarks.limits import Check, head, say
 from ledgerfed.data.series.arrays import Floats
 
 LEAST_COVERED: Final = 0.92
-DRAWS_EACH: Final = 10
+DRAWS_EACH: Final = 25
 """A coverage needs this many times the draws of a mean."""
 EXACT, RELEASED, POOLED = "exact", "released", "pooled rows"
 EFFECT, MEAN_LIFE, TIMES = 0.5, 20.0, (1, 3, 5)
@@ -71,12 +71,12 @@ def thin_tail(rng: Generator) -> dict[str, Covered]:
     }
 
 
-def validation(rng: Generator) -> dict[str, Covered]:
-    """Right risks of an event by the time 1; the sites follow their patients for unequal times."""
+def validation(rng: Generator, longest: Sequence[float] = (2, 3, 4, 5)) -> dict[str, Covered]:
+    """Right risks of an event by the time 1; the sites follow their patients up to their `longest` times."""
     rows = 600
     risk = _risks(rng, rows)
     death = rng.exponential(-1 / np.log1p(-risk))
-    end = rng.uniform(0, 1, rows) * (2 + np.arange(rows) % 4)
+    end = rng.uniform(0, 1, rows) * np.resize(longest, rows)
     study = _study(risk=risk, time=np.minimum(death, end).round(4), dead=1 * (death < end))
     result, truths = study.validate("dead", "risk", time="time", horizon=1), _true_performance()
     return {
@@ -85,7 +85,29 @@ def validation(rng: Generator) -> dict[str, Covered]:
     }
 
 
-DESIGNS: Final = {"regressions": regressions, "thin tail": thin_tail, "validation": validation}
+def risk_model(rng: Generator, privacy: str = "open") -> dict[str, Covered]:
+    """A default fit, with its ridge; nothing of a risk model is rounded for a release."""
+    table = pd.DataFrame(rng.normal(size=(400, 2)).round(2), columns=["x", "noise"])
+    table = table.assign(y=rng.binomial(1, expit(EFFECT * table.x - 1)), member=table.index % 4)
+    fed = lf.simulate_risk(table, privacy=privacy)
+    ratios = fed.coefficients().set_index("feature")
+    patient = fed.predict(pd.DataFrame({"unique_id": ["new"], "x": [1.0], "noise": [0.0]})).iloc[0]
+    intervals = {
+        "odds ratio": (*ratios.loc["x", ["lower", "upper"]], np.exp(EFFECT * ratios.per["x"])),
+        "odds ratio of noise": (*ratios.loc["noise", ["lower", "upper"]], 1.0),
+        "a patient's risk": (patient["risk-lo-95"], patient["risk-hi-95"], expit(EFFECT - 1)),
+    }
+    return {EXACT: _covers(intervals)}
+
+
+DESIGNS: Final[dict[str, Callable[[Generator], dict[str, Covered]]]] = {
+    "regressions": regressions,
+    "thin tail": thin_tail,
+    "validation": validation,
+    "validation, short follow-up": partial(validation, longest=(0.5, 0.9, 2, 3)),
+    "risk model": risk_model,
+    "risk model, secure": partial(risk_model, privacy="secure-sum"),
+}
 
 
 def draw(design: str, seed: int) -> dict[str, Covered]:
@@ -106,7 +128,7 @@ def checks(draws: int, mapper: Mapper) -> Iterator[Check]:
             }
             say(design, estimate, *(f"{np.mean(own):.1%}" if own else "" for own in hits.values()))
             least = min(LEAST_COVERED, float(np.mean(hits[POOLED] or [1])))
-            for kind in (EXACT, RELEASED):
+            for kind in filter(hits.get, (EXACT, RELEASED)):
                 yield share_at_least(f"{design}, {estimate}, {kind}: the coverage", hits[kind], least)
 
 

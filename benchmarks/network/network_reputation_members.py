@@ -182,6 +182,8 @@ class Misbehaving(Member):
         ways = np.stack([self.seen.models[self.round] - self.seen.models[1], self._last_step()])
         less = np.linalg.norm(update) * np.linalg.norm(ways[1]) / 20
         wanted = np.array([0, min(ways[1] @ update, ways[1] @ self.sent - less)])
+        if not np.isfinite(ways).all():  # plain FedAvg has let the model diverge
+            return update
         return update + np.linalg.lstsq(ways, wanted - ways @ update)[0]
 
     def bias(self) -> Array:

@@ -126,6 +126,19 @@ def test_a_round_with_too_few_updates_aborts(tasks):
 
 
 @pytest.mark.parametrize(
+    ("rules", "counts", "reason"),
+    [
+        (11, {"patients": 20, "early_events": 5}, Reason.ADMITTED),
+        (10, {"patients": 20}, Reason.UNDECODABLE),
+        (11, {"patients": 10**6}, Reason.INCONSISTENT_INFORMATION),
+        (11, {"patients": 4, "early_events": 5}, Reason.INCONSISTENT_INFORMATION),
+    ],
+)
+def test_counts_of_patients_need_rules_11_and_must_fit_the_cases(tasks, rules, counts, reason):
+    assert run_of(tasks, rules, change=declaring(**counts)).play().verdicts[0].reason is reason
+
+
+@pytest.mark.parametrize(
     ("rules", "limit", "reason"),
     [(8, 16, Reason.ADMITTED), (7, 16, Reason.UNDECODABLE), (8, 4, Reason.UNDECODABLE)],
 )

@@ -1,13 +1,20 @@
 """A small seeded part of the negative controls, and that their limits can fail."""
 
+import runpy
+from dataclasses import replace
+from pathlib import Path
+
 import numpy as np
+import pandas as pd
 import pytest
+from scipy.special import expit
 
 import ledgerfed as lf
-from benchmarks.controls import intervals, noise
+from benchmarks.controls import alike, intervals, noise, other_models
 from benchmarks.controls.draws import mean_at_most, share_at_least, share_at_most
 from benchmarks.controls.layouts import early_deaths, machine_runs
 from benchmarks.limits import FAILS, HOLDS
+from ledgerfed.audit.risk_heading import certified_heading
 from ledgerfed.tasks.risk.model.personal import own_comparison
 from ledgerfed.tasks.risk.model.validation import validation
 
@@ -65,6 +72,44 @@ def test_the_strongest_single_predictors_begin_with_a_planted_leak():
 def test_a_released_curve_covers_the_truth_at_its_thin_end():
     released = [intervals.draw("thin tail", seed)[intervals.RELEASED] for seed in range(12)]
     assert sum(one["survival at 3"] for one in released) >= 11
+
+
+def test_noise_with_early_deaths_is_at_chance_under_secure_aggregation():
+    assert max(other_models.draw("secure", "early deaths", 0).values()) < 0.08
+
+
+@pytest.mark.slow
+@pytest.mark.ci
+def test_a_hospitals_linked_scores_do_not_give_its_outcomes_back():
+    assert max(other_models.draw("linked", "one row", 0).values()) < 0.08
+
+
+def test_alike_sites_keep_their_weights_and_an_unlike_one_alone_is_called_so():
+    assert not alike.generated(8, 40, 3).why.str.contains("unlike").any()
+    rng = np.random.default_rng(0)
+    table = (
+        pd.DataFrame(rng.normal(size=(1600, 3)).round(2)).add_prefix("x").assign(member=np.arange(1600) % 8)
+    )
+    slope = np.where(table.member == 5, 0.2, 1.5)
+    cases = lf.simulate_risk(table.assign(y=rng.binomial(1, expit(slope * table.x0)))).cases()
+    assert cases[cases.why.str.contains("unlike")].member.astype(int).tolist() == [5]
+
+
+def test_the_readmes_clinics_all_count_in_full(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    runpy.run_path(str(Path(__file__).parents[2] / "examples" / "tables.py"))
+    table = pd.read_csv("patients.csv").rename(columns={"id": "unique_id", "days": "ds", "event": "y"})
+    cases = lf.simulate_risk(table, member_col="clinic", horizon=1826).cases()
+    assert (cases.counted.tolist(), {*cases.why}) == ([39] * 8, {""})
+
+
+def test_a_certified_heading_counts_patients_and_the_events_within_the_horizon(survival):
+    table, fed = survival
+    events, last = int((table.y.eq(1) & (table.ds <= 190)).sum()), fed.trained.rounds.decided[-1]
+    assert f"({events} events) in 240 patients" in certified_heading(fed.basis, [last])
+    first, *others = last.verdicts
+    with_few = replace(first, measures=tuple(one for one in first.measures if one[0] != "early_events"))
+    assert "(at least " in certified_heading(fed.basis, [replace(last, verdicts=(with_few, *others))])
 
 
 def test_the_limits_allow_for_the_draws_and_can_fail():

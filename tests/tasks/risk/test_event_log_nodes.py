@@ -11,6 +11,7 @@ from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from ledgerfed_api.own_risks import OwnRisks
 from support.harness.node_processes import called
+from support.histories.second_verifier import second_verifier
 from support.risk.event_logs import FALLING, study
 
 import ledgerfed as lf
@@ -60,6 +61,15 @@ def test_a_member_gets_the_risk_at_entry_and_later_and_weighted_figures(top):
     assert later.since_entry.eq(150).all()
     assert later.risk.mean() < 0.1
     assert "weighted for censoring" in called("model", "--dir", str(top / "m1")).out
+
+
+def test_the_first_line_counts_patients_and_both_verifiers_replay_the_rounds(top):
+    early = (STUDY.log.y.eq(1) & (np.ceil(STUDY.log.ds) <= 100)).sum()
+    heading = called("results", "--dir", str(top / "m1"), "--json").document["heading"]
+    assert f"({early} events) in 1,600 patients" in heading
+    called("audit", "export", "--dir", str(top / "m1"), "--output", str(top / "bundle.zip"))
+    assert called("audit", "verify", str(top / "bundle.zip"), "--json").document["passed"]
+    assert "FAIL" not in {status for status, _ in second_verifier().verify(top / "bundle.zip")}
 
 
 def test_a_new_patient_states_its_entry_by_command_and_by_rest(top):
