@@ -838,6 +838,8 @@ def calibrated_shares(steps, weights, penalty, intervals, effect, excused, caps,
         judged = (
             i for i in range(len(steps)) if i not in refused and not (excused[i] and abs(levels[i][0]) > 1)
         )
+        if lenient:
+            judged = (i for i in judged if (1 - slopes[i][0]) * sqrt(slopes[i][1]) > 3)
         worst = min(
             (i for i in judged if slopes[i][0] < 0 and off[i] < -4), key=off.__getitem__, default=None
         )

@@ -90,9 +90,13 @@ def test_alike_sites_keep_their_weights_and_an_unlike_one_alone_is_called_so():
     table = (
         pd.DataFrame(rng.normal(size=(1600, 3)).round(2)).add_prefix("x").assign(member=np.arange(1600) % 8)
     )
-    slope = np.where(table.member == 5, 0.2, 1.5)
+    slope = np.where(table.member == 5, 0.8, 1.5)
     cases = lf.simulate_risk(table.assign(y=rng.binomial(1, expit(slope * table.x0)))).cases()
     assert cases[cases.why.str.contains("unlike")].member.astype(int).tolist() == [5]
+
+
+def test_no_site_of_noise_is_rejected_for_the_others_wild_slopes(survival):
+    assert set(survival[1].verdicts().reason) == {"admitted"}
 
 
 def test_the_readmes_clinics_all_count_in_full(tmp_path, monkeypatch):

@@ -75,17 +75,20 @@ class Limits:
         level: the same for the intercept.
         edge: stage 2, as a factor on the largest eigenvalue that independent steps give on average.
         median: numpy's name for the median of an even number that stage 4 compares with.
+        below_one: stage 3 rejects only a slope that is also so many standard errors below 1. A model without
+            signal has slopes of any size, so that their median alone proves nothing.
     """
 
     slope: float
     level: float
     edge: float = 1.0
     median: Median = "higher"
+    below_one: float = 0.0
 
 
 LIMITS_4: Final = Limits(UNUSUAL, UNUSUAL)
 LIMITS_7: Final = Limits(UNUSUAL, UNUSUAL_LEVEL)
-LIMITS_11: Final = Limits(3.5, 3.5, edge=1.5, median="midpoint")
+LIMITS_11: Final = Limits(3.5, 3.5, edge=1.5, median="midpoint", below_one=3.0)
 """Under the earlier limits, most consortia of alike sites lost weight somewhere: real rows have heavy tails,
 and an average eigenvalue is passed often. 3.5 is the usual limit of a z-score from a median and its MAD."""
 
@@ -286,7 +289,8 @@ def _judge_calibrations(
         ).T
         spreads_below = -_spreads_from_median(slopes, slope_precisions, remains, design_effect)
         is_spared = excused & (np.abs(levels) > 1)  # an event rate that is off by more than 1 in log odds
-        contradicts = ~rejected & ~is_spared & (slopes < 0) & (spreads_below > REFUSED)
+        is_reversed = (slopes < 0) & ((1 - slopes) * np.sqrt(slope_precisions) > limits.below_one)
+        contradicts = ~rejected & ~is_spared & is_reversed & (spreads_below > REFUSED)
         if not contradicts.any():
             break
         worst = int(np.where(contradicts, spreads_below, 0).argmax())
