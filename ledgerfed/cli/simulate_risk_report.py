@@ -100,7 +100,10 @@ def _verdict(federation: RiskSimulation) -> Iterator[str]:
         drawn = "members and folds" if federation.has_random_members else "folds"
         yield f"It averages {len(splits.each)} random splits into {drawn}; the table shows the first."
     if others := len(federation.members) - counted:
-        yield f"It leaves out {others} of {len(federation.members)} members, which lack one of the outcomes."
+        lack = "lack one of the outcomes"
+        if federation.basis.horizon:
+            lack += ", or followed too few to the horizon to be measured; an earlier horizon may help"
+        yield f"It leaves out {others} of {len(federation.members)} members, which {lack}."
     if federation.has_random_members:
         yield "The members are random parts of one table. Real sites differ more, and may gain less."
 

@@ -8,13 +8,15 @@ import numpy as np
 import pandas as pd
 import pytest
 from scipy.special import expit
+from support.statistics.predicted_risks import patients, validate
 
 import ledgerfed as lf
 from benchmarks.controls import alike, intervals, noise, other_models
 from benchmarks.controls.draws import mean_at_most, share_at_least, share_at_most
-from benchmarks.controls.layouts import early_deaths, machine_runs
+from benchmarks.controls.layouts import early_deaths, machine_runs, one_row
 from benchmarks.limits import FAILS, HOLDS
 from ledgerfed.audit.risk_heading import certified_heading
+from ledgerfed.tasks.risk.model.masking import masked_design
 from ledgerfed.tasks.risk.model.personal import own_comparison
 from ledgerfed.tasks.risk.model.validation import validation
 
@@ -67,6 +69,32 @@ def test_the_strongest_single_predictors_begin_with_a_planted_leak():
     strongest = lf.simulate_risk(table, horizon=190).single_predictors
     assert (len(strongest), strongest[0].feature) == (3, "stay")
     assert strongest[0].auroc > 0.75 > 0.62 > strongest[1].auroc
+
+
+def test_a_leak_in_a_categorys_reference_level_is_among_the_strongest_predictors():
+    rng = np.random.default_rng(0)
+    table = one_row(rng).outcomes
+    ward = np.where((table.y == 0) & (rng.random(len(table)) < 0.9), "A", rng.choice([*"BCDE"], len(table)))
+    strongest, *_ = lf.simulate_risk(table.assign(ward=ward)).single_predictors
+    assert (strongest.feature, strongest.auroc > 0.9) == ("ward=A", True)
+
+
+def test_one_long_lived_patients_rare_value_is_masked():
+    table = early_deaths(np.random.default_rng(0)).outcomes
+    table["rare"] = 1 * ((table.member != "site-0") & (table.index % 3 == 0))
+    table.loc[0, ["rare", "ds", "y"]] = 1, 1400, 0
+    fed = lf.simulate_risk(table, horizon=190)
+    cohort, column = fed.trained.cohorts["site-0"], [one.feature for one in fed.basis.columns].index("rare")
+    assert (cohort.design.X[:, column] == cohort.design.X[:, column].max()).sum() > fed.basis.min_events
+    assert np.ptp(masked_design(cohort, fed.basis).X[:, column]) == 0
+
+
+def test_a_subgroup_that_nobody_followed_so_long_is_named_for_that():
+    rows = patients().assign(days=lambda own: np.where(own.sex == "m", own.days // 2, own.days))
+    result = validate(rows, time="days", horizon=300, by="sex")
+    for notes in (result.notes, result.release().notes):
+        assert "no estimate, in: sex = m;" in " ".join(notes)
+        assert "no row has" not in " ".join(notes)
 
 
 def test_a_released_curve_covers_the_truth_at_its_thin_end():

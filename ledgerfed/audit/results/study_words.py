@@ -178,7 +178,11 @@ def _explain_failed_fit(fit: Regression, table: Table, plan: AnalysisPlan) -> st
 
 
 def _explain_too_few_to_validate(analysis: Validation, counts: Table) -> str:
+    if counts["unfollowed"] and not counts["rows"]:
+        return f"none of the {counts['unfollowed']:,} rows was followed to the horizon, so lower the horizon"
     remedy = f"check the column {analysis.outcome!r} and any filter"
+    if counts["censored"] and counts["non_events"] < counts["events"]:
+        remedy = f"{counts['censored']:,} rows are censored before the horizon, so lower the horizon"
     if counts["unfollowed"]:  # rows of sites that followed nobody up to the time that the risk refers to
         remedy = (
             f"{counts['unfollowed']:,} rows are of sites that followed nobody so long, so lower the horizon"

@@ -70,7 +70,8 @@ _OF_ONE: Final[Mapping[str, Callable[..., Any]]] = {
 _OF_MANY: Final[Mapping[str, Callable[..., Any]]] = {"min": np.minimum, "max": np.maximum}
 _GRAMMAR: Final = (
     "it can have columns, numbers, + - * /, comparisons, in [...], and, or, not, min, max, abs, exp, log, "
-    'sqrt, missing, where and cut; write a name with spaces or signs as Q("the name")'
+    "sqrt, missing, where and cut; write a power as exp(b * log(a)), and a name with spaces or signs "
+    'as Q("the name")'
 )
 
 

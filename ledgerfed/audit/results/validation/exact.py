@@ -75,7 +75,9 @@ def exact_figures(analysis: Validation, table: Table, plan: AnalysisPlan) -> Val
         notes.append(
             f"estimates need 2 events and 2 non-events, and there are fewer in: {', '.join(too_small)}"
         )
-    if empty_subgroups := [name for name in level_names(analysis, plan) if name not in groups.by_level]:
+    if empty_subgroups := [
+        name for name in level_names(analysis, plan) if name not in (*groups.by_level, *groups.unfollowed)
+    ]:
         notes.append(f"no row has {' or '.join(empty_subgroups)}")
 
     sizes = {

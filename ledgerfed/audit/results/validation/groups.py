@@ -72,12 +72,14 @@ class Groups:
         by_training: those outside and inside the training, by name; empty unless both have rows.
         by_level: the subgroups, by names such as "sex = female".
         training: who was in the training: UNKNOWN, NOBODY, SOME or EVERYBODY.
+        unfollowed: the names of the groups that have patients, of whom none was followed to the horizon.
     """
 
     whole: Table
     by_training: Mapping[str, Table]
     by_level: Mapping[str, Table]
     training: str
+    unfollowed: tuple[str, ...] = ()
 
     @property
     def by_name(self) -> dict[str, Table]:
@@ -88,18 +90,25 @@ class Groups:
 def groups_of(analysis: Validation, table: Table, plan: AnalysisPlan) -> Groups:
     """Return the strata of a certified table under their names."""
     whole, *subgroups = table["strata"]
-    training, by_training = UNKNOWN, {}
+    training, by_training, divided = UNKNOWN, {}, {}
     if analysis.trained is not None:
         external, trained, *subgroups = subgroups
-        if not trained["rows"]:
+        divided = {EXTERNAL: external, TRAINED: trained}
+        if not trained["rows"] + trained["unfollowed"]:
             training = NOBODY
-        elif not external["rows"]:
+        elif not external["rows"] + external["unfollowed"]:
             training = EVERYBODY
         else:
-            training, by_training = SOME, {EXTERNAL: external, TRAINED: trained}
-    named_subgroups = zip(level_names(analysis, plan), subgroups, strict=True)
-    by_level = {name: stratum for name, stratum in named_subgroups if stratum["rows"]}
-    return Groups(whole, by_training, by_level, training)
+            training = SOME
+        if trained["rows"] and external["rows"]:
+            by_training = divided
+    named_subgroups = dict(zip(level_names(analysis, plan), subgroups, strict=True))
+    by_level = {name: stratum for name, stratum in named_subgroups.items() if stratum["rows"]}
+    strata = divided | named_subgroups
+    unfollowed = tuple(
+        name for name, stratum in strata.items() if stratum["unfollowed"] and not stratum["rows"]
+    )
+    return Groups(whole, by_training, by_level, training, unfollowed)
 
 
 def level_names(analysis: Validation, plan: AnalysisPlan) -> list[str]:

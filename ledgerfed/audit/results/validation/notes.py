@@ -67,6 +67,11 @@ def notes_of(
             "a site followed too few to the horizon for censoring weights of its own, so these come from all "
             f"sites' Kaplan-Meier estimate in: {', '.join(pooled)}"
         )
+    if groups.unfollowed:
+        yield decisive(
+            "no site followed anybody to the horizon, so there is no estimate, in: "
+            f"{', '.join(groups.unfollowed)}; try an earlier horizon"
+        )
     if groups.whole["patients"] < groups.whole["rows"]:
         yield "each of a patient's rows counts, and errors are clustered by patient"
     if is_weighted(groups.whole):  # some rows are censored, or a patient has several

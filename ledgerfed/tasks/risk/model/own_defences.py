@@ -12,11 +12,14 @@ from ledgerfed.audit.results.defences import Defences
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.column_marks import at_limit
 from ledgerfed.tasks.risk.model.disclosure import shortage
-from ledgerfed.tasks.risk.model.masking import masked
+from ledgerfed.tasks.risk.model.masking import masked_design
+from ledgerfed.tasks.risk.model.measuring import measured_cases
 
 
 def notes_on_own(found: Defences, cohort: Cohort, node: int | None) -> Iterator[str]:
     """Yield how many of the cases of the member with this registry index count, are masked, or are cut."""
     basis, design = found.basis, cohort.design
-    sent = design if found.is_hidden or shortage(cohort, basis) else masked(design, basis)
-    return own_notes(found, node, len(cohort), (sent.X != design.X).sum(0), at_limit(sent.X, basis).sum(0))
+    sent = design if found.is_hidden or shortage(cohort, basis) else masked_design(cohort, basis)
+    counted = measured_cases(basis, cohort)
+    recoded, cut = (sent.X != design.X)[counted].sum(0), at_limit(sent.X, basis)[counted].sum(0)
+    return own_notes(found, node, len(cohort), recoded, cut)

@@ -19,8 +19,8 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.versions import rules_of
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.disclosure import shortage
-from ledgerfed.tasks.risk.model.masking import masked
-from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
+from ledgerfed.tasks.risk.model.masking import masked_design
+from ledgerfed.tasks.risk.model.units import modality_of_columns
 
 MOST_LEFT_OUT: Final = 0.1
 """A member leaves out at most this share of its cases; further rare values are masked."""
@@ -36,15 +36,15 @@ def without_rare(cohort: Cohort, config: FederationConfig) -> Cohort:
         return cohort
     left, fewest = cohort, (1 - MOST_LEFT_OUT) * len(cohort)
     while True:
-        tried = (left[~rare] for rare in _rare_values(left.design, basis) if (~rare).sum() >= fewest)
+        tried = (left[~rare] for rare in _rare_values(left, basis) if (~rare).sum() >= fewest)
         if (fewer := next((one for one in tried if shortage(one, basis) is None), None)) is None:
             return left
         left = fewer
 
 
-def _rare_values(design: Design, basis: RiskBasis) -> list[Flags]:
+def _rare_values(cohort: Cohort, basis: RiskBasis) -> list[Flags]:
     """Return the cases [n] that each column would recode; a measurement that becomes missing is none."""
-    sent = masked(design, basis)
+    design, sent = cohort.design, masked_design(cohort, basis)
     is_known = (sent.X != 0) | np.array([column.flag for column in basis.columns])
     recoded = (design.X != sent.X) & is_known & sent.present[:, modality_of_columns(basis)]
     return sorted((cases for cases in recoded.T if cases.any()), key=np.count_nonzero)

@@ -28,7 +28,7 @@ from ledgerfed.tasks.risk.model.column_marks import column_marks
 from ledgerfed.tasks.risk.model.disclosure import shortage
 from ledgerfed.tasks.risk.model.imputation import Donor, absent_from, completed, completed_from
 from ledgerfed.tasks.risk.model.local import LocalFit, own_model
-from ledgerfed.tasks.risk.model.masking import masked
+from ledgerfed.tasks.risk.model.masking import masked_design
 from ledgerfed.tasks.risk.model.measuring import measured_cases
 from ledgerfed.tasks.risk.model.newton import calibration_of, newton_step, open_gap, square_root
 from ledgerfed.tasks.risk.model.overlap import Overlap
@@ -123,7 +123,7 @@ class RiskTask:
 
     @cached_property
     def _masked(self) -> Design:
-        return masked(self._sendable().design, self.basis)
+        return masked_design(self._sendable(), self.basis)
 
     @cached_property
     def _marks(self) -> tuple[int, ...]:

@@ -98,6 +98,8 @@ class HeldOut:
             mean += f" and {splits} random splits"
         if others := [name for name in self.losses() if name not in counting]:
             mean += f"; without {some_of(others)}, whose cases have only one outcome"
+            if self._is_weighted:
+                mean += ", or end before the horizon"
         sentences = [mean, *standing_out(each)]
         if self._is_weighted:
             sentences.append(routine(WEIGHTED, "weighted for censoring"))

@@ -23,7 +23,7 @@ from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.column_marks import at_limit, column_marks
 from ledgerfed.tasks.risk.model.disclosure import shortage
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
-from ledgerfed.tasks.risk.model.masking import masked
+from ledgerfed.tasks.risk.model.masking import masked_design
 from ledgerfed.tasks.risk.model.measuring import measured_cases
 from ledgerfed.tasks.risk.model.shared_model import in_floats
 from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
@@ -139,7 +139,7 @@ def _facts(
     basis: RiskBasis, members: Sequence[tuple[Cohort, Cohort]], theta: Floats, *, is_masked: bool
 ) -> ColumnFacts:
     """Return the facts of the members that count, each with all its cases and those that it fitted."""
-    sent = [masked(fitted.design, basis) if is_masked else fitted.design for _, fitted in members]
+    sent = [masked_design(fitted, basis) if is_masked else fitted.design for _, fitted in members]
     hidden = np.array([*_hidden(basis, members, sent)])
     design, rows = _pooled(basis, sent, [fitted for _, fitted in members])
     marks = np.array([*map(read_mark, column_marks(design, rows, basis, 1))])
@@ -150,7 +150,8 @@ def _facts(
         )
         unmasked = np.array([*map(read_mark, column_marks(true_design, true_rows, basis, 1))])[:, 1:]
         sides = np.where(np.isin(unmasked, (EVENTS, NON_EVENTS)).any(1, keepdims=True), unmasked, sides)
-    has = design.present[:, modality_of_columns(basis)].T
+    counted = np.concatenate([measured_cases(basis, fitted) for _, fitted in members])
+    has = design.present[:, modality_of_columns(basis)].T & counted
     usual = (x[present] for x, present in zip(design.X.T, has, strict=True))
     shown = np.array([(x != np.median(x)).sum() if len(x) else 0 for x in usual], np.float64)
     with_ones = np.c_[design.X, np.ones(len(design.X))]
@@ -159,7 +160,7 @@ def _facts(
         hidden=hidden.sum(0),
         masking=np.count_nonzero(hidden, axis=0),
         shown=shown,
-        cut=at_limit(design.X, basis).sum(0),
+        cut=at_limit(design.X, basis)[counted].sum(0),
         mostly_cut=marks[:, 0] == Values.MOSTLY_CUT,
         sides=sides,
         products=centred(with_ones.T @ with_ones, len(basis.columns)),
@@ -172,9 +173,10 @@ def _hidden(
 ) -> Iterator[Floats]:
     """Yield for each member how many values [p] are recoded, or were left out with their cases for it."""
     for (cohort, fitted), design in zip(members, sent, strict=True):
-        recoded = (design.X != fitted.design.X).sum(0)
+        recoded = (design.X != fitted.design.X)[measured_cases(basis, fitted)].sum(0)
         if len(fitted) < len(cohort):
-            recoded = np.maximum(recoded, (masked(cohort.design, basis).X != cohort.design.X).sum(0))
+            is_rare = masked_design(cohort, basis).X != cohort.design.X
+            recoded = np.maximum(recoded, is_rare[measured_cases(basis, cohort)].sum(0))
         yield recoded
 
 

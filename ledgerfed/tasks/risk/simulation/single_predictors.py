@@ -5,13 +5,14 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
 
 from ledgerfed.audit.results.feature_words import parts_of
+from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import RiskBasis, Shape
 from ledgerfed.tasks.risk.model.checks import MOST_CHECKED, separation
 from ledgerfed.tasks.risk.model.cohort import Cohort
@@ -43,16 +44,29 @@ def strongest_predictors(basis: RiskBasis, cohorts: Iterable[Cohort]) -> list[Si
     if not 0 < y.sum() < len(y):
         return []
 
-    features = [
-        SinglePredictor(column.modality, column.feature, separation(y, recorded, w))
-        for column, recorded in zip(basis.columns, np.vstack(values)[chosen].T, strict=True)
-        if column.shape is Shape.LINEAR and column.point is None
-    ]
     best: dict[tuple[str, str], SinglePredictor] = {}
-    for feature in sorted(features, key=lambda feature: -feature.auroc):
-        variable = parts_of(basis, feature.modality, feature.feature).variable
-        best.setdefault((feature.modality, variable), feature)
-    return [*best.values()][:NAMED]
+    for modality, variable, feature, recorded in _candidates(basis, np.vstack(values)[chosen]):
+        candidate = SinglePredictor(modality, feature, separation(y, recorded, w))
+        if candidate.auroc > best.setdefault((modality, variable), candidate).auroc:
+            best[modality, variable] = candidate
+    return sorted(best.values(), key=lambda predictor: -predictor.auroc)[:NAMED]
+
+
+def _candidates(basis: RiskBasis, values: Floats) -> Iterator[tuple[str, str, str, Floats]]:
+    """Yield each feature's modality, variable, name and values, and then those of the reference levels."""
+    flags_by_category: dict[tuple[str, str, str], list[Floats]] = {}
+    for column, recorded in zip(basis.columns, values.T, strict=True):
+        if column.shape is not Shape.LINEAR or column.point is not None:
+            continue
+        parts = parts_of(basis, column.modality, column.feature)
+        yield column.modality, parts.variable, column.feature, recorded
+        if parts.reference:
+            flags_by_category.setdefault((column.modality, parts.variable, parts.reference), []).append(
+                recorded
+            )
+    for (modality, variable, reference), flags in flags_by_category.items():
+        if len(flags) > 1:  # of two levels, one flag says all
+            yield modality, variable, f"{variable}={reference}", 1 - np.sum(flags, axis=0)
 
 
 def describe_predictors(predictors: Sequence[SinglePredictor]) -> list[str]:
