@@ -95,6 +95,9 @@ def test_a_subgroup_that_nobody_followed_so_long_is_named_for_that():
     for notes in (result.notes, result.release().notes):
         assert "no estimate, in: sex = m;" in " ".join(notes)
         assert "no row has" not in " ".join(notes)
+    result = validate(rows.assign(seen=1 * (rows.sex == "m")), time="days", horizon=300, trained="seen")
+    for shown in (result, result.release()):
+        assert "some of them from the model's training" in " ".join(shown.headline)
 
 
 def test_a_released_curve_covers_the_truth_at_its_thin_end():
