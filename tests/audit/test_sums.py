@@ -59,7 +59,7 @@ def words_of(report: AuditReport) -> str:
 
 def test_three_more_steps_name_the_checks_of_a_secure_sum(report):
     assert [step.status for step in report.steps] == [Status.PASS] * 16
-    assert report.steps[10].found == "4 decisions under rules 10, bit for bit"
+    assert report.steps[10].found == "4 decisions under rules 11, bit for bit"
     assert [step.found for step in report.steps[13:]] == [
         "17 hidden updates, each proved to be bounded",
         "4 rosters, the smallest of 4 members, each signed by a quorum of holders",

@@ -63,7 +63,8 @@ def test_a_validator_that_lacks_updates_loses_at_most_two_hundredths(small, stor
 
 def test_a_validator_of_newton_steps_is_not_charged_for_scores_from_fewer_updates():
     basis, members = cohorts(*sites(4))
-    run = TaskRun(risk_configuration("test", basis, 4), [RiskTask(cohort, basis) for cohort in members])
+    config = replace(risk_configuration("test", basis, 4), rules=10)  # these also cut alike members
+    run = TaskRun(config, [RiskTask(cohort, basis) for cohort in members])
     honest_scores = run.scores
     run.scores = lambda index, given, held: honest_scores(
         index, given, held - {1, 2} if index == SITE else held

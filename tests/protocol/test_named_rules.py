@@ -9,7 +9,7 @@ from support.histories.risk_walk import risk_basis
 
 from ledgerfed.errors import InvalidValueError, NewerVersionError
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.versions import RULES_7, RULES_10, Rules, plan_rules, rules_of
+from ledgerfed.protocol.versions import RULES_7, RULES_11, Rules, plan_rules, rules_of
 from ledgerfed.tasks.risk.defaults import risk_configuration
 
 VECTORS = Path(__file__).parents[1] / "vectors"
@@ -45,7 +45,7 @@ def test_any_task_can_name_rules_7(text):
 
 def test_an_epoch_cannot_change_the_rules():
     new = risk_configuration("clinics", risk_basis(), 4)
-    assert rules_of(new) == RULES_10
+    assert rules_of(new) == RULES_11
     for before, after in ((new, replace(new, rules=None)), (replace(new, rules=None), new)):
         with pytest.raises(InvalidValueError, match="an epoch cannot change rules"):
             before.require_successor(after)
@@ -61,7 +61,7 @@ def test_a_risk_federation_names_no_other_rules(rules):
 def test_later_rules_ask_for_an_upgrade():
     document = risk_configuration("clinics", risk_basis(), 4).document()
     with pytest.raises(NewerVersionError, match="upgrade ledgerfed"):
-        FederationConfig.from_document(document | {"rules": 11})
+        FederationConfig.from_document(document | {"rules": 12})
 
 
 @pytest.mark.parametrize(

@@ -91,9 +91,7 @@ def _describe_patients(result: AnalysisResult, row: Record) -> str:
         return f"{measured}, none of whom was in the model's training."
     if training == EVERYBODY:
         return f"{measured}, all of whom were in the model's training: this is no external validation."
-    if (
-        "trained" not in result.table
-    ):  # nobody in the training, or nobody outside it, was followed long enough
+    if "trained" not in result.table:  # on one side of it, nobody was followed to the horizon
         return f"{measured}, some of them from the model's training: this is no external validation."
     # Some were in the training. A release has no number for them if it is small.
     trained = f"{about}{result.table['trained']:,}" if result.table["trained"] else "a few"

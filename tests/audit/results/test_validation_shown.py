@@ -97,9 +97,9 @@ def test_every_row_that_is_left_out_or_changed_is_told():
     rows.loc[1, "days"] = 400
     exact, public = texts(validate(rows, time="days", horizon=385))
     assert "until days = 385\n" in exact
-    for words in ("301 of 1,500 rows were left out", "300 rows were left out", "1 row was predicted"):
+    for words in ("1 of 1,500 rows was left out", "300 rows were at sites", "1 row was predicted"):
         assert words in exact
-    for words in ("about 300 rows were left out", "a few rows were predicted", "censored", "tenfold"):
+    for words in ("about 300 rows were at sites", "a few rows were predicted", "censored", "tenfold"):
         assert words in public
 
 
@@ -141,14 +141,14 @@ def test_censoring_by_risk_is_named_and_a_right_model_is_not_blamed(by_risk):
         assert ("Censoring depends on the risk" in text, "erpredicts" in text) == (by_risk, False)
 
 
-@pytest.mark.parametrize(("sexes", "words"), [("fmx", "rows were"), ("f", "rows of 'sex = f' were")])
-def test_a_group_that_lost_rows_to_short_follow_up_is_named_and_not_judged(sexes, words):
+@pytest.mark.parametrize(("sexes", "words"), [("fmx", "rows"), ("f", "rows of 'sex = f'")])
+def test_a_group_with_short_follow_up_is_named_and_not_judged(sexes, words):
     rows = patients(shifts=[0.7] * 5)
     rows.loc[:199, "sex"] = "x"  # a release redacts the smallest group
     is_short = (rows.member == "site4") & rows.sex.isin([*sexes])
     rows["days"] = np.where(rows.dead == 1, 10, np.where(is_short, 50, 400))
     for text in texts(validate(rows, time="days", horizon=365, by="sex")):
-        assert f"Over 3 % of the {words} left out" in text
+        assert f"Over 3 % of the {words} are of sites that followed none" in text
         assert ("underpredicts" in text) == (sexes == "f")
 
 

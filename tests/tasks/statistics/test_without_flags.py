@@ -69,7 +69,7 @@ def test_an_earlier_release_is_told_to_upgrade_and_rules_7_have_no_such_plan(mon
     settings = StatisticsSettings(name="study", members=4, plan=PLAN)
     assert (settings.document()["rules"], StatisticsSettings.unknown_keys(settings.document())) == (10, [])
     assert StatisticsSettings.from_document(settings.document()) == settings
-    assert StatisticsSettings.unknown_keys(settings.document() | {"rules": 11}) == ["rules"]
+    assert StatisticsSettings.unknown_keys(settings.document() | {"rules": RULES.version + 1}) == ["rules"]
     monkeypatch.setattr(configuration, "RULES", replace(RULES, version=8))
     with pytest.raises(NewerVersionError, match="upgrade ledgerfed"):
         FederationConfig.from_bytes(CONFIG.to_bytes())

@@ -155,7 +155,7 @@ def test_the_verdict_is_the_mean_of_splits_with_other_members(fed, monkeypatch):
 
 def test_random_members_are_not_called_unlike_the_others():
     table = patients(600).assign(member=np.arange(600) % 6)
-    many = lf.simulate_risk(table.assign(x0=table.x0.mask(table.member == 0, table.x1 - table.x0 / 4)))
+    many = lf.simulate_risk(table.assign(x0=table.x0.mask(table.member == 0, table.x1 + table.x0)))
     reasons = {reason for member in defences_of(many.trained).members for reason in member.reasons}
     assert "unlike the others" in reasons
     alike = defences_of(many.trained, many.members).members
