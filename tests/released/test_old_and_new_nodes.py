@@ -43,7 +43,7 @@ from support.network.flower_apps import calls, flower_python
 import ledgerfed as lf
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.node.runtime.studies.final_bundle import read_final_note
-from ledgerfed.protocol.versions import RULES
+from ledgerfed.protocol.versions import RULES_10
 from ledgerfed.store.directory_version import MARKER
 from ledgerfed.version import VERSION
 
@@ -203,7 +203,7 @@ def require_upgrades_named(folder, behind, release):
     versions = {name: their_version if name in behind else VERSION for name in NAMES}
     assert TODAY("status", *east)["versions"] == versions
     proposed = TODAY("study", "propose", "again", "--from", FINISHED, "--purpose", "Once more", *east)
-    if their_rules == RULES.version:
+    if their_rules >= RULES_10.version:  # a new plan names later rules only if it needs them
         assert "must upgrade" not in proposed["detail"]
     elif their_version != VERSION:  # members tell each other apart only by their versions
         assert proposed["detail"].startswith(f"{', '.join(behind)} must upgrade to ledgerfed ")

@@ -76,9 +76,8 @@ def check_values(config: FederationConfig, base: GlobalModel, candidate: Candida
         return replace(candidate, reason=Reason.TOO_FEW_EVENTS, measures=measured(counts))
     if summary.events + summary.non_events != cases or not _fits(summary, basis):
         return replace(candidate, reason=Reason.INCONSISTENT_INFORMATION, measures=measured(counts))
-    if (summary.patients or 0) > cases or (summary.early_events or 0) > min(
-        summary.events, summary.patients or 0
-    ):
+    patients, early_events = summary.patients or 0, summary.early_events or 0
+    if patients > cases or early_events > min(summary.events, patients):
         return replace(candidate, reason=Reason.INCONSISTENT_INFORMATION, measures=measured(counts))
     claimed = _claimed(information, basis)
     gradient = _gradient(information, basis, base.theta)

@@ -39,4 +39,4 @@ def test_an_earlier_federation_keeps_its_rules_and_tells_invitees_no_new_key(mem
 
 def test_later_rules_ask_for_an_upgrade():
     with pytest.raises(NewerVersionError, match="upgrade ledgerfed"):
-        replace(RELEASED, rules=11)
+        replace(RELEASED, rules=12)
