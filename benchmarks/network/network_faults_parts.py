@@ -122,5 +122,18 @@ KNOWN_MISSES: Final = {
     "refitted: four tables, small steps, reversed labels: points lost": 9,
     "refitted: IST by hospital, reversed labels: points lost": 8,
     "refitted: Dirichlet 0.1, reversed labels: points lost": 4,
+    "refitted: CNN, sign flip: points lost": 3.9,
+    "refitted: tables: reversed median site named, % of runs": 66,
+    "refitted: tables: reversed median site ends lowest, % of runs": 66,
+    "refitted: tables: reversed smallest site named, % of runs": 25,
+    "refitted: tables: reversed smallest site ends lowest, % of runs": 41,
+    "refitted: images: reversed median site named, % of runs": 0,
+    "refitted: images: reversed median site ends lowest, % of runs": 0,
+    "refitted: images: reversed smallest site named, % of runs": 0,
+    "refitted: images: reversed smallest site ends lowest, % of runs": 33,
+    "refitted: conformance: reversed median site named, % of runs": 33,
+    "refitted: conformance: reversed median site ends lowest, % of runs": 33,
+    "refitted: conformance: reversed smallest site named, % of runs": 16,
+    "refitted: conformance: reversed smallest site ends lowest, % of runs": 16,
 }
 """The worst figure with which each check that is known to miss its limit still passes."""

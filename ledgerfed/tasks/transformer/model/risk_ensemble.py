@@ -15,6 +15,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.labels import counted
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.certified_model import is_validated_at_entry
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.network.clients.learner import Vector
 from ledgerfed.tasks.risk.model.checks import Variable
@@ -22,7 +23,12 @@ from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.confirmed_units import Confirmed
 from ledgerfed.tasks.risk.model.likelihood import RiskRows, intercepts, risk_of
 from ledgerfed.tasks.risk.model.local import fit_alone
-from ledgerfed.tasks.risk.model.measuring import Measured, measured_cases
+from ledgerfed.tasks.risk.model.measuring import (
+    AUROC_OF_TIME,
+    Measured,
+    measured_cases,
+    time_since_first_case,
+)
 from ledgerfed.tasks.risk.model.model_kinds import CERTIFIED, KIND, LOCAL, PERSONAL
 from ledgerfed.tasks.risk.model.personal import SHARES, own_offset
 from ledgerfed.tasks.risk.model.units import Design
@@ -126,14 +132,20 @@ class Ensemble:
 def comparison(cases: Cohort, risks: Mapping[str, Floats], basis: RiskBasis | None = None) -> pd.DataFrame:
     """Return a row of measures for each model, weighted for any censoring; gains are over LINEAR.
 
-    With the `basis`, survival is measured at entry.
+    With the `basis`, survival is measured at entry, and recurring cases beside their elapsed time.
     """
     import pandas as pd
 
     kinds = {TRANSFORMER: CERTIFIED, ENSEMBLE: PERSONAL}
     chosen = np.ones(len(cases), np.bool_) if basis is None else measured_cases(basis, cases)
-    rows = Measured.of(cases[chosen]).compared({name: risk[chosen] for name, risk in risks.items()}, LINEAR)
-    return pd.DataFrame(row | {KIND: kinds.get(row["model"], LOCAL)} for row in rows)
+    do_cases_recur = basis is not None and bool(basis.horizon) and not is_validated_at_entry(basis)
+    elapsed = time_since_first_case(cases) if do_cases_recur else None
+    by_model = {name: risk[chosen] for name, risk in risks.items()}
+    rows = Measured.of(cases[chosen]).compared(by_model, LINEAR, elapsed)
+    table = pd.DataFrame(row | {KIND: kinds.get(row["model"], LOCAL)} for row in rows)
+    if AUROC_OF_TIME in table:  # this basis has no hazard of time, which may rise or fall
+        table[AUROC_OF_TIME] = np.maximum(table[AUROC_OF_TIME], 1 - table[AUROC_OF_TIME])
+    return table
 
 
 def _calibration(cohort: Cohort, rows: RiskRows, made: Floats, effect: float) -> tuple[float, float]:

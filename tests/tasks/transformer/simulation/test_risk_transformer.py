@@ -57,6 +57,7 @@ def test_an_event_log_without_recordings_trains_a_hazard(monkeypatch):
     fed = lf.simulate_risk_transformer(outcomes, {"sensors": pd.concat(sensors)}, horizon=12, rounds=5)
     assert set(fed.weights().split) == {"unit"}
     assert fed.compare().query("model == 'transformer'").auroc.min() > 0.95
+    assert fed.compare().auroc_time_alone.min() > 0.7
     require_scoring_metrics(founding.call_args.args[0])
 
 
