@@ -733,7 +733,8 @@ def messages(case: Case) -> str:
     encrypted totals. The properties `on_…` of the findings are clauses for the summary, or empty.
     """
     history = case.history
-    log = read_log(case.newest_config(), history.federation, case.last_model(), history.blobs.__getitem__)
+    fetch = history.blobs.__getitem__
+    log = read_log(case.newest_config(), history.federation, case.last_model(), fetch, case.config)
     case.messages = findings = check_messages(log, case.lacking_parts, case.replay.rounds, case.row_progress)
 
     clauses = [f"{findings.messages} messages in {findings.steps} steps, one of each member in each"]

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from itertools import zip_longest
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
@@ -42,9 +41,16 @@ def after_step(
 
 
 def read_log(
-    config: FederationConfig, federation: Federation, model: GlobalModel, fetch: Callable[[bytes], bytes]
+    config: FederationConfig,
+    federation: Federation,
+    model: GlobalModel,
+    fetch: Callable[[bytes], bytes],
+    first_config: FederationConfig | None = None,
 ) -> MessageLog:
     """Return the messages that a certified model names; `fetch` gives entries and parts by their hashes.
+
+    Members and sizes are those of the `first_config`, by default of `config`. A model is only a quorum's
+    word, and a later configuration can append members, so a message of anybody else is not read.
 
     Raises:
         InvalidValueError: the configuration has no plan of messages.
@@ -53,23 +59,20 @@ def read_log(
     plan = config.message_plan
     if plan is None:
         raise InvalidValueError(f"the members of {config.name!r} exchange no messages")
-    progress = progress_of(model)
+    progress, sizes = progress_of(model), sizes_of((first_config or config).roster)
     steps = tuple(
         {
             member: Message.from_bytes(public_part(fetch(digest)))
-            for member, digest in enumerate(step.entries)
+            for member, digest in enumerate(step.entries[: len(sizes)])
             if digest is not None
         }
         for step in progress.sums
     )
-    # A member checks every epoch's configuration, but takes a quorum's word for the model.
-    first_sizes = progress.sizes or sizes_of(config.roster)
-    sizes = zip_longest(sizes_of(config.roster), first_sizes, fillvalue=0)
     return MessageLog(
         plan=plan,
         context=keccak(b"\x02LF1X" + federation.words() + config.schema),
         steps=steps,
-        sizes=tuple(present or first for present, first in sizes),
-        present=frozenset(config.summands),
+        sizes=sizes,
+        present=frozenset(member for member in config.summands if member < len(sizes)),
         read_part=fetch,
     )

@@ -69,6 +69,7 @@ EXAMPLE: Final = """\
 _OF_A_RELEASE: Final = ("min_cell", "round_to")
 _COUNTS: Final = {"min_cohort": 1 << 30, "min_patients": 1 << 30, "min_partners": MOST_INVITED - 1}
 _COUNTS.update(dict.fromkeys(_OF_A_RELEASE, MAX_MIN_CELL))
+MOST_DELTA: Final = Decimal("1e-6")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -129,6 +130,11 @@ class Policy:
                 f"with it a patient may reach a total epsilon of {decimal_text(epsilon)}, and this site "
                 f"allows {most} (max_epsilon)"
             )
+
+    def delta_objections(self, study: Outline) -> Iterator[str]:
+        """Yield a limit that only a new approval is held to: a larger delta would weaken `max_epsilon`."""
+        if self.max_epsilon is not None and study.delta is not None and Decimal(study.delta) > MOST_DELTA:
+            yield f"its delta is {study.delta}, and this site's limit is for 1e-6 or less (max_epsilon)"
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object; the epsilon is a decimal text."""

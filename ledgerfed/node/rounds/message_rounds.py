@@ -272,7 +272,8 @@ class MessageRounds(NodeTask):
         view, config = node.chain.view, node.chain.config
         inputs = view.model, config.roster
         if self._cached_log is None or self._cached_log[0] != inputs:
-            log = read_log(config, view.federation, node.archive.base_model(view), node.fetcher.fetch)
+            model, first = node.archive.base_model(view), node.archive.config(view.epochs[0].config_hash)
+            log = read_log(config, view.federation, model, node.fetcher.fetch, first)
             self._cached_log = inputs, replace(log, read_part=self._read_part)
         return self._cached_log[1]
 

@@ -12,6 +12,12 @@ from ledgerfed.tasks.linked.settings import LinkedSettings, LinkedTerms, terms_o
 
 EXPERIMENTAL: Final = "this task is experimental, and its protocol has had no outside review"
 _UNCHECKED: Final = "nobody can check the linkage, the noise, the outcomes or the fit"
+_REUSED_SCORES: Final = "Scores that it uses in another study are outside epsilon"
+_NODE_KEY: Final = (
+    "Its node's key, also from a backup that is older than the study, can test any id against the audit "
+    "bundle for good"
+)
+_RESTORED: Final = "By approving again after a restore, it states that the lost node never ran the study"
 
 
 def data_use(plan: MessagePlan) -> DataUse:
@@ -61,7 +67,9 @@ def settings_in_words(settings: LinkedSettings) -> dict[str, str]:
 def _hospital(plan: MessagePlan, terms: LinkedTerms) -> Role:
     budget = f"epsilon {plan.epsilon} and delta {plan.delta}"
     scores, of_others = "no scores", "and none of these figures"
+    consent = f"{_NODE_KEY}. {_RESTORED}"
     if terms.has_scores:
+        consent = f"{_REUSED_SCORES}. {consent}"
         scores = "the service's score of each of those"
         of_others = "and can estimate the pooled noisy figures from their scores"
     return Role(
@@ -81,7 +89,7 @@ def _hospital(plan: MessagePlan, terms: LinkedTerms) -> Role:
         at_worst=(
             "the service can aim its rows at a patient, and guess the outcome better than by chance; "
             f"differential privacy with {budget} bounds how much better. Each hospital adds its own noise, "
-            "so that bound needs nobody else. A rerun spends epsilon again"
+            f"so that bound needs nobody else. A rerun spends epsilon again. {consent}"
         ),
         details=(
             "a person who is at two hospitals, or at one under two ids, spends the budget more than once",

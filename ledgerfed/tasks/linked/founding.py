@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.errors import ConfigurationError
+from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import ModalitySettings
 from ledgerfed.node.runtime.progress import Reporter
@@ -17,7 +17,7 @@ from ledgerfed.options import given_for
 from ledgerfed.tasks.linked.exchange.noise import require_noise
 from ledgerfed.tasks.linked.folder import LinkedFolder
 from ledgerfed.tasks.linked.model.users import Users, read_user_ids, read_users
-from ledgerfed.tasks.linked.options import LinkedOptions
+from ledgerfed.tasks.linked.options import DELTA, LinkedOptions
 from ledgerfed.tasks.linked.own_files import withdrawn_at
 from ledgerfed.tasks.linked.progress import progress_lines
 from ledgerfed.tasks.linked.service import prepare_service
@@ -39,10 +39,20 @@ def propose(request: Request, earlier: LinkedSettings | None = None) -> Proposal
     chosen |= {name: decimal(float(chosen[name])) for name in ("epsilon", "delta") if name in chosen}
     usual = earlier or LinkedSettings(name=request.name or "linked", members=request.members)
     settings = replace(usual, privacy=request.privacy, **chosen)
-    require_noise(settings.plan())
+    _require_budget(settings)
     read_user_ids(request.source)  # it refuses at once what would fail after minutes of encoding
     modalities = {name: ModalitySettings(place) for name, place in request.modalities.items()}
     return Proposal(request.founder(settings, modalities=modalities), table_notes=(EXPERIMENTAL,))
+
+
+def _require_budget(settings: LinkedSettings) -> None:
+    """Raise unless a new study has a usual delta, so that its epsilon stands for one amount of noise."""
+    if float(settings.delta or 0) > DELTA:
+        raise InvalidValueError(
+            f"delta is at most {DELTA:g}, got {settings.delta}; a larger one would weaken the epsilon that "
+            f"hospitals agree to. Give --delta {DELTA:g}"
+        )
+    require_noise(settings.plan())
 
 
 def read_service(
@@ -61,7 +71,7 @@ def found(home: Path, founder: Founder, settings: LinkedSettings, tell: Reporter
     if (file := founded(home)) is not None:
         terms = terms_of(plan_of(file.config))
         return replace(settings, times=terms.times, signals=terms.signals)
-    require_noise(settings.plan())
+    _require_budget(settings)
     settings, users = read_service(home, founder, settings, tell)
     prepare_service(LinkedFolder(home), users)
     for note in users.notes:

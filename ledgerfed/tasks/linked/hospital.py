@@ -14,6 +14,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from random import SystemRandom
+
+import numpy as np
 
 from ledgerfed.consensus.intersection.layout import ANSWERS, REPLIES, SCORES, TABLE
 from ledgerfed.consensus.intersection.scores import FitSummary
@@ -23,10 +26,10 @@ from ledgerfed.node.runtime.task import MessageSeat
 from ledgerfed.protocol.messages import PROPOSER, Content, Message, MessageLog
 from ledgerfed.tasks.linked.exchange.matching import AnsweredIds, blind_ids, read_answers
 from ledgerfed.tasks.linked.exchange.reply import make_reply
-from ledgerfed.tasks.linked.exchange.scores import open_scores, own_event_effect
+from ledgerfed.tasks.linked.exchange.scores import dither, open_scores, own_event_effect
 from ledgerfed.tasks.linked.folder import HospitalReport, LinkedFolder
 from ledgerfed.tasks.linked.model.patients import HospitalTable
-from ledgerfed.tasks.linked.model.scores import score_table
+from ledgerfed.tasks.linked.model.scores import plausible_effect, score_table
 from ledgerfed.tasks.linked.progress import progress_lines
 from ledgerfed.tasks.linked.settings import terms_of
 
@@ -125,7 +128,12 @@ class Hospital:
             scores = open_scores(self._answered_ids(log), patients.names, sealed)
         except (InvalidValueError, VerificationError) as error:
             return HospitalReport(failure=f"the service's message cannot be read: {error}")
-        effect = own_event_effect(summary) if report.is_used else 0.0
+        stated, scores = own_event_effect(summary) if report.is_used else 0.0, dither(scores, SystemRandom())
+        linked = np.array([score for score in scores if score is not None], np.float64)
+        if (effect := plausible_effect(linked, stated)) != stated:
+            self.seat.tell(
+                f"the service states that a patient's own event has raised its score by {stated:.3g}; these "
+                f"scores allow {effect:.3g}, and only that is taken out"
+            )
         self.folder.write(self.folder.scores, score_table(patients, scores, effect))
-        linked = sum(score is not None for score in scores)
-        return HospitalReport(patients=report.patients, linked=linked, is_used=report.is_used)
+        return HospitalReport(patients=report.patients, linked=len(linked), is_used=report.is_used)

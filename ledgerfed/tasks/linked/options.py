@@ -16,7 +16,9 @@ class LinkedOptions:
     """What the service decides."""
 
     epsilon: float | None = setting(None, "Each hospital patient's differential privacy budget; default: 3.")
-    delta: float | None = setting(None, "The chance that epsilon does not hold; default: one in a million.")
+    delta: float | None = setting(
+        None, "The chance that epsilon does not hold; at most, and by default, 1e-6."
+    )
     id_kind: str = setting(
         "",
         "The kind of id by which patients are linked, such as 'NHS number'; hospitals read it.",

@@ -115,7 +115,7 @@ class Service:
         users, fit, used = fitted
         summary = summarize_fit(keccak(fit.model.to_bytes()), used, fit.own_event_effect)
         if not terms_of(log.plan).has_scores:
-            return seal_scores(keys, summary, (), ())
+            return seal_scores(keys, replace(summary, effect_units=0), (), ())  # it would show a little
         users = users.without(self.withdrawn().among(users.ids))
         return seal_scores(keys, summary, users.names, fit.model.log_odds(users.columns).tolist())
 

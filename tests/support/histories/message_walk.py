@@ -44,7 +44,7 @@ class MessageWalk(PlanWalk):
     @property
     def messages(self) -> MessageLog:
         standing = self.standing
-        return read_log(standing.config, self.federation, standing.model, self.blobs.__getitem__)
+        return read_log(standing.config, self.federation, standing.model, self.blobs.__getitem__, self.config)
 
     def history(self, without: Collection[bytes] = ()) -> FederationHistory:
         """Return what an exporter tells, with the newest configuration, and `without` these parts."""

@@ -256,6 +256,8 @@ def _view(
     objections = [*policy.objections(outline, len(proposal.invited))]
     if patients is not _NOT_GIVEN:
         objections += policy.own_objections(patients.count, overlap.joint_epsilon)
+    if not record_path(home, proposal).exists():
+        objections += policy.delta_objections(outline)
     objections += withdrawn_among(home, patients)
     objections += _withdrawn_in_another_spelling(home, patients)
     is_held = outline.round_to is not None and min_cell.is_awaited(home, policy, others)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from math import isnan
+from random import Random
 from typing import Final
 
 from ledgerfed.consensus.intersection.layout import SCORES_PER_PART
@@ -56,6 +57,14 @@ def open_scores(answered: AnsweredIds, names: Sequence[bytes], content: Content)
         LOWEST + STEP * (sealed[pseudonym.tag] ^ pseudonym.pad) if pseudonym.tag in sealed else None
         for pseudonym in answered.unblind(names)
     ]
+
+
+def dither(scores: Sequence[float | None], random: Random) -> list[float | None]:
+    """Return each score at a random place within its step.
+
+    Scores on a grid would show in their decimals any correction by the patient's own outcome.
+    """
+    return [None if score is None else score + random.uniform(-STEP / 2, STEP / 2) for score in scores]
 
 
 def _clip(value: float, lowest: float, highest: float) -> float:

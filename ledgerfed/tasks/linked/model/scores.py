@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import io
 from collections.abc import Sequence
+from typing import Final
 
 import numpy as np
 
@@ -13,6 +14,10 @@ from ledgerfed.data.modalities.encoder import Clock
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.tasks.linked.model.patients import HospitalTable
 from ledgerfed.tasks.linked.model.tables import ID, TIME
+
+MOST_EFFECT: Final = 0.25
+"""The largest own-event effect that is taken out, in standard deviations of the scores. Honest services state
+less as a rule; without a bound, a false one could write a hospital's outcomes into its scores."""
 
 
 def score_table(patients: HospitalTable, scores: Sequence[float | None], own_event_effect: float) -> bytes:
@@ -42,4 +47,9 @@ def without_own_outcomes(scores: Floats, outcomes: Floats, own_event_effect: flo
     """
     if not len(scores):
         return scores
-    return scores - own_event_effect * (outcomes - float(outcomes.mean()))
+    return scores - plausible_effect(scores, own_event_effect) * (outcomes - float(outcomes.mean()))
+
+
+def plausible_effect(scores: Floats, stated: float) -> float:
+    """Return the own-event effect that the service has `stated`, held between 0 and MOST_EFFECT."""
+    return min(max(stated, 0.0), MOST_EFFECT * float(scores.std())) if len(scores) else stated

@@ -34,6 +34,6 @@ def test_a_risk_study_knows_each_score_at_its_cases_time(tmp_path, kind, columns
 
 def test_the_effect_of_an_own_event_is_taken_out_and_the_mean_stays():
     patients = read_patients(pd.DataFrame({"unique_id": [1, 2, 3, 4, 5], "y": [1, 0, 0, 0, 1]}), NO_TIMES)
-    lines = score_table(patients, [1.0, 1.0, 1.0, 1.0, None], 0.4).decode().split()
-    assert lines == ["unique_id,score", "1,0.700000", "2,1.100000", "3,1.100000", "4,1.100000"]
+    lines = score_table(patients, [2.0, 2.0, -2.0, -2.0, None], 0.4).decode().split()
+    assert lines == ["unique_id,score", "1,1.700000", "2,2.100000", "3,-1.900000", "4,-1.900000"]
     assert score_table(patients, [None] * 5, 0.4) == b"unique_id,score\n"
