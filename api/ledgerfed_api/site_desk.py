@@ -25,6 +25,8 @@ from fastapi import Request
 from pydantic import BaseModel
 
 from ledgerfed.data.tables.consistent_read import consistent_read
+from ledgerfed.display.notes import Weight, distinct, weight_of
+from ledgerfed.display.wording import plain_of
 from ledgerfed.errors import (
     ConfigurationError,
     ConflictError,
@@ -49,6 +51,7 @@ from ledgerfed.store.study_folders import consortium_home
 from ledgerfed_api import site_schemas as schemas
 from ledgerfed_api.access import STUDY_PREFIX, person_of
 from ledgerfed_api.below_path import top_of
+from ledgerfed_api.plain_review import in_page_order, labels_of, plain_note
 from ledgerfed_api.query import single_values
 
 SIGNING: Final = threading.Lock()
@@ -206,6 +209,8 @@ class SiteDesk:
             self._notes.append(detail)
 
     def _checked(self, review: Review) -> schemas.Checked:
+        notes, labels = distinct([*self._notes, *review.notes]), labels_of(review.columns)
+        brief = in_page_order(review.brief, is_weakened=bool(review.weakened))
         return schemas.Checked(
             fits=review.problem is None,
             problem=review.problem and self._with_names(review.problem),
@@ -213,10 +218,21 @@ class SiteDesk:
                 schemas.ColumnCounts(**asdict(count) | {"levels": dict(count.levels)})
                 for count in review.columns
             ],
-            notes=[*dict.fromkeys(map(self._with_names, (*self._notes, *review.notes)))],
+            notes=[*dict.fromkeys(map(self._with_names, notes))],
             brief=[schemas.BriefLine(question=key, answer=text) for key, text in review.brief.items()],
             weakened=[*review.weakened],
             checked=review.checked,
+            plain_brief=[
+                schemas.BriefLine(question=question, answer=plain_of(answer, labels))
+                for question, answer in brief.items()
+            ],
+            plain_notes=[
+                schemas.PlainNote(
+                    text=self._with_names(plain_note(note, labels)),
+                    decisive=weight_of(note) >= Weight.DECISIVE,
+                )
+                for note in notes
+            ],
         )
 
     def _with_names(self, text: str) -> str:

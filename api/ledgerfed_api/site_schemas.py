@@ -186,6 +186,9 @@ class ColumnCounts(Schema):
     quartiles: list[float] = Field(description="The least number, the three quartiles and the largest")
     levels: dict[str, int] = Field(description="The rows of each level")
     doubt: str | None = Field(description="Why the unit should be checked; it does not stop a signature")
+    label: str = Field("", description="What the site's codebook calls it")
+    heading: str = Field("", description="Its heading in the site's table, if a codebook has it")
+    unit: str = Field("", description="That of its numbers, if the study names one")
 
 
 class BriefLine(Schema):
@@ -193,6 +196,13 @@ class BriefLine(Schema):
 
     question: str
     answer: str
+
+
+class PlainNote(Schema):
+    """A note without commands and flags. One that begins with a space belongs under the one before."""
+
+    text: str
+    decisive: bool = Field(description="Whether it could change the decision")
 
 
 class Checked(Schema):
@@ -205,6 +215,8 @@ class Checked(Schema):
     brief: list[BriefLine] = Field(description="The five lines; they may be lacking unless it `fits`")
     weakened: list[str] = Field(description="Controls on what is released that are weaker than the defaults")
     checked: str = Field(description="If it `fits`, the hash of plan, mapping and rows, for the signature")
+    plain_brief: list[BriefLine] = Field([], description="`brief` as the page has it, with the site's labels")
+    plain_notes: list[PlainNote] = Field([], description="`notes` as the page has them")
 
 
 class Outcome(Schema):

@@ -40,7 +40,7 @@ from ledgerfed.audit.results.lighter_updates import ON_NODES, lighter_updates
 from ledgerfed.audit.results.study_site_plots import site_forests
 from ledgerfed.audit.results.study_sites import scale_name
 from ledgerfed.audit.results.value import ForestPlot, Results
-from ledgerfed.audit.risk_heading import certified_heading
+from ledgerfed.audit.risk_heading import certified_heading, units_in_words
 from ledgerfed.audit.risk_sections import (
     network_sections,
     questions,
@@ -53,6 +53,7 @@ from ledgerfed.audit.task_words import words_of
 from ledgerfed.audit.updates import ON_HIDDEN
 from ledgerfed.audit.validation_bundles import validations_in
 from ledgerfed.consensus.intersection.layout import PROTOCOL
+from ledgerfed.display.wording import join
 from ledgerfed.limits import some_of
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.hashing import to_hex
@@ -172,7 +173,9 @@ def _build_risk_heading(report: AuditReport) -> str:
     if not report.passed:
         return certified_heading(report.config.risk, ())
     proposal = report.charter.charter.proposal if report.charter else None
-    return certified_heading(report.config.risk, report.manifests, proposal)
+    return join(
+        " ", [certified_heading(report.config.risk, report.manifests, proposal), *units_in_words(proposal)]
+    )
 
 
 def _render_result(report: AuditReport, name: Names) -> Markup:

@@ -35,6 +35,7 @@ def risk_heading(
     events: int | None = None,
     cases: int | None = None,
     units: int | None = None,
+    time_unit: str = "",
 ) -> Wording:
     """Return such as "Predicting died = 1 (312 events) in 2,450 patients or machines from 1 predictor: age."
 
@@ -44,6 +45,7 @@ def risk_heading(
         events: how many cases have the event; None if that is not known.
         cases: how many there are; None if that is not known.
         units: the patients or machines that they are of; None where members only declare their cases.
+        time_unit: that of a horizon which is a bare number, if the study names it.
     """
     if events is None or cases is None:
         counts = ""
@@ -57,7 +59,7 @@ def risk_heading(
         counts = f" ({events:,} of {cases:,} cases, over all follow-up) in {units:,} patients or machines"
     else:
         counts = f" ({events:,} of {cases:,} cases) in {units:,} patients or machines"
-    return _sentence(basis, event, counts)
+    return _sentence(basis, event, counts, time_unit)
 
 
 def certified_heading(
@@ -67,33 +69,53 @@ def certified_heading(
     settings = {} if proposal is None else parse_canonical(proposal.settings.encode())
     label, _, level = str(settings.get("outcome_event") or "").partition("=")
     event = f"{label.strip()} = {level.strip()}" if level else ""
+    times = _units_of(proposal).get("ds", "")
     newest = next((manifest for manifest in reversed(manifests) if manifest.fit is not None), None)
     if newest is None or newest.fit is None or not newest.fit.cases:  # differential privacy counts nothing
-        return risk_heading(basis, event)
+        return risk_heading(basis, event, time_unit=times)
     declared = [dict(verdict.measures) for verdict in newest.verdicts if verdict.weight]
     if not (declared and all(PATIENTS in measures for measures in declared)):
-        return risk_heading(basis, event, events=newest.fit.events, cases=newest.fit.cases)
+        return risk_heading(basis, event, events=newest.fit.events, cases=newest.fit.cases, time_unit=times)
     events = _pluralize(sum(measures.get(EARLY_EVENTS, 0) for measures in declared), "event")
     if not all(EARLY_EVENTS in measures for measures in declared):  # a member does not declare a few
         events = f"at least {events}"
     patients = sum(measures[PATIENTS] for measures in declared)
     return _sentence(
-        basis, event, f" ({events}) in {patients:,} patients or machines, as the members declare,"
+        basis, event, f" ({events}) in {patients:,} patients or machines, as the members declare,", times
     )
 
 
-def horizon_in_words(basis: RiskBasis) -> str:
+def units_in_words(proposal: StudyProposal | None) -> list[str]:
+    """Return a sentence with the units that a risk study's proposal names; none if it names none."""
+    units = {"times" if name == "ds" else name: unit for name, unit in _units_of(proposal).items()}
+    named = [
+        compose("{} in {}", column_name(name), unit)
+        for name, unit in units.items()
+        if not name.endswith(".ds")
+    ]
+    return [compose("Units: {}.", join("; ", named))] if named else []
+
+
+def _units_of(proposal: StudyProposal | None) -> dict[str, str]:
+    settings = {} if proposal is None else parse_canonical(proposal.settings.encode())
+    pairs = (str(text).partition("=") for text in settings.get("measured_in") or ())
+    return {name.strip(): unit.strip() for name, _, unit in pairs}
+
+
+def horizon_in_words(basis: RiskBasis, time_unit: str = "") -> str:
     """Return the horizon with a unit; a bare number is in that of the column of times."""
     if not basis.horizon[-1].isdigit():
         return basis.horizon
+    if time_unit:
+        return f"{basis.horizon} {time_unit}"
     return Wording(f"{basis.horizon} time units", basis.horizon, UnitOf("ds", otherwise="time units"))
 
 
-def _sentence(basis: RiskBasis, event: str, counts: str) -> Wording:
+def _sentence(basis: RiskBasis, event: str, counts: str, time_unit: str) -> Wording:
     outcome = basis.outcome
     event = event or Wording(f"{outcome} = 1", TitleOf(outcome), " = ", LevelOf(outcome, "1"))
     if basis.horizon:
-        event = compose("{} within {}", event, horizon_in_words(basis))
+        event = compose("{} within {}", event, horizon_in_words(basis, time_unit))
     return compose("Predicting {}{} from {}.", event, counts, _describe_predictors(basis))
 
 

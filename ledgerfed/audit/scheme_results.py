@@ -20,7 +20,7 @@ from ledgerfed.audit.results.network_checks import gaps_in_checks, setting_lines
 from ledgerfed.audit.results.network_credit import cautions
 from ledgerfed.audit.results.odds_ratios import OddsRatio
 from ledgerfed.audit.results.value import Estimate, ForestPlot, Grid, Results, Table
-from ledgerfed.audit.risk_heading import certified_heading
+from ledgerfed.audit.risk_heading import certified_heading, units_in_words
 from ledgerfed.audit.risk_sections import predicted
 from ledgerfed.display.notes import kind_of, routine
 from ledgerfed.display.wording import Wording, compose
@@ -81,7 +81,13 @@ def model_results(
     return Results(
         heading=heading,
         tables=tables,
-        notes=(state, *warnings, *gaps, *cautions(manifests, name)),
+        notes=(
+            state,
+            *warnings,
+            *gaps,
+            *cautions(manifests, name),
+            *(units_in_words(proposal) if config.risk else ()),
+        ),
         details=details,
     )
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
-from ledgerfed.display.wording import compose, join
+from ledgerfed.display.wording import Wording, column_name, compose, join
 from ledgerfed.protocol.encoding import Encoding
 
 _HOLDS: Final = {
@@ -20,6 +20,8 @@ _HOLDS: Final = {
     **dict.fromkeys(("static", "columns"), "attributes"),
     **dict.fromkeys(("window", "autoregression"), "measurements with their times"),
 }
+_OF_COLUMNS: Final = ("static", "columns", "window", "autoregression")
+"""The encoders whose columns say what they read."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,7 +152,7 @@ class WithdrawalEffect:
 
 def modality_reads(encodings: Iterable[Encoding]) -> tuple[Read, ...]:
     """Return what each of these modalities is read for; no encoder is loaded."""
-    return tuple(Read(_source(one), columns_read(one)) for one in encodings)
+    return tuple(Read(_source(one), tuple(map(column_name, columns_read(one)))) for one in encodings)
 
 
 def columns_read(encoding: Encoding) -> tuple[str, ...]:
@@ -167,4 +169,6 @@ def modality_holds(encoding: Encoding) -> str:
 
 
 def _source(encoding: Encoding) -> str:
-    return f"the modality {encoding.name!r}, if the site gives it ({modality_holds(encoding)})"
+    holds = modality_holds(encoding)
+    plain = encoding.name if encoding.encoder in _OF_COLUMNS else f"{encoding.name} ({holds})"
+    return Wording(f"the modality {encoding.name!r}, if the site gives it ({holds})", f"from {plain}")

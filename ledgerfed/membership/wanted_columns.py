@@ -9,6 +9,8 @@ import re
 from dataclasses import dataclass, field
 from typing import Final
 
+from ledgerfed.protocol.task import STATISTICS
+
 AN_EVENT: Final = "1 for the event, 0 for none"
 A_FLAG: Final = "1 for yes, 0 for no"
 IDS: Final = "patients' ids"
@@ -40,6 +42,16 @@ class WantedColumn:
         return self.expects == AN_EVENT or bool(self.event)
 
     @property
+    def is_unnamed_event(self) -> bool:
+        """Whether it is an outcome of which the study says no more than that some code is the event."""
+        return self.is_event and (not self.event or (self.event.isdecimal() and self.label == self.name))
+
+    @property
+    def is_required(self) -> bool:
+        """Whether no site can take part without it; a risk model does without a predictor."""
+        return self.table == STATISTICS or self.is_event or self.name == TIMES
+
+    @property
     def unit(self) -> str:
         """What follows the range that it `expects`, such as "years" in "18 to 100 years"; or nothing."""
         if self.expects.startswith(NUMBERS_IN) and not self.levels:
@@ -68,7 +80,8 @@ class ColumnCount:
 
     A `problem` keeps it from being read, and a `doubt` does not. `quartiles` are the least number, the three
     quartiles and the largest number, in the study's unit. `levels` are each level with its rows. These may
-    all show a patient's value, so they are for custodians.
+    all show a patient's value, so they are for custodians. `label` and `heading` are the site's own, and
+    `unit` is the study's.
     """
 
     table: str
@@ -80,3 +93,6 @@ class ColumnCount:
     quartiles: tuple[float, ...] = ()
     levels: tuple[tuple[str, int], ...] = ()
     doubt: str | None = None
+    label: str = field(default="", compare=False)
+    heading: str = field(default="", compare=False)
+    unit: str = field(default="", compare=False)

@@ -40,10 +40,11 @@ from ledgerfed.protocol.charter import Stance
 from ledgerfed.sdk.data_keywords import Mapped, find_data_set, with_data_set, with_times
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.keywords import ApproveKeywords, OfPropose, Place
+from ledgerfed.sdk.listed_columns import through_codebooks
 from ledgerfed.sdk.review import Review, count_columns, review_approval, review_proposal
 from ledgerfed.sdk.signature import with_keywords
 from ledgerfed.sdk.studies import Draft, as_checked, contribution_of, draft, propose
-from ledgerfed.sdk.study_view import StudyView, study_view
+from ledgerfed.sdk.study_view import StudyView, study_view, unlisted_notes
 from ledgerfed.sdk.validation_keywords import ValidationKeywords
 from ledgerfed.sdk.values import file_errors, source_of
 from ledgerfed.store.site_record import acting, check_record, note
@@ -184,7 +185,9 @@ class ConsortiumStudy:
             require_approvable(self._directory, self.name)
             with as_checked(checked):
                 brought = contribution_of(self._directory, self.name, data, given, mapped)
-            approve_study(self._directory, self.name, brought, self._tell, checked)
+            record = approve_study(self._directory, self.name, brought, self._tell, checked)
+            for line in unlisted_notes(record, brought):
+                self._tell("note", line)
             if mapped:
                 SiteData.all(self._directory)[str(data)].remember(mapped, self.wanted())
         return self.status
@@ -302,7 +305,9 @@ class ConsortiumStudy:
         with file_errors():
             data_set = SiteData.all(self._directory)[data]
             named = data_set.keywords(data_set.mapper().map_columns(self.wanted(), mapped), None)
-            return count_columns(record, source_of(named["data"], named), named.get("modalities", {}))
+            home, places = data_set.home, named.get("modalities", {})
+            source = through_codebooks(home, source_of(named["data"], named), places, named=data_set)
+            return count_columns(home, record, source, places) if self.wanted() else ()
 
     def remove(self, member: str) -> StudySummary:
         """Vote that the study goes on without a member.
@@ -728,7 +733,7 @@ class Consortium:
         with file_errors(), acting(ethics=ethics, checked=checked), as_checked(checked):
             place, named = with_data_set(self.directory, table, given, mapped)
             made = propose(self.directory, name, place, purpose, named, self._tell, checked=checked)
-            if (data := find_data_set(self.directory, table, mapped)) is not None:
+            if (data := find_data_set(self.directory, table, mapped, given)) is not None:
                 chosen, _ = with_times(data, None, mapped, given)
                 if chosen:
                     data.remember(chosen, self._study(made.name).wanted())

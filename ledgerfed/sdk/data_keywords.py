@@ -1,10 +1,12 @@
-"""Turns a data set's name into the keywords of a proposal or an approval, by its codebook.
+"""Turns a data set into the keywords of a proposal or an approval, by its codebook.
 
 Rules:
-- what the caller has given goes first; with a file of column settings, the codebook is not asked;
+- what the caller has given goes first; with a file of column settings, the codebook gives only its listing
+  and its missing codes (`listed_columns`);
+- a data set's main table may also be named by its place, and then brings no further table along;
 - a proposal is mapped only by a confirmed codebook: a plan's columns as a partner's would be, and all columns
-  of a new risk study under their names and levels. That study names their units, and calls its times `ds`;
-- forecasts read a table as it is written.
+  of a new risk study under their names and levels. That study names its event and its units, and calls its
+  times `ds`.
 
 Internal: it may change in any release.
 """
@@ -15,24 +17,33 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.files import written_text
+from ledgerfed.membership.modality_tables import as_places
 from ledgerfed.membership.studies.book import StudyBook
-from ledgerfed.membership.studies.genesis import settings_of
+from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
+from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.membership.wanted_columns import TIMES, WantedColumn
+from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.studies.overview import summary_named
 from ledgerfed.node.runtime.studies.table_check import wanted_by
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.options import Scope
 from ledgerfed.protocol.document import field_names
-from ledgerfed.protocol.task import RISK, STATISTICS
-from ledgerfed.sdk.codebook.entries import OUTCOMES, ColumnKind
+from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS, TRANSFORMER
+from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, Entry, require_listed
+from ledgerfed.sdk.codebook.events import name_event
 from ledgerfed.sdk.codebook.matching import with_missing_codes
+from ledgerfed.sdk.column_keywords import listed_names, named_entries, with_names
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.keywords import Place
+from ledgerfed.sdk.listed_columns import owner_of, through_codebooks
 from ledgerfed.sdk.mappings import MappedColumn, by_column
+from ledgerfed.sdk.series_keywords import KnownSeries, series_keywords
 from ledgerfed.sdk.task_options import chosen_among, options_for
-from ledgerfed.sdk.values import client_of
+from ledgerfed.sdk.values import client_of, source_of
 from ledgerfed.store.study_folders import consortium_home
+from ledgerfed.tasks.products import product_of
 from ledgerfed.tasks.risk.options import unit_key
 from ledgerfed.tasks.statistics.options import Controls
 
@@ -40,12 +51,22 @@ Mapped = Sequence[MappedColumn] | None
 TableAndKeywords = tuple[Place, Mapping[str, Any]]
 
 
-def find_data_set(home: Path, table: Place, mapped: Mapped) -> SiteData | None:
-    """Return the data set that a table names, if any; InvalidValueError: another table is `mapped`."""
-    data = SiteData.all(home).get(table) if isinstance(table, str) else None
-    if data is None and mapped is not None:
+def find_data_set(home: Path, table: Place, mapped: Mapped, given: Mapping[str, Any]) -> SiteData | None:
+    """Return the data set that a table stands for, if any; InvalidValueError: another table is `mapped`."""
+    if isinstance(table, str) and (data := SiteData.all(home).get(table)) is not None:
+        return data
+    if mapped is not None:
         raise InvalidValueError("only a named data set is `mapped`; give a table its settings with `mapping`")
-    return data
+    owner = owner_of(home, source_of(table, given))
+    return owner[0] if owner is not None and owner[1] == OUTCOMES else None
+
+
+def further_tables(
+    data: SiteData, table: Place, given: Mapping[str, Any], known: Iterable[str] | None
+) -> list[str]:
+    """Return which of a data set's modalities a study gets: the `known` ones, or with None all."""
+    brought = data.places if table == data.name else as_places(given.get("modalities"))
+    return [name for name in (brought if known is None else known) if name in brought]
 
 
 def keywords_for_study(
@@ -54,39 +75,102 @@ def keywords_for_study(
     mapped: Mapped,
     *,
     wanted: Sequence[WantedColumn],
-    modalities: Iterable[str] | None,
+    modalities: Sequence[str],
+    series: KnownSeries | None = None,
 ) -> TableAndKeywords:
-    """Return what brings a data set to a study of these columns and `modalities`; None stands for all.
+    """Return what brings a data set to a study of these columns and `modalities`, or of these `series`.
 
-    InvalidValueError: a custodian must choose a level or a factor.
+    InvalidValueError: a custodian must list a column, or choose a level or a factor.
     """
+    codebook = data.codebook()
     if mapped is None and given.get("mapping"):
-        return _merge(data.keywords((), modalities), given)
+        return _merge(data, data.keywords((), modalities), given)
+    if codebook is not None and series is not None:
+        return _merge(data, *series_keywords(data, codebook, given, modalities, series))
+    if codebook is not None:
+        _require_roles_listed(data, codebook, given)
     mapped, given = with_times(data, wanted, mapped, given)
     mapping = data.mapper().map_columns(wanted, mapped)
     if all(column.table == STATISTICS for column in wanted):
-        return _merge(data.keywords(mapping, modalities), given)
-    return _with_ids(data, mapping, modalities, given)
+        return _merge(data, data.keywords(mapping, modalities), given)
+    return _merge(data, _with_ids(data, mapping, modalities, given), given)
 
 
 def with_data_set(
     directory: Path, table: Place, given: Mapping[str, Any], mapped: Mapped = None
 ) -> TableAndKeywords:
-    """Return a proposer's table and keywords, with those of the data set that the table may name."""
+    """Return a proposer's table and keywords, with those of the data set that the table may stand for."""
     home = consortium_home(directory)
-    if (data := find_data_set(home, table, mapped)) is None:
+    if (data := find_data_set(home, table, mapped, given)) is None:
         return table, given
-    if given.get("mapping") or data.codebook() is None:
-        return _merge(data.keywords(mapped or (), None), given)
-    task, wanted = _proposed_columns(home, given)
+    modalities, codebook = further_tables(data, table, given, None), data.codebook()
+    if given.get("mapping") or codebook is None:
+        return _merge(data, data.keywords(mapped or (), modalities), given)
+    earlier = next((one for one in StudyBook(home).read().values() if one.name == given["predecessor"]), None)
+    product = _proposed_product(home, earlier, given)
+    if product == FORECAST:
+        known = KnownSeries() if earlier is None else KnownSeries.of(earlier)
+        return _merge(data, *series_keywords(data, codebook, given, modalities, known))
+    if product == RISK:
+        return _risk_keywords(
+            data, codebook, given, mapped, modalities, () if earlier is None else wanted_by(earlier)
+        )
+    wanted = _planned_columns(earlier, given) if product == STATISTICS else ()
+    return _merge(data, data.keywords(data.mapper().map_columns(wanted, mapped), modalities), given)
+
+
+def _risk_keywords(
+    data: SiteData,
+    codebook: Codebook,
+    given: Mapping[str, Any],
+    mapped: Mapped,
+    modalities: Sequence[str],
+    wanted: Sequence[WantedColumn],
+) -> TableAndKeywords:
+    """Return the keywords of a risk study that is proposed; `wanted` are its predecessor's columns."""
+    settled = {column.name for column in wanted}
+    names = {entry.column: entry.name for entry in codebook.readable(OUTCOMES) if entry.column not in settled}
+    given = with_names(given, names | {name: name for name in names.values()})
+    target = given["target"] or next((column.name for column in wanted if column.is_event), "y")
+    _require_roles_listed(data, codebook, {**given, "target": target})
+
+    # `ignore` may name a variable of a further table, as TABLE.NAME.
+    ignored = listed_names(given.get("ignore") or ())
+    further = {
+        unit_key(table, entry.name): entry for table in modalities for entry in codebook.variables(table)
+    }
+    left_out = [further[name] for name in ignored if name in further and further[name].table != OUTCOMES]
+    if left_out:
+        given = {**given, "ignore": tuple(name for name in ignored if further.get(name) not in left_out)}
+        modalities = [name for name in modalities if not _is_all_among(codebook.variables(name), left_out)]
+
     mapper = data.mapper()
-    if task != RISK:
-        return _merge(data.keywords(mapper.map_columns(wanted, mapped), None), given)
     mapped, given = with_times(data, None, mapped, given)
-    mapping = mapper.map_other_columns(mapper.map_columns(wanted, mapped), target=given["target"] or "y")
+    if not wanted and client_of(given).client is None:
+        mapped, event = name_event(codebook, target, mapped, given.get("outcome_event") or "")
+        given = {**given, "outcome_event": event or given.get("outcome_event")}
+    mapping = mapper.map_other_columns(mapper.map_columns(wanted, mapped), target=target)
     if not given.get("measured_in") and client_of(given).client is None:
-        given = {**given, "measured_in": _new_units(data, mapping, wanted, given)}
-    return _with_ids(data, mapping, None, given)
+        dropped = {(entry.table, entry.column) for entry in left_out}
+        read = [
+            one
+            for one in mapping
+            if one.table in (OUTCOMES, *modalities) and (one.table, one.column) not in dropped
+        ]
+        given = {**given, "measured_in": _new_units(data, read, wanted, given)}
+    return _merge(data, _with_ids(data, mapping, modalities, given), given, left_out)
+
+
+def _is_all_among(variables: Sequence[Entry], left_out: Sequence[Entry]) -> bool:
+    return bool(variables) and all(entry in left_out for entry in variables)
+
+
+def _require_roles_listed(data: SiteData, codebook: Codebook, given: Mapping[str, Any]) -> None:
+    """Raise InvalidValueError if a keyword names an unlisted column; ids may join rows all the same."""
+    entries = codebook.of_table(OUTCOMES)
+    joining = named_entries(entries, {"series": given.get("series")})
+    needed = named_entries(entries, {**given, "series": None})
+    require_listed(data.name, [*needed, *(entry for entry in joining if entry is not codebook.id_entry())])
 
 
 def with_times(
@@ -135,48 +219,49 @@ def _new_units(
     return tuple(units)
 
 
-def listed_names(given: str | Sequence[str]) -> list[str]:
-    """Return names, which may also stand in one text with commas."""
-    texts = [given] if isinstance(given, str) else given
-    return [name.strip() for text in texts for name in text.split(",")]
+def _proposed_product(home: Path, earlier: StudyRecord | None, given: Mapping[str, Any]) -> str:
+    """Return a proposal's task; of the Transformer, the task whose files it reads."""
+    if earlier is not None:
+        return product_of_study(earlier)
+    if given["predecessor"] is not None and summary_named(home, given["predecessor"]).is_root:
+        return product_of(require_founded(home).config)
+    return str(given["task"] or FORECAST)
 
 
-def _proposed_columns(home: Path, given: Mapping[str, Any]) -> tuple[str | None, tuple[WantedColumn, ...]]:
-    """Return a proposal's task, and the columns that are settled before any row is read."""
-    studies = {record.name: record for record in StudyBook(home).read().values()}
-    earlier = studies.get(given["predecessor"])
-    task = given["task"] if earlier is None else earlier.proposal.task
-    if task != STATISTICS:
-        return task, wanted_by(earlier) if earlier is not None and task == RISK else ()
+def product_of_study(record: StudyRecord) -> str:
+    """Return a study's task; of the Transformer, the task whose files it reads. No plug-in is loaded."""
+    task = record.proposal.task
+    return product_of(planned_configuration(record.proposal)) if task == TRANSFORMER else task
+
+
+def _planned_columns(earlier: StudyRecord | None, given: Mapping[str, Any]) -> tuple[WantedColumn, ...]:
+    """Return the columns of a statistics plan that is proposed."""
     if not (plan := client_of(given).options.get("plan")) and earlier is None:  # a template is written
-        return task, ()
+        return ()
     text = written_text(Path(str(plan)).read_bytes(), "replace") if plan else ""
     settings = None if earlier is None else settings_of(earlier.proposal)
     statistics = task_named(STATISTICS)
     options = options_for(statistics, STATISTICS, chosen_among(given, Scope.FOUNDING))
     controls = {name: value for name, value in options.items() if name in field_names(Controls)}
-    return task, statistics.drafted_columns(text, settings, controls)
+    return statistics.drafted_columns(text, settings, controls)
 
 
 def _with_ids(
-    data: SiteData,
-    mapping: Sequence[MappedColumn],
-    modalities: Iterable[str] | None,
-    given: Mapping[str, Any],
-) -> TableAndKeywords:
+    data: SiteData, mapping: Sequence[MappedColumn], modalities: Sequence[str], given: Mapping[str, Any]
+) -> dict[str, Any]:
     """Return a risk study's keywords, with tables joined by the ids that are given, or the codebook's."""
-    if data.declared.query:
-        raise ConfigurationError(
-            f"the data set {data.name!r} is a query, and a risk study reads a database's table or view "
-            "`outcomes`; ask your IT to make the query that view, and to declare the data set without a query"
-        )
     mapper = data.mapper()
     if ids := given.get("series") or mapper.id_name(mapping):
         mapping = mapper.join_ids(mapping, ids)
-    return _merge(data.keywords(mapping, modalities) | {"series": ids}, given)
+    return data.keywords(mapping, modalities) | {"series": ids}
 
 
-def _merge(named: Mapping[str, Any], given: Mapping[str, Any]) -> TableAndKeywords:
+def _merge(
+    data: SiteData, named: Mapping[str, Any], given: Mapping[str, Any], left_out: Sequence[Entry] = ()
+) -> TableAndKeywords:
     """Return a data set's table, and the keywords with its own, unless the caller has given them."""
     added = {key: value for key, value in named.items() if value and key != "data" and not given.get(key)}
-    return named["data"], {**given, **added}
+    merged = {**given, **added}
+    source, places = source_of(named["data"], merged), as_places(merged.get("modalities"))
+    source = through_codebooks(data.home, source, places, named=data, left_out=left_out)
+    return named["data"], merged | {"mapping": source.mapping}

@@ -87,18 +87,33 @@ class SiteData:
 
     def table(self, name: str = OUTCOMES) -> Table:
         """Return one of the `places` as a table; a LedgerFedError: it cannot be read."""
-        from ledgerfed.data.tables.read import read_table
+        from ledgerfed.data.tables.read import read_shards, read_table
 
         own = self.declared
+        if own.folder and Path(self.places[name]).is_dir():
+            return read_shards(Path(self.places[name]))
         query = (own.query or name) if own.url else None
         return read_table(self.places[name], query, sheet=own.sheet or None, timed=False)
 
     def tables(self) -> dict[str, Table]:
         """Return each of the `places` that is a table, and no folder of images or recordings."""
-        places = self.places.items()
-        return {
-            name: self.table(name) for name, place in places if name == OUTCOMES or not Path(place).is_dir()
-        }
+        return {name: self.table(name) for name in self.places if self.is_table(name)}
+
+    def is_table(self, name: str) -> bool:
+        """Return whether one of the `places` has columns; a folder of images or recordings has none."""
+        from ledgerfed.data.modalities.folder import has_files
+        from ledgerfed.data.tables.shards import shards_of
+
+        path = Path(self.places[name])
+        return not path.is_dir() or (not has_files(path) and bool(shards_of(path)))
+
+    def table_at(self, source: Source) -> str | None:
+        """Return the name of the table that a source reads, if that is one of this data set's."""
+        own, place = self.declared, source.resolved().place
+        is_same_part = (source.query or OUTCOMES, source.sheet or "") == (own.query or OUTCOMES, own.sheet)
+        if not is_same_part or (own.folder and not Path(own.folder).is_dir()):
+            return None
+        return next((name for name, at in self.places.items() if Source(at).resolved().place == place), None)
 
     def columns(self) -> dict[str, dict[str, str]]:
         """Return each table's headings with their kinds; a folder of images or recordings has none.
@@ -159,10 +174,14 @@ class SiteData:
     def keywords(self, mapping: Sequence[MappedColumn], known: Iterable[str] | None) -> dict[str, Any]:
         """Return the keywords of a command that say what this data set does; `data` is its table.
 
-        Of its modalities, those are given that are `known` to the study, or all.
+        Of its modalities, those are given that are `known` to the study, or all; but no table of which a
+        codebook lists nothing.
         """
         table, *others = self.places.items()
         modalities = {name: place for name, place in others if known is None or name in {*known}}
+        if (codebook := self.codebook()) is not None:
+            usable = [name for name in modalities if codebook.variables(name) or not self.is_table(name)]
+            modalities = {name: modalities[name] for name in usable}
         given = {"query": self.declared.query, "sheet": self.declared.sheet, "modalities": modalities}
         tables = (STATISTICS, OUTCOMES, *modalities)
         unused = {name for name, _ in others} - {*tables}
@@ -181,8 +200,7 @@ class SiteData:
     def _read_headings(self, table: str) -> list[str]:
         """Return the `headings` from the whole table, which a check reads once for all its steps."""
         name = own_table(table)
-        place = self.places.get(name)
-        return [] if place is None or Path(place).is_dir() else [*self.table(name).columns]
+        return [] if name not in self.places or not self.is_table(name) else [*self.table(name).columns]
 
     def settings(self, table: str) -> ColumnSettings:
         """Return IT's column settings of that table; a LedgerFedError: they are malformed."""
@@ -222,7 +240,10 @@ class SiteData:
         is_link = os.path.islink(place)  # a node reads the link's target, and finds no settings beside that
         if not changed and not (is_link and settings_document(Source(place))):
             return ""
-        document = settings_document(Source(place)) | changed
+        return self.write_settings(settings_document(Source(place)) | changed)
+
+    def write_settings(self, document: Mapping[str, Any]) -> str:
+        """Return the path of a file with these column settings, which is named after its content."""
         text = toml_text(document).encode()
         path = self.home.absolute() / MAPPINGS / f"{self.name}-{hashlib.sha256(text).hexdigest()[:12]}.toml"
         path.parent.mkdir(exist_ok=True)

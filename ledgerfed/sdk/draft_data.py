@@ -13,11 +13,12 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.wanted_columns import AN_EVENT, WantedColumn
 from ledgerfed.node.runtime.studies.table_check import wanted_by
-from ledgerfed.protocol.task import FORECAST, RISK
+from ledgerfed.protocol.task import RISK
 from ledgerfed.sdk.codebook.entries import OUTCOMES
+from ledgerfed.sdk.codebook.events import event_column, event_label
 from ledgerfed.sdk.data_keywords import Mapped
 from ledgerfed.sdk.datasets import SiteData
-from ledgerfed.sdk.drafts import ROLES_OF_COLUMNS, SavedDraft
+from ledgerfed.sdk.drafts import SavedDraft
 from ledgerfed.sdk.mappings import MappedColumn
 from ledgerfed.tasks.risk.data_use import with_event
 
@@ -37,8 +38,8 @@ def drafted_columns(draft: SavedDraft, data: SiteData) -> tuple[WantedColumn, ..
 
 def _target_label(draft: SavedDraft, data: SiteData) -> str:
     codebook, target = data.codebook(), draft.settings["target"]
-    titles = (entry.title for entry in (codebook.listed() if codebook else ()) if entry.name == target)
-    return next(titles, str(target)).replace("=", " ").strip() or str(target)
+    labels = (event_label(entry) for entry in (codebook.listed() if codebook else ()) if entry.name == target)
+    return next(labels, str(target).replace("=", " ").strip() or str(target))
 
 
 def event_mapping(draft: SavedDraft, data: SiteData) -> tuple[MappedColumn, ...]:
@@ -48,8 +49,7 @@ def event_mapping(draft: SavedDraft, data: SiteData) -> tuple[MappedColumn, ...]
     codebook, target = data.codebook(), draft.settings["target"]
     for entry in codebook.of_table(OUTCOMES) if codebook else ():
         if entry.name == target and draft.event in entry.levels:
-            codes = {code: str(int(level == draft.event)) for code, level in entry.codes.items()}
-            return (MappedColumn(table=OUTCOMES, name=target, column=entry.column, codes=codes),)
+            return (event_column(entry, target, draft.event),)
     raise InvalidValueError(
         f"the codebook has no level {draft.event!r} of {target!r}; edit the draft, and choose its event again"
     )
@@ -65,15 +65,8 @@ def draft_mapping(draft: SavedDraft, data: SiteData, chosen: Mapped) -> tuple[Ma
 
 @contextmanager
 def draft_keywords(draft: SavedDraft, data: SiteData) -> Iterator[dict[str, Any]]:
-    """Yield a draft's `keywords`; forecasts read a table as it is written, so theirs name its headings."""
-    codebook = data.codebook()
+    """Yield a draft's `keywords`, with the name of its event."""
     with draft.keywords() as keywords:
         if draft.event and draft.predecessor is None:
             keywords["outcome_event"] = f"{_target_label(draft, data)}={draft.event}"
-        if draft.task == FORECAST and codebook is not None:
-            headings = {entry.name: entry.column for entry in codebook.of_table(OUTCOMES)}
-            for role in keywords.keys() & {*ROLES_OF_COLUMNS}:
-                keywords[role] = headings.get(keywords[role], keywords[role])
-            if "ignore" in keywords:
-                keywords["ignore"] = tuple(headings.get(name, name) for name in keywords["ignore"])
         yield keywords

@@ -74,7 +74,7 @@ def merge_settings(
     merged, taken = dict(before), set()
     for column, entry in chosen.items():
         setting = before.get(column, unset)
-        merged[column] = _merge_setting(setting, entry)
+        merged[column] = merge_setting(setting, entry)
         if plain(setting.name or column) != plain(entry.name):
             taken.add(plain(entry.name))
     if taken:  # rule 4
@@ -107,7 +107,8 @@ def _spelled(name: str, columns: Collection[str]) -> str:
     return find_name({*columns}, name) or name
 
 
-def _merge_setting(declared: ColumnSetting, entry: MappedColumn) -> ColumnSetting:
+def merge_setting(declared: ColumnSetting, entry: MappedColumn) -> ColumnSetting:
+    """Return IT's `declared` setting of one column, and its mapping over that."""
     from ledgerfed.data.modalities.source import plain
 
     merged = replace(declared, name="" if entry.name == entry.column else entry.name)

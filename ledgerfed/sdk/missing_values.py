@@ -14,10 +14,12 @@ import numpy as np
 
 from ledgerfed.data.modalities.cells import quartiles_of, read_cells
 from ledgerfed.data.modalities.column_settings import with_settings
+from ledgerfed.data.modalities.folder import has_files
 from ledgerfed.data.modalities.labels import coded, labels
-from ledgerfed.data.modalities.long_tables import name_columns, value_column
 from ledgerfed.data.modalities.source import Source as Opened
-from ledgerfed.data.modalities.source import open_source, plain
+from ledgerfed.data.modalities.source import open_source, plain, source_of
+from ledgerfed.data.modalities.source_tables import main_table
+from ledgerfed.data.tables.long_headings import name_columns, value_column
 from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
@@ -28,6 +30,8 @@ if TYPE_CHECKING:
     import pandas as pd
 
 _MOST_LEVELS: Final = 20
+_FEW_VALUES: Final = 5
+"""So few different values are counted one by one, as a codebook takes them for codes."""
 
 
 def count_missing(
@@ -37,9 +41,11 @@ def count_missing(
     counts = []
     for name, place in {OUTCOMES: source.place, **modalities}.items():
         columns = [column for column in wanted if column.table == name]
-        if not columns or Path(place).is_dir():
+        if not columns or (Path(place).is_dir() and has_files(Path(place))):
             continue
-        data = with_settings(place, read_settings(source, name), "the mapping")
+        data = with_settings(
+            main_table(source) if name == OUTCOMES else place, read_settings(source, name), "the mapping"
+        )
         table = open_source(name, data, [source.series or "unique_id"], source.time or "ds", timed=False)
         for column in columns:
             cells = _cells(table, column.name)
@@ -48,10 +54,19 @@ def count_missing(
     return tuple(counts)
 
 
+def count_series(wanted: Sequence[WantedColumn], source: Source) -> tuple[ColumnCount, ...]:
+    """Return the counts of those wanted columns that a table of series has; the first is its target."""
+    table = source_of(source.read(), Path(), (), "")
+    own_names = [source.target or wanted[0].name, *(column.name for column in wanted[1:])]
+    cells = (_cells(table, name) for name in own_names)
+    return tuple(_count(column, own) for column, own in zip(wanted, cells, strict=True) if own is not None)
+
+
 def _count(wanted: WantedColumn, cells: pd.Series) -> ColumnCount:
     texts, read = labels(cells), read_cells(cells)
     counts = Counter(texts[texts != ""].tolist())
-    is_category = bool(wanted.choices) or np.isnan(read.numbers).all()
+    has_few_values = len(counts) <= _FEW_VALUES < counts.total() and not wanted.unit
+    is_category = bool(wanted.choices) or has_few_values or np.isnan(read.numbers).all()
     return ColumnCount(
         wanted.table,
         wanted.name,

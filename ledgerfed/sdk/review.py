@@ -7,19 +7,20 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Unpack
 
 from ledgerfed.data.tables.consistent_read import consistent_read, require_unchanged
 from ledgerfed.data.tables.source import Source
+from ledgerfed.display.notes import decisive
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
 from ledgerfed.membership.studies.record import StudyRecord
-from ledgerfed.membership.wanted_columns import ColumnCount
+from ledgerfed.membership.wanted_columns import TIMES, ColumnCount
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.studies.answering import ROWS_ARE_FIXED, has_fixed_rows, unsigned_proposal
 from ledgerfed.node.runtime.studies.brief import exposures_in_words
@@ -27,14 +28,15 @@ from ledgerfed.node.runtime.studies.check_hash import check_hash
 from ledgerfed.node.runtime.studies.disclosing import disclosure_of
 from ledgerfed.node.runtime.studies.recording import about_data
 from ledgerfed.node.runtime.studies.site_view import SiteView, proposers_view
-from ledgerfed.node.runtime.studies.table_check import wanted_by
 from ledgerfed.node.runtime.task import task_for
-from ledgerfed.sdk.data_keywords import Mapped, with_data_set
+from ledgerfed.protocol.task import FORECAST, LINKED
+from ledgerfed.sdk.data_keywords import Mapped, product_of_study, with_data_set
 from ledgerfed.sdk.keywords import ApproveKeywords, Place
+from ledgerfed.sdk.listed_columns import entries_read
 from ledgerfed.sdk.signature import with_keywords
 from ledgerfed.sdk.studies import contribution_of, prepare_proposal
 from ledgerfed.sdk.study_settings import column_naming
-from ledgerfed.sdk.study_view import study_view
+from ledgerfed.sdk.study_view import columns_of, study_view
 from ledgerfed.sdk.values import file_errors
 
 
@@ -69,17 +71,20 @@ def review_approval(
         with file_errors(), consistent_read():
             brought = contribution_of(home, name, table, given, mapped)
             checked = check_hash(record.proposal, brought.source, brought.modalities)
-            columns = count_columns(record, brought.source, brought.modalities)
+            columns = count_columns(home, record, brought.source, brought.modalities)
             view = study_view(home, name, tell, brought=brought, task=given["task"])
             require_unchanged()
     except LedgerFedError as error:
         return Review(problem=str(error), columns=columns)
     assert view.site is not None
     assert view.disclosure is not None
-    notes = [*(view.table.notes if view.table else ()), *view.site.brief_lines()]
-    notes += [f"your approval shows all members this rule from your cases: {rule}" for rule in view.rules]
+    notes = [*view.unlisted, *_about_event(record), *(view.table.notes if view.table else ())]
+    notes += _as_decisive(view.site.brief_lines())
+    notes += _as_decisive(
+        f"your approval shows all members this rule from your cases: {rule}" for rule in view.rules
+    )
     if has_fixed_rows(record, brought.site(record.folder, tell)):
-        notes.append(ROWS_ARE_FIXED)
+        notes.append(decisive(ROWS_ARE_FIXED))
     problem = (view.table.problem if view.table else None) or _refusal(view.site)
     return Review(
         problem=problem,
@@ -112,7 +117,7 @@ def review_proposal(
             ):
                 record, site = unsigned.record, unsigned.site
                 checked = check_hash(record.proposal, site.source, site.modalities)
-                columns = count_columns(record, site.source, site.modalities)
+                columns = count_columns(home, record, site.source, site.modalities)
                 view = proposers_view(record.proposal, unsigned.config, site)
                 disclosure = disclosure_of(record, record.proposal.task)
                 brief = disclosure.brief(exposures_in_words(record))
@@ -125,7 +130,11 @@ def review_proposal(
         brief=brief,
         weakened=disclosure.weakened,
         columns=columns,
-        notes=(*view.brief_lines(), *prepared.describe(settings_of(record.proposal)).lines()),
+        notes=(
+            *_about_event(record),
+            *_as_decisive(view.brief_lines()),
+            *prepared.describe(settings_of(record.proposal)).lines(),
+        ),
         checked="" if problem else checked,
     )
 
@@ -141,14 +150,39 @@ def is_as_recorded(
     return all(present.get(key) == entry.get(key) for key in ("rows", "mapping"))
 
 
-def count_columns(record: StudyRecord, source: Source, modalities: Places) -> tuple[ColumnCount, ...]:
-    """Return how many values of each wanted column are missing, or outside the codebook."""
-    from ledgerfed.sdk.missing_values import count_missing
+def count_columns(
+    home: Path, record: StudyRecord, source: Source, modalities: Places
+) -> tuple[ColumnCount, ...]:
+    """Return how many values of each wanted column are missing or outside the codebook, with its label."""
+    from ledgerfed.sdk.missing_values import count_missing, count_series
 
-    if not (wanted := wanted_by(record)):
+    if not (wanted := columns_of(record)):
         return ()
     config = planned_configuration(record.proposal)
-    return task_for(config).column_counts(source, config) or count_missing(wanted, source, modalities)
+    if product_of_study(record) == FORECAST:
+        counts = count_series(wanted, source)
+    else:
+        counts = task_for(config).column_counts(source, config) or count_missing(wanted, source, modalities)
+    entries, labelled = entries_read(home, source, modalities, wanted), []
+    units = {(column.table, column.name): column.unit for column in wanted}
+    for count in counts:
+        entry, unit = entries.get((count.table, count.name)), units.get((count.table, count.name), "")
+        label = (entry.label if entry else "") or ("Time" if count.name == TIMES else "")
+        labelled.append(replace(count, label=label, heading=entry.column if entry else "", unit=unit))
+    return tuple(labelled)
+
+
+def _about_event(record: StudyRecord) -> list[str]:
+    """Return a note if a study does not say which event its outcome is."""
+    if record.proposal.task == LINKED or not any(column.is_unnamed_event for column in columns_of(record)):
+        return []
+    return [
+        decisive("the study does not name its event; agree with the other sites on what its 1 stands for")
+    ]
+
+
+def _as_decisive(lines: Iterable[str]) -> list[str]:
+    return [decisive(line) for line in lines]
 
 
 def _refusal(site: SiteView) -> str | None:

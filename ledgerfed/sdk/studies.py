@@ -10,6 +10,7 @@ from tempfile import TemporaryDirectory
 from typing import Any, Final, cast
 
 from ledgerfed.data.tables.consistent_read import consistent_read
+from ledgerfed.display.notes import decisive
 from ledgerfed.display.text import visible
 from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError, NotFoundError
 from ledgerfed.files import require_spared
@@ -34,9 +35,21 @@ from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.protocol.small_federation import planned_caveats
-from ledgerfed.sdk.data_keywords import Mapped, find_data_set, keywords_for_study, listed_names, with_data_set
+from ledgerfed.protocol.task import FORECAST, LINKED, STATISTICS
+from ledgerfed.sdk.codebook.entries import require_listed
+from ledgerfed.sdk.column_keywords import listed_names
+from ledgerfed.sdk.data_keywords import (
+    Mapped,
+    find_data_set,
+    further_tables,
+    keywords_for_study,
+    product_of_study,
+    with_data_set,
+)
 from ledgerfed.sdk.keywords import ApproveKeywords, Place
+from ledgerfed.sdk.listed_columns import through_codebooks
 from ledgerfed.sdk.own_files import OwnFiles, inherited_files, own_files, validated_model, validation_files
+from ledgerfed.sdk.series_keywords import KnownSeries
 from ledgerfed.sdk.study_settings import (
     UNWRITTEN,
     Asked,
@@ -213,13 +226,25 @@ def contribution_of(
     """
     book = StudyBook(directory)
     record = book.named(name)
-    if (data := find_data_set(book.home, table, mapped)) is not None:
+    product = product_of_study(record)
+    if (data := find_data_set(book.home, table, mapped, given)) is not None:
         config = planned_configuration(record.proposal)
         wanted = wanted_by(record, given["task"])
         model = validated_model(book.home, record.name)
         basis = config.risk if model is None else model.basis
-        known = basis.modalities if basis else () if wanted else None
-        table, keywords = keywords_for_study(data, given, mapped, wanted=wanted, modalities=known)
+        known = basis.modalities if basis else None
+        if record.proposal.task in (STATISTICS, LINKED) and model is None:
+            known = ()
+        if product == LINKED and (codebook := data.codebook()) is not None:  # its ids leave, blinded
+            require_listed(data.name, filter(None, [codebook.id_entry()]))
+        table, keywords = keywords_for_study(
+            data,
+            given,
+            mapped,
+            wanted=wanted,
+            modalities=further_tables(data, table, given, known),
+            series=KnownSeries.of(record) if product == FORECAST else None,
+        )
         given = cast("ApproveKeywords", keywords)
     before = own_files(record.folder)
     changes = source_of(table, given), as_places(given["modalities"]), client_of(given)
@@ -234,6 +259,9 @@ def contribution_of(
             client=earlier.client.changed(files.client),
         )
     names_more = table or files != before or given["family"] or given["other_size"]
+    if files != before:
+        source = through_codebooks(book.home, files.source, files.modalities, is_series=product == FORECAST)
+        files = replace(files, source=source)
     has_approved = record.stance_of(own_signer(book.home).address) is Stance.APPROVE
     changes_terms = has_approved and (given["least"] is not None or bool(given["expose"]))
     has_named_task = (record.folder / JOINED).exists()
@@ -275,7 +303,11 @@ def _asked(
 def _founder(asked: Asked) -> tuple[Founder, Notes]:
     if (file := asked.given["file"]) is not None:
         require_only_file(asked.table, asked.given)
-        return read_study_settings(Path(file), asked.name, asked.members), Notes()
+        founder = read_study_settings(Path(file), asked.name, asked.members)
+        source = through_codebooks(
+            asked.home, founder.source, founder.places, is_series=founder.product == FORECAST
+        )
+        return replace(founder, source=source), Notes()
     with TemporaryDirectory() as scratch:
         path = Path(scratch, _SCRATCH)
         notes = write_study_settings(asked, path, UNWRITTEN)
@@ -320,7 +352,7 @@ def _described(asked: Asked, settings: Settings, least: int, notes: Notes) -> Dr
         has_noise=settings.privacy is not None and bool(settings.privacy.epsilon),
         is_open=settings.privacy is None,
     )
-    public = (
+    public = decisive(
         "all members of the consortium see the settings, also those who decline or are not invited. Of "
         f"your data they contain {task.from_proposers_data(settings)}"
     )
@@ -328,7 +360,7 @@ def _described(asked: Asked, settings: Settings, least: int, notes: Notes) -> Dr
     return Draft(
         name=asked.name,
         settings=words,
-        notes=(*notes, *(f"with {least} members, {line}" for line in caveats), *modes, public),
+        notes=(*notes, *(decisive(f"with {least} members, {line}") for line in caveats), *modes, public),
         predecessor=predecessor,
         differences=changes,
         in_short=(

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.data.tables.new_study import new_study
+from ledgerfed.display.notes import reworded
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.join_client import require_named
 from ledgerfed.membership.own_client import TRANSFORMER as BUILT_IN_CLIENT
@@ -26,8 +27,10 @@ from ledgerfed.node.runtime.storage.directory import JOINED
 from ledgerfed.node.runtime.studies.overview import summary_named
 from ledgerfed.node.runtime.studies.wording import root_settings
 from ledgerfed.options import Scope
+from ledgerfed.protocol.task import FORECAST
 from ledgerfed.sdk.init import Wanted, task_request
 from ledgerfed.sdk.keywords import ModelKeywords, Place
+from ledgerfed.sdk.listed_columns import through_codebooks
 from ledgerfed.sdk.own_files import OwnFiles, inherited_files, own_files
 from ledgerfed.sdk.signature import declared
 from ledgerfed.sdk.task_options import chosen_among
@@ -37,6 +40,7 @@ from ledgerfed.tasks.products import inputs_of
 
 UNWRITTEN: Final = Path("the file that --write makes")
 """What notes call the settings' file if the proposer has asked for none."""
+_SHOW: Final = "`ledgerfed config show`"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -77,6 +81,7 @@ def write_study_settings(asked: Asked, file: Path, called: Path) -> Notes:
     wanted = Wanted.of(given)
     if given["predecessor"] is None:
         source = source_of(asked.table, given)
+        source = through_codebooks(asked.home, source, wanted.modalities, is_series=wanted.task == FORECAST)
         task, request = task_request(
             file, source, asked.name, asked.members, wanted, asked.tell, of_study=True
         )
@@ -89,7 +94,9 @@ def write_study_settings(asked: Asked, file: Path, called: Path) -> Notes:
 
 
 def _for_a_study(notes: tuple[str, ...]) -> tuple[str, ...]:
-    return tuple(note.replace("`ledgerfed config show`", "--dry-run") for note in notes)
+    return tuple(
+        reworded(note, note.replace(_SHOW, "--dry-run")) if _SHOW in note else note for note in notes
+    )
 
 
 def require_only_file(table: Place, given: Mapping[str, Any]) -> None:
@@ -122,9 +129,8 @@ def _successor(
             f"{predecessor!r} runs the task {wanted.task!r}, and so does a study that starts from its "
             "settings; leave --task out, or give the other task's settings with --file"
         )
-    task, request = task_request(
-        file, files.source, asked.name, asked.members, wanted, asked.tell, of_study=True
-    )
+    source = through_codebooks(asked.home, files.source, files.modalities, is_series=wanted.task == FORECAST)
+    task, request = task_request(file, source, asked.name, asked.members, wanted, asked.tell, of_study=True)
     privacy = _privacy(earlier, request.privacy, asked.members)
     earlier = replace(
         earlier,

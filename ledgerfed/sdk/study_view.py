@@ -11,11 +11,15 @@ from typing import Any, Final
 from ledgerfed.audit.checkpoint import Checkpoint
 from ledgerfed.display.notes import kind_of, subject_of
 from ledgerfed.display.text import visible
+from ledgerfed.display.wording import compose, error_wording
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.naming_consent import NAMED, WHAT_NAMING_OPENS
 from ledgerfed.membership.settings_words import ADDED, differences, in_words
 from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.genesis import planned_configuration
+from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.own_checkpoint import kept_checkpoint
@@ -25,17 +29,25 @@ from ledgerfed.node.runtime.studies.disclosing import StudyDisclosure, disclosur
 from ledgerfed.node.runtime.studies.overview import Part, Reply, StudySummary, clock, summary_named
 from ledgerfed.node.runtime.studies.site_view import SiteView, site_view
 from ledgerfed.node.runtime.studies.stated_sizes import sizes_and_exemptions, study_sizes
-from ledgerfed.node.runtime.studies.table_check import TableCheck, check_table, unsigned_rules
+from ledgerfed.node.runtime.studies.table_check import TableCheck, check_table, unsigned_rules, wanted_by
 from ledgerfed.node.runtime.studies.wording import (
     for_people,
     proposed_in_words,
     root_settings,
     settings_in_words,
 )
+from ledgerfed.node.runtime.task import task_for
 from ledgerfed.protocol.privacy import SECURE_SUM
-from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.protocol.task import BUILT_IN, FORECAST, STATISTICS
+from ledgerfed.sdk.codebook.entries import OUTCOMES
+from ledgerfed.sdk.data_keywords import product_of_study
+from ledgerfed.sdk.listed_columns import about_unlisted
+from ledgerfed.sdk.own_files import own_files
+from ledgerfed.store.site_setup import read_setup
+from ledgerfed.store.study_folders import consortium_home
 
 _OWN_RULES: Final = "Your approval shows all members these rules from your cases (--no-rules proposes none)"
+_UNLISTED: Final = "Columns that are not listed"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,7 +59,8 @@ class StudyView:
     `table` says whether the table that was named fits the study. `checkpoint` has the two hashes that confirm
     a report, if this site has kept them. `rules` are those that an approval with that table would propose.
     `sizes` are sentences on the sizes, shares and exemptions of a network's members.
-    With `is_named`, the approval would consent that the site is named.
+    With `is_named`, the approval would consent that the site is named. `unlisted` are sentences on the
+    study's columns that the site's codebook does not list.
     """
 
     summary: StudySummary
@@ -61,6 +74,7 @@ class StudyView:
     rules: tuple[str, ...] = ()
     sizes: tuple[str, ...] = ()
     is_named: bool = False
+    unlisted: tuple[str, ...] = ()
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
@@ -74,6 +88,7 @@ class StudyView:
             "checkpoint": None if self.checkpoint is None else self.checkpoint.document(),
             "rules": [*self.rules],
             "sizes": [*self.sizes],
+            "unlisted": [*self.unlisted],
         }
 
     def lines(self) -> Iterator[str]:
@@ -91,6 +106,7 @@ class StudyView:
             yield f"Contract: {study.contract}"
         yield from section("To confirm another member's audit report", self._hashes())
         yield from brief_section(self.brief)
+        yield from section(_UNLISTED, self.unlisted)
         yield from section("Answers", map(_reply, study.answers))
         yield from section("Sizes", self.sizes)
         yield from settings_lines(self.settings, study.predecessor, self.differences)
@@ -103,6 +119,7 @@ class StudyView:
         study = self.summary
         yield f"{study.name}, in the words of {study.proposer}: {study.purpose}"
         yield from brief_section(self.brief)
+        yield from section(_UNLISTED, self.unlisted)
         yield from section("Sizes", self.sizes)
         yield from succession_lines(study.predecessor, self.differences)
         yield from about_added_modalities(self.settings, self.differences)
@@ -166,9 +183,37 @@ def study_view(
         table=check_table(record, brought, tell) if brought and checks_table else None,
         rules=unsigned_rules(record, brought, tell) if brought else (),
         is_named=summary.task == STATISTICS and options.get(NAMED) is True,
+        unlisted=unlisted_notes(record, brought),
         sizes=study_sizes(record, file) if loads else (),
         checkpoint=None if record.federation is None else kept_checkpoint(record.folder, record.federation),
     )
+
+
+def columns_of(record: StudyRecord) -> tuple[WantedColumn, ...]:
+    """Return the columns that a study reads; of a forecast, its target and its table's covariates."""
+    if product_of_study(record) != FORECAST:
+        return wanted_by(record)
+    config = planned_configuration(record.proposal)
+    channels = task_for(config).data_use(config).reads[0].columns  # an indicator is called COLUMN=LEVEL
+    return tuple(
+        WantedColumn(OUTCOMES, name) for name in dict.fromkeys(one.partition("=")[0] for one in channels)
+    )
+
+
+def unlisted_notes(record: StudyRecord, brought: Contribution | None = None) -> tuple[str, ...]:
+    """Return `about_unlisted` for the files that are `brought` to a study, or that the site has approved."""
+    files, home = brought or own_files(record.folder), consortium_home(record.folder)
+    if not files.source.place or record.proposal.task not in BUILT_IN or read_setup(home) is None:
+        return ()
+    try:
+        return tuple(about_unlisted(home, files.source, files.modalities, columns_of(record)))
+    except LedgerFedError as error:  # a study is shown also when a codebook or a folder is damaged
+        return (
+            compose(
+                "it is not known whether the study's columns are listed: {}",
+                error_wording(error, "tell your IT"),
+            ),
+        )
 
 
 def differences_from(

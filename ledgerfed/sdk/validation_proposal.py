@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -22,8 +22,9 @@ from ledgerfed.node.runtime.studies.model_origin import pack_model
 from ledgerfed.node.runtime.studies.table_check import with_units_of_training
 from ledgerfed.protocol.certified_model import CertifiedModel
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.sdk.data_keywords import Mapped, find_data_set, keywords_for_study
+from ledgerfed.sdk.data_keywords import Mapped, find_data_set, further_tables, keywords_for_study
 from ledgerfed.sdk.keywords import Place
+from ledgerfed.sdk.listed_columns import through_codebooks
 from ledgerfed.sdk.own_files import OwnFiles, own_files, validation_files
 from ledgerfed.sdk.validation_keywords import chosen_measures
 from ledgerfed.sdk.values import source_of
@@ -58,12 +59,12 @@ def validation_proposal(
     written = _written_plan(model, given)
     plan = written.finished()
     training = own_files(folder)
-    if (data := find_data_set(home, table, mapped)) is not None:
+    if (data := find_data_set(home, table, mapped, given)) is not None:
         wanted, training = with_units_of_training(home, model, wanted_with_model(plan, model)), OwnFiles()
-        table, given = keywords_for_study(
-            data, given, mapped, wanted=wanted, modalities=model.basis.modalities
-        )
+        modalities = further_tables(data, table, given, model.basis.modalities)
+        table, given = keywords_for_study(data, given, mapped, wanted=wanted, modalities=modalities)
     files = validation_files(training, source_of(table, given), as_places(given["modalities"]), OwnClient())
+    files = replace(files, source=through_codebooks(home, files.source, files.modalities))
     keywords = {key: given[key] for key in ("privacy", "invite", "least", "days")}
     keywords |= {
         key: getattr(files.source, key) for key in ("target", "time", "series", "mapping", "query", "sheet")

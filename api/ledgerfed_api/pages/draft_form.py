@@ -26,7 +26,7 @@ from ledgerfed.sdk.drafting.plan_words import values_in_words
 from ledgerfed.sdk.drafting.plan_writing import columns_in_use, name_analyses
 from ledgerfed.sdk.drafting.questions import METHODS, Ask, Question
 from ledgerfed.sdk.drafting.task_questions import DURATION_UNITS, TASK_QUESTIONS, TASK_TITLES
-from ledgerfed.sdk.drafting.task_settings import further_tables, setting_options
+from ledgerfed.sdk.drafting.task_settings import further_tables, further_variables, setting_options
 from ledgerfed.tasks.statistics.plan_file import WrittenPlan
 
 Options = dict[str, str]
@@ -52,6 +52,8 @@ class DraftForm:
         self.methods = {name: method.title for name, method in METHODS.items()}
         self.task_questions = TASK_QUESTIONS.get(choices.task)
         self.further_tables = further_tables(codebook)
+        variables = further_variables(codebook).items()
+        self.further_variables = {name: f"{entry.title} ({entry.table})" for name, entry in variables}
         self.usual_controls = (earlier and earlier.plan) or WrittenPlan()
         taken = [entry["name"] for entry in self.usual_controls.analysis]
         self.analysis_names = [*name_analyses(choices.plan.analyses, taken)]

@@ -30,6 +30,7 @@ class MappingRow:
         levels: for each code of a category, the label of each value that it may be read as.
         takes_factor: whether the custodian may have to say how its numbers are converted.
         declared: IT's settings of the chosen column, in words; `it_converts` if they have a conversion.
+        unlisted: the column that would fit, and that the codebook does not list.
     """
 
     wanted: WantedColumn
@@ -39,6 +40,7 @@ class MappingRow:
     takes_factor: bool
     declared: str
     it_converts: bool
+    unlisted: str = ""
 
 
 def mapping_rows(
@@ -60,11 +62,14 @@ def mapping_rows(
             chosen = MappedColumn(table=column.table, name=column.name, column=heading)
         match, choices = (
             mapper.match(column, chosen),
-            {entry.column: describe_entry(entry) for entry in entries},
+            {entry.column: describe_entry(entry) for entry in entries if entry.is_listed},
         )
+        unlisted = match.entry if match and match.entry and not match.entry.is_listed else None
+        match = None if unlisted else match
         if column.table != STATISTICS and not column.is_event and column.name not in choices:
             choices[column.name] = "Not in this codebook"  # a channel of recordings, or what the site lacks
-            if not entries:
+            is_absent = unlisted is not None or not mapper.codebook.variables(column.table)
+            if not entries or (is_absent and not column.is_required):
                 match = Match(mapped=MappedColumn(table=column.table, name=column.name, column=column.name))
         entry = match.entry if match else None
         declared = by_column(data.settings(column.table), choices)
@@ -79,6 +84,7 @@ def mapping_rows(
                 takes_factor=is_number and match is not None and not match.has_known_unit,
                 declared=declared_in_words(setting),
                 it_converts=setting.converts,
+                unlisted=describe_entry(unlisted) if unlisted else "",
             )
         )
     return rows

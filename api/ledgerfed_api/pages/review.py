@@ -174,5 +174,8 @@ def _with_roles(form: ReviewForm, data: SiteData, wanted: Sequence[WantedColumn]
         del roles["time"]
     if not wanted:
         roles = {"target": ("What to forecast", ""), "time": ("Time", ""), "series": ("Series", "")}
-    columns = {entry.column: describe_entry(entry) for entry in codebook.of_table(OUTCOMES)}
+    columns = {
+        entry.column: describe_entry(entry)
+        for entry in (codebook.readable(OUTCOMES) if wanted else codebook.listed())
+    }
     return replace(form, roles=roles, columns=columns)

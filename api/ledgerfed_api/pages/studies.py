@@ -37,6 +37,7 @@ from ledgerfed.node.runtime.studies.validations import training_study
 from ledgerfed.node.runtime.studies.wording import for_people, proposed_in_words
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.sdk.study_view import unlisted_notes
 from ledgerfed.store.study_folders import consortium_home, is_study, study_name
 from ledgerfed_api.access import may_get_report, may_read, person_of
 from ledgerfed_api.below_path import top_of
@@ -46,6 +47,7 @@ from ledgerfed_api.pages.navigation import Tab
 from ledgerfed_api.pages.progress import progress_of
 from ledgerfed_api.pages.rendering import banner_concerns, rendered
 from ledgerfed_api.pages.validation import validation_context
+from ledgerfed_api.plain_review import in_page_order
 from ledgerfed_api.present_studies import study_events, study_item, study_warnings
 from ledgerfed_api.problems import KeyRequiredError
 from ledgerfed_api.study_directory import BROKEN, STUDIES_ARE_PRIVATE, ListedStudy, StudyDirectory
@@ -97,18 +99,21 @@ def study_page(request: Request, desk: Desk, name: str, tab: Tab = Tab.PROGRESS)
     frame = frame_of(study.config, (study.config and study.summary.contract) or "") | {"federation": name}
     pages = {other.summary.name: other.page for other in studies.readable(request)}
     is_proposal = record is not None and record.start is None
+    brief = brief_of(record, at_home=person.is_member) if record and is_proposal else {}
+    is_weakened = bool(record and is_proposal and disclosure_of(record).weakened)
     context = {
         **_of_the_node(request, desk, frame),
         "tab": tab if study.base is None else Tab.PROGRESS,
         "card": card,
         "signed": study_events(record, studies.names_by_address()),
         "disclosure": disclosure_of(record).sections() if record else (),
-        "brief": brief_of(record, at_home=person.is_member) if record and is_proposal else {},
+        "brief": in_page_order(brief, is_weakened=is_weakened),
+        "unlisted": unlisted_notes(record) if record and person.is_member else (),
         "settings": for_people(proposed_in_words(record, loads=may_load(record, None)))
         if record and (person.sees_own or person.may_draft)
         else {},
         "may_answer": may_answer(request),
-        "is_weakened": bool(record and is_proposal and disclosure_of(record).weakened),
+        "is_weakened": is_weakened,
         "review": None,
         "draft": None,
         "form": None,

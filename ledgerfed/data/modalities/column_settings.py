@@ -19,8 +19,9 @@ import numpy as np
 from ledgerfed.data.modalities.cells import read_cells
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.modalities.labels import coded, counted, label, labels, listed
-from ledgerfed.data.modalities.long_tables import name_columns, value_column
+from ledgerfed.data.modalities.listed_columns import only_listed
 from ledgerfed.data.modalities.source import Changed, Data, Source, plain
+from ledgerfed.data.tables.long_headings import name_columns, value_column
 from ledgerfed.data.tables.missing_codes import codes_among, is_code
 from ledgerfed.display.notes import Note, weight_of_loss
 from ledgerfed.errors import InvalidValueError
@@ -37,6 +38,8 @@ class ColumnSetting:
     federation's. With `keep`, only rows that have one of these values, or none, are read. `values` are pairs
     of a value as it is written and as it is to be read; they come first. With `unit_confirmed`, the member
     has checked that its unit is the federation's.
+
+    A node marks the columns that a codebook has `listed`. A table with any such mark has no other column.
     """
 
     name: str = ""
@@ -46,6 +49,7 @@ class ColumnSetting:
     keep: tuple[str, ...] = ()
     values: tuple[tuple[str, str], ...] = ()
     unit_confirmed: bool = False
+    listed: bool = False
 
     @property
     def converts(self) -> bool:
@@ -69,8 +73,22 @@ def column_settings(given: object, where: str) -> dict[str, ColumnSetting]:
 
 def with_settings(data: Data, settings: ColumnSettings, whose: str, rows: Rows | None = None) -> Data:
     """Return a table that is opened with these settings, in all rows or in some; `whose` names them."""
+    if marked := {own: setting for own, setting in settings.items() if setting.listed}:
+        # IT may choose the rows by a column, such as a consent, that no study is to read.
+        unlisted = {own: setting.keep for own, setting in settings.items() if not setting.listed}
+        choosing = {own: ColumnSetting(keep=keep) for own, keep in unlisted.items() if keep}
+        data = Changed(with_settings(data, choosing, whose), partial(only_listed, tuple(marked)), {})
+        settings = without_listing(marked)
     names = {own: one.name for own, one in settings.items() if one.name}
     return Changed(data, partial(_changed, settings, whose, rows), names) if settings else data
+
+
+def without_listing(settings: ColumnSettings) -> dict[str, ColumnSetting]:
+    """Return the settings for a table that may have any columns."""
+    only_marked = ColumnSetting(listed=True)
+    return {
+        own: replace(setting, listed=False) for own, setting in settings.items() if setting != only_marked
+    }
 
 
 def _setting(given: object, where: str) -> ColumnSetting:
@@ -79,7 +97,7 @@ def _setting(given: object, where: str) -> ColumnSetting:
         [f.name for f in fields(ColumnSetting)],
     )
     if not isinstance(given, Mapping) or given.keys() - {*known}:
-        raise InvalidValueError(f"{where} takes {', '.join(known)}; got {given!r}")
+        raise InvalidValueError(f"{where} takes {', '.join(known[:-1])}; got {given!r}")  # not `listed`
     lists = {
         k: [*v] if isinstance(v, list | tuple) else [v] for k, v in given.items() if k in ("missing", "keep")
     }
@@ -98,7 +116,9 @@ def _setting(given: object, where: str) -> ColumnSetting:
         raise InvalidValueError(f"{where}: unit_confirmed is true or false, got {is_confirmed!r}")
     missing = tuple(map(float, lists["missing"])) if "missing" in lists else None
     keep, values = tuple(map(label, lists.get("keep", ()))), _pairs(given.get("values", {}), where)
-    return ColumnSetting(name.strip(), factor, offset, missing, keep, values, is_confirmed)
+    return ColumnSetting(
+        name.strip(), factor, offset, missing, keep, values, is_confirmed, bool(given.get("listed"))
+    )
 
 
 def _pairs(given: object, where: str) -> tuple[tuple[str, str], ...]:

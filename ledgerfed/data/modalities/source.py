@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import csv
 import os
-import re
-import unicodedata
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -24,6 +22,7 @@ from ledgerfed.data.modalities.labels import counted, listed
 from ledgerfed.data.modalities.parquet_frames import read_parquet
 from ledgerfed.data.modalities.redcap import EVENT, is_export
 from ledgerfed.data.modalities.standard_headings import IDS, usual_headings
+from ledgerfed.data.tables.headings import plain as plain
 from ledgerfed.data.tables.numbers import MISSING, is_number
 from ledgerfed.data.tables.optional_dates import with_optional_dates
 from ledgerfed.data.tables.parquet import PARQUET
@@ -41,7 +40,7 @@ if TYPE_CHECKING:
     import pandas as pd
     from narwhals.typing import IntoDataFrame
 
-Data: TypeAlias = "pd.DataFrame | IntoDataFrame | str | Path | Source | Changed"
+Data: TypeAlias = "pd.DataFrame | IntoDataFrame | str | Path | Source | Changed | Part"
 """A pandas, polars or pyarrow frame, the path of a file, the URL of a database, or a table that is open."""
 _OPTIONAL: Final = frozenset(("numeric_value", "text_value"))
 """The columns that a shard of MEDS may lack."""
@@ -49,13 +48,17 @@ _OPTIONAL: Final = frozenset(("numeric_value", "text_value"))
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Source:
-    """A table with text as column names, and rows numbered from 0; `origin` names it in messages."""
+    """A table with text as column names, and rows numbered from 0; `origin` names it in messages.
+
+    `written` has the table's own heading of each column that has got a standard's usual one.
+    """
 
     origin: str
     frame: pd.DataFrame
     folder: Path = Path()
     notes: tuple[str, ...] = ()
     doubts: Mapping[str, str] = field(default_factory=dict)
+    written: Mapping[str, str] = field(default_factory=dict)
 
     def find(self, name: str | None) -> str | None:
         """Return the column of this name, as `find_name` does."""
@@ -100,6 +103,15 @@ class Changed:
     categories: Collection[str] = ()
 
 
+@dataclass(frozen=True, slots=True)
+class Part:
+    """A table that is the answer to a `query` of the database at a `place`, or a `sheet` of its workbook."""
+
+    place: str
+    query: str | None = None
+    sheet: str | None = None
+
+
 def with_categories(data: Data, names: Collection[str]) -> Data:
     """Return a table that is opened with these columns as categories; only value labels depend on that."""
     return Changed(data, lambda source: source, {}, names) if names and has_value_labels(data) else data
@@ -116,11 +128,6 @@ def find_name(names: Iterable[str], name: str) -> str | None:
     """Return `name` if it is there, else the only one with the same `plain` name."""
     alike = [other for other in names if plain(other) == plain(name)]
     return name if name in alike else alike[0] if len(alike) == 1 else None
-
-
-def plain(name: str) -> str:
-    """Return a name without differences of letter case, width, spaces, underscores and a closing period."""
-    return re.sub(r"[\s_]+", "_", unicodedata.normalize("NFKC", name).strip(" .").casefold())
 
 
 def open_source(
@@ -165,16 +172,23 @@ def open_source(
             )
         )
 
+    sheet = None
+    if isinstance(data, Part):
+        data, query, sheet = data.place, data.query or query, data.sheet
+
     def keeps(column: str, _: object, text: str) -> bool:
         kept = (*categories, *filter(None, [*texts][:2]))  # ids and members are never measured
         return plain(column) in map(plain, kept) and not says_unknown(text)
 
     source = open_as_written(
-        name, data, (*texts, *IDS), time_col, query, timed=timed, keeps=keeps, named=named
+        name, data, (*texts, *IDS), time_col, query, timed=timed, keeps=keeps, named=named, sheet=sheet
     )
     headings = usual_headings(source.frame, id_col, time_col)
     doubts = {headings.get(column, column): doubt for column, doubt in source.doubts.items()}
-    return replace(source, frame=source.frame.rename(columns=headings), doubts=doubts) if headings else source
+    if not headings:
+        return source
+    written = {usual: own for own, usual in headings.items()}
+    return replace(source, frame=source.frame.rename(columns=headings), doubts=doubts, written=written)
 
 
 def open_with_ids(
@@ -216,6 +230,7 @@ def open_as_written(
     timed: bool,
     keeps: Keeps | None,
     named: Collection[str] = (),
+    sheet: str | None = None,
 ) -> Source:
     """Return `open_source` of a frame, file or database with its own headings; `keeps` is `read_table`'s."""
     keys = {*texts, time_col}
@@ -232,9 +247,10 @@ def open_as_written(
             return _checked(_of_shards(path, shards), keys)
         frame, notes = folder_table(path, next(filter(None, texts)))
         return Source(str(path), frame, path, notes)
-    if query is None and path.is_file() and (frame := _directly(path, keys)) is not None:
+    if query is None and sheet is None and path.is_file() and (frame := _directly(path, keys)) is not None:
         return _checked(Source(str(path), frame, path.parent), keys)
-    table = read_table(str(path), query, timed=timed, keeps=keeps, named=(*keys, *named), limited=False)
+    asked = (*keys, *named)
+    table = read_table(str(path), query, sheet=sheet, timed=timed, keeps=keeps, named=asked, limited=False)
     return source_of(table if timed else with_optional_dates(table), path.parent, texts, time_col)
 
 

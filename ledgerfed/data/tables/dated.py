@@ -24,6 +24,7 @@ from ledgerfed.data.tables.across import YEAR, is_part_of_year, names_months, ti
 from ledgerfed.data.tables.annotations import bare_numbers, has_flags, is_value
 from ledgerfed.data.tables.headers import Body
 from ledgerfed.data.tables.headings import ROWS
+from ledgerfed.data.tables.listed_series import ListedColumn, listed_body, listed_numbers
 from ledgerfed.data.tables.numbers import NOT_AVAILABLE, is_number, read_numbers
 from ledgerfed.data.tables.periods import is_longer, is_period
 from ledgerfed.data.tables.table import (
@@ -49,11 +50,15 @@ _WHOLE_YEAR: Final = re.compile(r"annual|year|jahr|M13|Q05", re.IGNORECASE)
 
 @dataclass(frozen=True, slots=True)
 class Said:
-    """The columns that the user named: of the times, of the target, and any `others`."""
+    """The columns that the user named: of the times, of the target, and any `others`.
+
+    With a codebook's `listing`, the table has only those columns, and they are named by their new names.
+    """
 
     time: str | None = None
     target: str | None = None
     others: tuple[str, ...] = ()
+    listing: tuple[ListedColumn, ...] = ()
 
 
 def dated_table(body: Body, name: str, said: Said, separator: str = "", word: str = "line") -> Table:
@@ -63,7 +68,9 @@ def dated_table(body: Body, name: str, said: Said, separator: str = "", word: st
         NotFoundError: there is no column of a given name.
         InvalidValueError: it has no times, too many rows without one, or a row with too many cells.
     """
-    body = _without_footer(body)
+    body, listing = _without_footer(body), said.listing
+    if listing:
+        body = listed_body(body, listing, _across(body, said))
     across = _across(body, said)
     body = without_totals(_without_empty(body, across)) if across else body
     columns: Mapping[str, Sequence[str]] = body.columns()
@@ -84,7 +91,8 @@ def dated_table(body: Body, name: str, said: Said, separator: str = "", word: st
     typed = _typed(columns, axis, kept, Places(word, where.numbers[kept]), separator, labels, said.target)
     typed = _with_labels(typed, axis)
     notes = [*body.notes(), *_short(body), *notes, *_times_lost(body, axis, columns, across)]
-    return Table(body.rows.place, name, typed, tuple(notes), axis.name, separator)
+    table = Table(body.rows.place, name, typed, tuple(notes), axis.name, separator)
+    return listed_numbers(table, listing, is_turned=bool(across)) if listing else table
 
 
 def _without_footer(body: Body) -> Body:

@@ -6,6 +6,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import re
+import unicodedata
 from typing import Final
 
 from ledgerfed.data.tables.month_names import unaccented
@@ -14,6 +15,11 @@ ROWS: Final = "rows"
 """Given for the column of times or of ids, where a table has none: the rows are counted."""
 _WORD: Final = re.compile(r"[^\W\d_]+")
 _HUMP: Final = re.compile(r"(?<=[a-z])(?=[A-Z])")
+
+
+def plain(name: str) -> str:
+    """Return a name without differences of letter case, width, spaces, underscores and a closing period."""
+    return re.sub(r"[\s_]+", "_", unicodedata.normalize("NFKC", name).strip(" .").casefold())
 
 
 def words_of(name: str) -> list[str]:

@@ -24,6 +24,7 @@ from ledgerfed.data.tables.dated import Said, dated_table
 from ledgerfed.data.tables.delimited import Dialect, TextTable, split_text, text_table
 from ledgerfed.data.tables.dialect import DIGITS, PLAIN, Writing
 from ledgerfed.data.tables.headers import Body, series_body
+from ledgerfed.data.tables.listed_series import ListedColumn
 from ledgerfed.data.tables.new_study import is_new_study, new_study
 from ledgerfed.data.tables.numbers import cells_of, read_numbers
 from ledgerfed.data.tables.parquet import PARQUET, read_columns
@@ -37,6 +38,7 @@ from ledgerfed.data.tables.time_parts import with_clock
 from ledgerfed.data.tables.times import REGULAR, is_clock, read_times, regularity, sample
 from ledgerfed.data.tables.value_labels import Keeps, Labelled
 from ledgerfed.data.tables.workbooks import read_sheet
+from ledgerfed.display.notes import subject_of
 from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError
 
 EXCEL: Final = (".xlsx", ".xlsm")
@@ -101,6 +103,19 @@ def read_first_rows(url: str, query: str, rows: int) -> Table:
     return _typed(place, name, columns, ())
 
 
+def read_shards(folder: Path) -> Table:
+    """Return the Parquet files of a folder as one table; it raises what `read_table` raises."""
+    shards = [read_columns(shard, series=False) for shard in shards_of(folder)]
+    columns: dict[str, list[Any]] = {name: [] for shard in shards for name in shard}
+    for shard in shards:
+        rows = len(next(iter(shard.values()), ()))
+        for name, values in columns.items():
+            values.extend(shard.get(name, [None] * rows))
+    if not any(columns.values()):
+        raise InvalidValueError(f"{folder} holds no rows")
+    return _typed(str(folder), folder.name, columns, ())
+
+
 def read_dated(
     place: str,
     query: str | None = None,
@@ -108,17 +123,22 @@ def read_dated(
     sheet: str | None = None,
     time: str | None = None,
     named: Sequence[str | None] = (),
+    listing: tuple[ListedColumn, ...] = (),
 ) -> Table:
     """Return a table of series, with a time for each row in its column `Table.time`.
 
     `time` names the column of times, or several. `named` are the target and then any other columns that the
-    user gave a role, or None. It raises what `read_table` and `dated_table` raise.
+    user gave a role, or None. A codebook's `listing` is as in `Said`. It raises what `read_table` and
+    `dated_table` raise.
     """
     target, *others = named or [None]
     parts = (part for given in filter(None, others) for part in (given, *given.split(",")))
-    said, path = Said(time, target, tuple(parts)), _file(place, query, sheet)
+    said, path = Said(time, target, tuple(parts), listing), _file(place, query, sheet)
     if path is None or path.suffix.lower() in _TYPED:
-        place, name, columns, read_as = _values(place, query, path, series=True, target=target)
+        heading = next((column.heading for column in listing if column.name == target), target)
+        place, name, columns, read_as = _values(place, query, path, series=True, target=heading)
+        unlisted = {*columns} - {column.heading for column in listing} if listing else set()
+        read_as = [note for note in read_as if subject_of(note) not in unlisted]
         cells = np.array([cells_of(values) for values in columns.values()], dtype=object).T
         rows = Sheet(place, cells, np.arange(1, len(cells) + 1), np.full(len(cells), len(columns)))
         table = dated_table(Body(list(columns), rows), name, said, word="row")
@@ -150,13 +170,18 @@ def settings_beside(path: Path) -> Path | None:
 
 
 def written_like(
-    place: str, target: str | None = None, *, sheet: str | None = None, time: str | None = None
+    place: str,
+    target: str | None = None,
+    *,
+    sheet: str | None = None,
+    time: str | None = None,
+    listing: tuple[ListedColumn, ...] = (),
 ) -> Writing:
     """Return `writing_of` the table in a file; for a database, or a file that is none, that of plain CSV."""
     if "://" in place:
         return PLAIN
     try:
-        return writing_of(read_dated(place, sheet=sheet, time=time), target)
+        return writing_of(read_dated(place, sheet=sheet, time=time, listing=listing), target)
     except LedgerFedError:
         return PLAIN
 
@@ -267,7 +292,8 @@ def _read(place: str, name: str, text: TextTable) -> Table:
 
 
 def _dated(sheet: Sheet, dialect: Dialect, name: str, said: Said) -> Table:
-    named = [*filter(None, (said.time, said.target, *said.others))]
+    headings = {column.name: column.heading for column in said.listing}
+    named = [headings.get(name, name) for name in (said.time, said.target, *said.others) if name]
     body, notes = with_row_names(series_body(sheet, named), quoted=dialect.quoted)
     table = dated_table(body, name, said, dialect.separator)
     return replace(table, notes=(*dialect.notes, *notes, *table.notes), encoding=dialect.encoding)

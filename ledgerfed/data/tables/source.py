@@ -56,14 +56,13 @@ class Source:
 
     def read(self) -> Table:
         """Return the table; NotFoundError, InvalidValueError: there is none, or it cannot be read."""
+        from ledgerfed.data.tables.listed_series import read_listing
         from ledgerfed.data.tables.read import read_dated
 
-        if self.mapping:
-            raise InvalidValueError(
-                "series take no --mapping; name columns with --target, --time and --series"
-            )
-        named = (self.target, self.series)
-        return read_dated(self.place, self.query, sheet=self.sheet, time=self.time, named=named)
+        named, listing = (self.target, self.series), read_listing(self.mapping) if self.mapping else ()
+        return read_dated(
+            self.place, self.query, sheet=self.sheet, time=self.time, named=named, listing=listing
+        )
 
     def rows(self, table: Table, layout: Layout, columns: Sequence[str]) -> LongRows:
         """Return the table's rows with these other columns; InvalidValueError: it has no value to use."""

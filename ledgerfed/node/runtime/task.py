@@ -178,6 +178,11 @@ class Task(TaskSettings):
         del settings
         return tuple(wanted)
 
+    def describe_use(self, use: DataUse, settings: Any) -> DataUse:
+        """Return the `data_use` in the words that only a proposal's settings have."""
+        del settings
+        return use
+
     def drafted_columns(
         self, plan: str, earlier: Any, options: Mapping[str, Any]
     ) -> tuple[WantedColumn, ...]:

@@ -5,11 +5,13 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
 
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.wanted_columns import TIMES
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.aliases import Alias
 
@@ -40,7 +42,7 @@ class Entry:
         unit: that of a number as it is written, before any conversion of IT's; it may be empty.
         codes: a category's level for each value as it is written. Several values may share a level.
         missing: the values, as they are written, that stand for a missing one.
-        is_listed: whether researchers see it.
+        is_listed: whether researchers see it, and studies may read it.
         aliases: how it was read for studies whose names, levels or units differ from these.
     """
 
@@ -94,6 +96,31 @@ class Codebook:
     def listed(self, table: str | None = OUTCOMES) -> tuple[Entry, ...]:
         """Return the entries of a table that researchers see; with None, those of all tables."""
         return tuple(entry for entry in self.entries if entry.is_listed and table in (None, entry.table))
+
+    def readable(self, table: str) -> tuple[Entry, ...]:
+        """Return a table's listed entries, and always its ids, which join rows and find the withdrawn."""
+        return tuple(
+            entry for entry in self.of_table(table) if entry.is_listed or entry is self.id_entry(table)
+        )
+
+    def variables(self, table: str) -> tuple[Entry, ...]:
+        """Return the listed entries of a table, but for its ids and times."""
+        listed = self.listed(own_table(table))
+        return tuple(entry for entry in listed if entry.kind is not ColumnKind.ID and entry.name != TIMES)
+
+
+def require_listed(data_set: str, needed: Iterable[Entry]) -> None:
+    """Raise InvalidValueError, which tells a custodian what to list, if a needed entry is not listed."""
+    if unlisted := dict.fromkeys(place_of(entry) for entry in needed if not entry.is_listed):
+        raise InvalidValueError(
+            f"the study needs {', '.join(unlisted)}, which the codebook of {data_set!r} does not list; a "
+            "custodian can list that in the codebook"
+        )
+
+
+def place_of(entry: Entry) -> str:
+    """Return a column's heading for a custodian, with its table unless that is the main one."""
+    return repr(entry.column) if entry.table == OUTCOMES else f"{entry.column!r} in {entry.table}"
 
 
 def own_table(table: str) -> str:

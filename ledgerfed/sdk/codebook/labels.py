@@ -12,7 +12,8 @@ from ledgerfed.data.modalities.column_settings import ColumnSetting
 from ledgerfed.data.modalities.source import plain
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.studies.table_check import wanted_by
-from ledgerfed.sdk.codebook.entries import Entry, own_table
+from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.sdk.codebook.entries import OUTCOMES, Entry, own_table
 from ledgerfed.sdk.datasets import SiteData, settings_of_signature
 from ledgerfed.store import site_record
 
@@ -29,10 +30,14 @@ def study_entries(home: Path, study: str) -> dict[str, Entry]:
     data = SiteData.all(home).get(signatures[-1].get("data", "")) if signatures else None
     if data is None or (codebook := data.codebook()) is None:
         return {}
+    records = [record for record in StudyBook(home).read().values() if record.name == study]
+    columns = wanted_by(records[0]) if records else ()
+    section = STATISTICS if any(column.table == STATISTICS for column in columns) else OUTCOMES
     signed = {
         (own_table(table), plain(column)): setting
         for table, settings in settings_of_signature(signatures[-1]).items()
         for column, setting in settings.items()
+        if table == section or table not in (OUTCOMES, STATISTICS)
     }
     entries: dict[str, Entry] = {}
     for entry in codebook.listed(None):
@@ -48,8 +53,7 @@ def study_entries(home: Path, study: str) -> dict[str, Entry]:
             unit="" if setting.converts else entry.unit,
             codes={code: level for code, level in codes.items() if level},
         )
-    records = [record for record in StudyBook(home).read().values() if record.name == study]
-    for wanted in wanted_by(records[0]) if records else ():
+    for wanted in columns:
         if (named := entries.get(wanted.name)) is None or named.table != own_table(wanted.table):
             continue
         if wanted.unit:

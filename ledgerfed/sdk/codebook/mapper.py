@@ -14,7 +14,7 @@ from ledgerfed.data.modalities.column_settings import ColumnSettings
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.sdk.codebook.aliases import Alias
-from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind
+from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, require_listed
 from ledgerfed.sdk.codebook.matching import Match, match_column, with_missing_codes
 from ledgerfed.sdk.codebook.migration import signed_columns
 from ledgerfed.sdk.codebook.signatures import add_alias
@@ -46,8 +46,10 @@ class Mapper:
     ) -> tuple[MappedColumn, ...]:
         """Return what is `chosen`, completed by the codebook; a column that neither has is read by its name.
 
+        A predictor that is not listed is left out, as one that the site lacks.
+
         Raises:
-            InvalidValueError: a custodian must choose a level or a factor.
+            InvalidValueError: a custodian must list a column, or choose a level or a factor.
         """
         if chosen is not None and not self.codebook.is_confirmed:
             return tuple(chosen)
@@ -56,22 +58,27 @@ class Mapper:
         given = {(mapped.table, mapped.name): mapped for mapped in chosen or ()}
         taken = {(mapped.table, mapped.column) for mapped in given.values()}
         mapping = [mapped for place, mapped in given.items() if place not in names]
-        questions = []
+        questions, needed = [], []
         for column in columns:
             own = given.get((column.table, column.name))
             match = self.match(column, own)
             if match is None:
                 questions.append(self._other_unit_as_written(column))
+            elif match.entry is not None and not match.entry.is_listed:
+                is_chosen = own is not None and own.column != own.name
+                if column.is_required or is_chosen:
+                    needed.append(match.entry)
             elif own is not None or (column.table, match.mapped.column) not in taken:
                 questions.append(match.question)
                 mapping.append(match.mapped)
+        require_listed(self._name, needed)
         if any(questions):
             remedy = "map it anew on the study's page, or give a mapping"
             raise InvalidValueError(f"{'; '.join(filter(None, questions))}; {remedy}")
         return tuple(mapping)
 
     def map_other_columns(self, mapping: Sequence[MappedColumn], target: str) -> tuple[MappedColumn, ...]:
-        """Return a new risk study's mapping, with every other column as its entry describes it.
+        """Return a new risk study's mapping, with every other listed column as its entry describes it.
 
         A `target` that is written as 0 and 1 stays so: its levels need not say which is the event.
         """
@@ -79,6 +86,8 @@ class Mapper:
         names = {(mapped.table, mapped.name) for mapped in mapping}
         others = []
         for entry in self.codebook.entries:
+            if entry not in self.codebook.readable(entry.table):
+                continue
             if (entry.table, entry.column) in columns or (entry.table, entry.name) in names:
                 continue
             stays = (entry.table, entry.name) == (OUTCOMES, target) and {*entry.codes} <= {"0", "1"}

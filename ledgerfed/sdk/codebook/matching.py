@@ -5,19 +5,21 @@ Rules:
    heading. Of a codebook that is not confirmed, only what was signed counts.
 2. A level is read as the study's level of the same spelling, or that says yes or no alike. A code is never
    held against the study's levels: another site's 1 may be this site's 2. A risk study's event is the level
-   that it names.
+   that it names. Where it reads numbers, it gets levels that are numbers or yes and no, and not their codes.
 3. A number is converted from its entry's unit to the study's, in place of any conversion of IT's. A study's
    column without a unit has the one in which its name ends.
 4. What a custodian chooses, or has signed before, goes before rules 2 and 3. A factor that contradicts the
    two units is refused.
 5. An entry's missing codes always hold.
+6. Nothing that was signed before holds for an event without a name: one study's 1 is death, and the next
+   one's survival.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from math import isclose, isnan, nan
 from typing import Final
@@ -27,6 +29,7 @@ from ledgerfed.data.modalities.labels import listed
 from ledgerfed.data.modalities.source import plain
 from ledgerfed.data.tables.answers import answers_of
 from ledgerfed.membership.wanted_columns import IDS, WantedColumn
+from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.aliases import Alias
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry
 from ledgerfed.sdk.codebook.units import Conversion, find_conversion, unit_in_name
@@ -82,9 +85,16 @@ def match_column(
     mapped = with_missing_codes(mapped, entry)
     if entry.kind is ColumnKind.CATEGORY and wanted.choices:
         return _match_levels(entry, wanted, mapped)
+    if entry.kind is ColumnKind.CATEGORY and wanted.table != STATISTICS and _are_values(entry.levels):
+        return Match(mapped=replace(mapped, codes={**entry.codes, **mapped.codes}), entry=entry)
     if entry.kind is ColumnKind.NUMBER and not wanted.levels:
         return _match_unit(entry, wanted, mapped, settings.get(entry.column, ColumnSetting()))
     return Match(mapped=mapped, entry=entry)
+
+
+def _are_values(levels: Sequence[str]) -> bool:
+    """Return whether levels can stand where a study reads numbers: they are numbers, or say yes and no."""
+    return are_numbers(levels) or answers_of(levels).keys() == {*levels}
 
 
 def with_missing_codes(mapped: MappedColumn, entry: Entry) -> MappedColumn:
@@ -100,6 +110,9 @@ def _match_signed(entries: tuple[Entry, ...], wanted: WantedColumn) -> Match | N
     for entry in entries:
         if not (aliases := _aliases_named(entry, wanted)):
             continue
+        if wanted.is_unnamed_event:
+            question = f"the study does not say which event {wanted.name!r} is, so no earlier choice holds"
+            return Match(mapped=aliases[0].mapped, question=question)
         if (signed := _signed_mapping(entry, wanted)) is not None:
             return Match(mapped=signed)
         question = (
@@ -117,16 +130,17 @@ def _aliases_named(entry: Entry, wanted: WantedColumn, *, in_any_task: bool = Fa
 
 
 def _signed_mapping(entry: Entry, wanted: WantedColumn, *, in_any_task: bool = False) -> MappedColumn | None:
-    aliases = _aliases_named(entry, wanted, in_any_task=in_any_task)
+    aliases = [] if wanted.is_unnamed_event else _aliases_named(entry, wanted, in_any_task=in_any_task)
     return next((alias.mapped for alias in aliases if alias.other_use(wanted) is None), None)
 
 
 def _find_entry(entries: tuple[Entry, ...], wanted: WantedColumn, settings: ColumnSettings) -> Entry | None:
     """Return the one entry that the first way of rule 1 to find any has found."""
     name, renamed = plain(wanted.name), {column: setting.name for column, setting in settings.items()}
+    signed = () if wanted.is_unnamed_event else entries
     ways = (
-        [entry for entry in entries if _aliases_named(entry, wanted)],
-        [entry for entry in entries if _aliases_named(entry, wanted, in_any_task=True)],
+        [entry for entry in signed if _aliases_named(entry, wanted)],
+        [entry for entry in signed if _aliases_named(entry, wanted, in_any_task=True)],
         [entry for entry in entries if entry.name == wanted.name],
         [entry for entry in entries if plain(entry.name) == name],
         [entry for entry in entries if plain(renamed.get(entry.column) or entry.column) == name],

@@ -188,10 +188,14 @@ class PlanChoices:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TaskChoices:
-    """A risk or forecast study. `categories` are numbers that stand for levels; `settings` are the rarer."""
+    """A risk or forecast study. `categories` are numbers that stand for levels; `settings` are the rarer.
+
+    `left_out` are variables of further tables, each as TABLE.NAME.
+    """
 
     target: Event = Event()
     predictors: tuple[str, ...] = ()
+    left_out: tuple[str, ...] = ()
     categories: tuple[str, ...] = ()
     series: str = ""
     time: str = ""

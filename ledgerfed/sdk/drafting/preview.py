@@ -39,7 +39,7 @@ from ledgerfed.sdk.codebook.entries import Codebook
 from ledgerfed.sdk.drafting.columns import Columns, offered_columns
 from ledgerfed.sdk.drafting.earlier_study import EarlierStudy, plan_document
 from ledgerfed.sdk.drafting.plan_writing import merge_plan
-from ledgerfed.sdk.drafting.task_settings import further_tables, read_settings
+from ledgerfed.sdk.drafting.task_settings import further_variables, read_settings
 from ledgerfed.sdk.drafts import SavedDraft
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.generated_rows import generate_rows, without_derived_numbers
@@ -153,10 +153,11 @@ def _outline(draft: SavedDraft, codebook: Codebook | None, earlier: EarlierStudy
             ("Who sees them", "each site its own"),
         ]
         return Table(name="Forecasts", title="Outline", header=("part", "what it will have"), rows=rows)
+    used = [entry for name, entry in further_variables(codebook).items() if name not in chosen.left_out]
     rows = [*_risk_terms(chosen.predictors, chosen.categories, columns)]
     rows += [
         (table, "those of the features that the study finds in this table")
-        for table in further_tables(codebook)
+        for table in dict.fromkeys(entry.table for entry in used)
     ]
     outcome = f"{target} being “{draft.event}”" if draft.event else target or "the outcome"
     return Table(

@@ -1,7 +1,7 @@
 """The choices of a risk or forecast study as a draft's settings, back, and in words.
 
 Rules:
-- a risk study names its predictors, so that a column which the codebook does not list enters no study;
+- a risk study names the predictors of its main table, and ignores those that it leaves out of further ones;
 - a successor has the earlier study's predictors, unless it ignores them; so one that is unticked is ignored;
 - a horizon on a column of numbers is in that column's unit, and one on dates names its unit.
 
@@ -16,7 +16,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from ledgerfed.protocol.task import FORECAST, RISK
-from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind
+from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, Entry
 from ledgerfed.sdk.drafting.answers import Mistakes, number_text, read_number, read_whole_number
 from ledgerfed.sdk.drafting.choices import Event, TaskChoices
 from ledgerfed.sdk.drafting.columns import Columns, find_column, offered_columns
@@ -25,6 +25,7 @@ from ledgerfed.sdk.drafting.plan_words import Fact
 from ledgerfed.sdk.drafting.questions import Ask, Question
 from ledgerfed.sdk.drafting.task_questions import DURATION_UNITS, TASK_QUESTIONS
 from ledgerfed.sdk.drafts import FieldError, offered_settings
+from ledgerfed.tasks.risk.options import unit_key
 from ledgerfed.tasks.statistics.levels import are_numbers
 
 _DURATION: Final = re.compile(r"([0-9.]+) ?([a-z ]*)")
@@ -44,9 +45,16 @@ def setting_options(question: Question, columns: Columns) -> dict[str, str]:
 
 
 def further_tables(codebook: Codebook | None) -> list[str]:
-    """Return the modalities of a data set, of which a study uses all."""
-    entries = () if codebook is None else codebook.entries
-    return [*dict.fromkeys(entry.table for entry in entries if entry.table != OUTCOMES)]
+    """Return the modalities of a data set that have a listed variable."""
+    return [*dict.fromkeys(entry.table for entry in further_variables(codebook).values())]
+
+
+def further_variables(codebook: Codebook | None) -> dict[str, Entry]:
+    """Return the listed variables of a data set's modalities, each by its name as TABLE.NAME."""
+    if codebook is None:
+        return {}
+    tables = dict.fromkeys(entry.table for entry in codebook.entries if entry.table != OUTCOMES)
+    return {unit_key(table, entry.name): entry for table in tables for entry in codebook.variables(table)}
 
 
 def write_settings(
@@ -126,7 +134,11 @@ def read_settings(
         return replace(chosen, settings=dict(item for item in chosen.settings.items() if item != usual))
 
     named, categories = _names(settings.get("predictors", ())), _names(settings.get("categories", ()))
-    if not (named or earlier) and (not further_tables(codebook) or "ignore" in settings or categories):
+    ignored = _names(settings.get("ignore", ()))
+    left_out = tuple(name for name in ignored if name in further_variables(codebook))
+    if not (named or earlier) and (
+        not further_tables(codebook) or len(ignored) > len(left_out) or categories
+    ):
         offered, roles = (
             TASK_QUESTIONS[RISK].fields["predictors"],
             (chosen.target.column, chosen.series, chosen.time),
@@ -134,12 +146,11 @@ def read_settings(
         named = [
             column.name for column in columns.values() if offered.takes(column) and column.name not in roles
         ]
-    ignored = _names(settings.get("ignore", ()))
     predictors = dict.fromkeys(
         name for name in (*before.predictors, *named, *categories) if name not in ignored
     )
     numbers = (name for name in categories if name not in columns or columns[name].is_number)
-    return replace(chosen, predictors=tuple(predictors), categories=tuple(numbers))
+    return replace(chosen, predictors=tuple(predictors), categories=tuple(numbers), left_out=left_out)
 
 
 def describe_settings(
@@ -148,8 +159,11 @@ def describe_settings(
     """Yield a draft's settings in words."""
     columns, questions = offered_columns(codebook), TASK_QUESTIONS[task]
 
+    captions = {name: f"{entry.title} ({entry.table})" for name, entry in further_variables(codebook).items()}
+    captions |= {name: column.caption for name, column in columns.items()}
+
     def titles(names: Iterable[str]) -> str:
-        return "\n".join(columns[name].caption if name in columns else name for name in names)
+        return "\n".join(captions.get(name, name) for name in names)
 
     for key, question in questions.fields.items():
         if key == "target":
@@ -186,7 +200,11 @@ def _write_predictors(
 ) -> dict[str, Any]:
     columns, place = offered_columns(codebook), (RISK, "predictors")
     inherited = earlier.predictors if earlier else ()
-    if not chosen.predictors and not further_tables(codebook):
+    further = further_variables(codebook)
+    for name in chosen.left_out:
+        if name not in further:
+            raise FieldError(f"The codebook no longer lists “{name}”. Untick it.", RISK, "left_out")
+    if not chosen.predictors and not further.keys() - {*chosen.left_out}:
         raise FieldError("Tick at least one predictor.", *place)
     categories = []
     for name in chosen.predictors:
@@ -200,7 +218,7 @@ def _write_predictors(
     settings = {
         "predictors": [name for name in chosen.predictors if name not in inherited],
         "categories": categories,
-        "ignore": [name for name in inherited if name not in chosen.predictors],
+        "ignore": [*(name for name in inherited if name not in chosen.predictors), *chosen.left_out],
     }
     return {key: names for key, names in settings.items() if names}
 

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from ledgerfed.data.modalities.source_tables import further_tables
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.basis import VARIATION
 from ledgerfed.data.regression.observed import observed_in
@@ -40,7 +41,8 @@ def with_encodings(founder: Founder, decisions: Decisions) -> Decisions:
     source, usual = decisions.source_of(founder.source), Columns()
     rows = read_member(source, replace(decisions, observed=()).basis())
     names = Columns(rows.series or usual.series, rows.time or usual.time)
-    tables = read_tables({name: one.data for name, one in used.items() if one.data}, names)
+    places = {name: one.data for name, one in used.items() if one.data}
+    tables = read_tables(further_tables(source, places), names)
     own = settle_all(tables, {name: used[name].chosen for name in tables}, decisions.frequency)
     settled = {encoding.name: encoding for encoding in own}
     for name, one in used.items():

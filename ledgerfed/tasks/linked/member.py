@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.audit.results.odds_ratios import MEAN_DEVIATION
+from ledgerfed.data.modalities.source_tables import further_tables
 from ledgerfed.display.notes import Weight, alarm, decisive, distinct, kind_of, weight_of
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.files import require_spared, write_whole
@@ -244,9 +245,8 @@ class LinkedMember:
             raise NotFoundError(
                 f"{self.directory} does not say where the service's files are; name them with --modality"
             )
-        signals: dict[str, Data] = {
-            name: place for name, place in files.modalities.items() if name in model.signals
-        }
+        places = {name: place for name, place in files.modalities.items() if name in model.signals}
+        signals = further_tables(files.source, places)
         attributes = own_encoding(model.basis.encodings)
         if attributes is not None and attributes.name not in signals:
             signals[attributes.name] = open_table(USERS, files.source, model.headings)

@@ -10,9 +10,10 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.data.modalities.encoder import Work
+from ledgerfed.data.modalities.source_tables import main_table
 from ledgerfed.data.tables.read import files_of
 from ledgerfed.data.tables.source import Source
-from ledgerfed.errors import ConfigurationError, LedgerFedError
+from ledgerfed.errors import LedgerFedError
 from ledgerfed.files import read_toml
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.node.runtime.progress import Reporter
@@ -33,16 +34,8 @@ SERVER_SECONDS: Final = 600.0
 
 
 def risk_data(source: Source, places: Places) -> RiskData:
-    """Return a member's tables; `source` has the outcomes, and names the columns of ids and times.
-
-    ConfigurationError: it has an option that only forecasts take.
-    """
-    if source.query is not None:
-        raise ConfigurationError(
-            "a risk federation takes no query: of a database it reads the table or view `outcomes`, and the "
-            "one with each modality's name"
-        )
-    data = RiskData(source.place, places, source.series or "unique_id", source.time or "ds")
+    """Return a member's tables; `source` has the outcomes, and names the columns of ids and times."""
+    data = RiskData(main_table(source), places, source.series or "unique_id", source.time or "ds")
     return own_settings(source).applied(data)
 
 
@@ -54,10 +47,10 @@ def own_settings(source: Source) -> OwnSettings:
 
 def own_tables(source: Source, places: Places, basis: RiskBasis) -> RiskData:
     """Return `risk_data` for predictions: attributes without a file of their own are in that of outcomes."""
-    attributes = own_encoding(basis.encodings)
-    if attributes is not None and has_attributes(source, places, basis):
-        places = {attributes.name: source.place, **places}
-    return risk_data(source, places)
+    attributes, data = own_encoding(basis.encodings), risk_data(source, places)
+    if attributes is None or not has_attributes(source, places, basis):
+        return data
+    return replace(data, modalities={attributes.name: data.outcomes, **data.modalities})
 
 
 def has_attributes(source: Source, places: Places, basis: RiskBasis) -> bool:

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from ledgerfed.data.modalities.named import named_in, names_of
+from ledgerfed.display.wording import Wording, column_name, compose
 from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read, columns_read, modality_reads
 from ledgerfed.membership.wanted_columns import A_FLAG, AN_EVENT, NUMBERS_IN, TIMES, WantedColumn
 from ledgerfed.node.runtime.site import Site
@@ -24,8 +25,32 @@ from ledgerfed.tasks.table_patients import named_patients, table_patients
 def data_use(config: FederationConfig) -> DataUse:
     """Return the use of a member's cases by the linear model."""
     basis = read_risk_basis(config.basis)
-    result = f"a model of {risk_in_words(basis)}, with {len(basis.columns)} features"
+    result = _result_in_words(basis, ("", ""), {})
     return DataUse(reads=reads(basis), results=(result,), how_often=tuple(_how_often(config)))
+
+
+def with_named_event(
+    use: DataUse, basis: RiskBasis, event: tuple[str, str], units: Mapping[str, str]
+) -> DataUse:
+    """Return the use with the outcome's label and the unit of its horizon, as far as a study names them."""
+    (table, *others), (label, _) = use.reads, event
+    if label:
+        table = replace(table, columns=(Wording(basis.outcome, label), *table.columns[1:]))
+    return replace(use, reads=(table, *others), results=(_result_in_words(basis, event, units),))
+
+
+def _result_in_words(basis: RiskBasis, event: tuple[str, str], units: Mapping[str, str]) -> str:
+    """Return what is computed, with the `event`'s label and level if it has these."""
+    label, level = event
+    risk: str = Wording(
+        f"the risk of {basis.outcome!r}", "the risk that ", column_name(basis.outcome), " is 1"
+    )
+    if level:
+        risk = f"the risk that {label} is “{level}”"
+    within = f" within {basis.horizon}" if basis.horizon else ""
+    if basis.horizon[-1:].isdigit() and TIMES in units:
+        within += f" {units[TIMES]}"
+    return compose("a model of {}{}, with {} features", risk, within, len(basis.columns))
 
 
 def risk_in_words(basis: RiskBasis) -> str:
@@ -38,7 +63,8 @@ def reads(basis: RiskBasis) -> tuple[Read, ...]:
     """Return the columns of the table of outcomes, and the modalities, that a basis names."""
     own = own_encoding(basis.encodings)
     columns = basis.outcome, *(columns_read(own) if own else ())
-    table = Read("a table of outcomes, with any ids and times", columns)
+    source = Wording("a table of outcomes, with any ids and times", "outcomes, ids and times")
+    table = Read(source, tuple(map(column_name, columns)))
     return table, *modality_reads(one for one in basis.encodings if one is not own)
 
 
@@ -87,7 +113,7 @@ def patients(site: Site, basis: RiskBasis) -> Patients:
     source, basis = site.source, replace(basis, outcome=site.source.target or basis.outcome)
     data = joined_by(basis, risk_data(source, site.modalities))
     if not data.has_ids:
-        query = "outcomes" if "://" in source.place else None
+        query = (source.query or OUTCOMES) if "://" in source.place else None
         return table_patients(replace(source, query=query), by_heading=True)
     tables = read_tables(data.modalities, data.id_col, data.time_col) if basis.horizon else {}
     units = labelled(

@@ -227,7 +227,7 @@ class RiskMember(Withdrawing):
             notes.append(
                 decisive(f"only the modalities that are named are used; these are not: {', '.join(unused)}")
             )
-        settings = own_settings(data.source)
+        settings = own_settings(data.source).for_other_tables()
         basis = self.basis_of(last)
         predictor = Predictor.of(basis, last.model, last.fit, cohort and in_units(cohort, basis), last.weight)
         found = predictor.predict(

@@ -161,6 +161,9 @@ class RiskPrediction(Task):
         with_event = data_use.with_event(wanted, *settings.event)
         return data_use.with_units(with_event, settings.column_units, settings.require_basis())
 
+    def describe_use(self, use: DataUse, settings: RiskDecisions) -> DataUse:
+        return data_use.with_named_event(use, settings.require_basis(), settings.event, settings.column_units)
+
     def patients(self, site: Site, config: FederationConfig) -> Patients:
         return data_use.patients(site, read_risk_basis(config.basis))
 

@@ -25,7 +25,7 @@ from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.tasks.statistics.own_rows import require_only_table
 from ledgerfed.tasks.statistics.plan_file import KEYS, WrittenPlan, require_known
 from ledgerfed.tasks.statistics.settings import StatisticsSettings, analysis_in_words, disclosure_in_words
-from ledgerfed.tasks.statistics.site_file import read_rows
+from ledgerfed.tasks.statistics.site_file import SiteSettings, read_rows
 from ledgerfed.tasks.statistics.successor import as_written, with_changes
 
 PLAN: Final = "plan"
@@ -109,7 +109,9 @@ def _columns_of(source: Source) -> dict[str, str]:
     """Return the columns of numbers and texts, each with the key that its entry is likely to need."""
     table = read_table(source.place, source.query, sheet=source.sheet, timed=False)
     keys = dict.fromkeys(table.of(Kind.NUMBER), "range") | dict.fromkeys(table.of(Kind.TEXT), "levels")
-    return {name: keys[name] for name in table.columns if name in keys}
+    settings = SiteSettings.beside(source.place, source.mapping).columns
+    listed = [name for name, setting in settings.items() if setting.listed]
+    return {name: keys[name] for name in listed or table.columns if name in keys}
 
 
 def _about_template(settings: StatisticsSettings, file: Path) -> Iterator[str]:

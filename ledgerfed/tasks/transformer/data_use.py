@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from ledgerfed.data.regression import Basis
 from ledgerfed.membership.data_use import DataUse, Patients, Read
+from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import read_network_basis
@@ -27,6 +28,12 @@ def data_use(config: FederationConfig, of_network: DataUse) -> DataUse:
     else:
         reads, predicted = of_forecasts.reads(linear), f"later values of {linear.target!r}"
     return replace(of_network, reads=reads, results=(f"{of_network.results[0]}, which predicts {predicted}",))
+
+
+def wanted_columns(config: FederationConfig) -> tuple[WantedColumn, ...]:
+    """Return the columns of a risk; a forecast has none, as with the linear model."""
+    linear = _linear(config)
+    return of_risks.wanted_columns(linear) if isinstance(linear, RiskBasis) else ()
 
 
 def patients(site: Site, config: FederationConfig) -> Patients:

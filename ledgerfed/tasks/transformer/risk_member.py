@@ -103,7 +103,9 @@ class TransformerRiskMember(Withdrawing):
         notes = [*last.notes]
         if unused := [name for name in data.modalities if modalities and name not in modalities]:
             notes.append(f"only the modalities that are named are used; these are not: {', '.join(unused)}")
-        given = own_settings(data.source).each(modalities) if modalities else files.modalities
+        given = (
+            own_settings(data.source).for_other_tables().each(modalities) if modalities else files.modalities
+        )
         tables, asked, frame = asked_cases(cases, given, files.id_col, files.time_col, self.basis.encodings)
         tables, asked, frame, left_out = for_prediction(tables, asked, frame, work.withdrawn())
         encoded = encode_asked(self.basis.encodings, tables, asked, work, given.keys())

@@ -18,6 +18,7 @@ from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Line
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.task import of_another_task
+from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.node.runtime.node_setup import member_data
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.proposal import Proposal, Request
@@ -168,6 +169,9 @@ class TransformerTraining(NetworkTraining):
 
     def data_use(self, config: FederationConfig) -> DataUse:
         return data_use.data_use(config, super().data_use(config))
+
+    def wanted_columns(self, config: FederationConfig) -> tuple[WantedColumn, ...]:
+        return data_use.wanted_columns(config)
 
     def patients(self, site: Site, config: FederationConfig) -> Patients:
         return data_use.patients(site, config)

@@ -15,9 +15,9 @@ from support.harness.waiting import PATIENCE, until
 
 
 @contextmanager
-def online(workspace: Path, **state: object) -> Iterator[str]:
-    """Serve a workspace on a free port of the loopback; `state` is what a node would give its page."""
-    listening = socket.create_server(("127.0.0.1", 0))
+def online(workspace: Path, port: int = 0, **state: object) -> Iterator[str]:
+    """Serve a workspace on a port of the loopback; `state` is what a node would give its page."""
+    listening = socket.create_server(("127.0.0.1", port))
     app = create_app(Settings(workspace=workspace))
     for name, value in state.items():
         setattr(app.state, name, value)

@@ -51,6 +51,10 @@ def map_column(browser, name, column=None, levels=None):
         choice = browser.find(f"{row} [data-column]")
         Select(choice).select_by_value(column)
         until(lambda: not choice.get_property("validationMessage"))
+    for fold in (
+        browser.find_elements("css selector", f"{row} .settled:not([open]) > summary") if levels else ()
+    ):
+        fold.send_keys("\n")
     for code, level in (levels or {}).items():
         Select(browser.find(f'{row} [name$="/codes/{code}"]')).select_by_visible_text(level)
 

@@ -17,14 +17,15 @@ function boxPlot([least, lower, median, upper, most], [low, high]) {
   return plot;
 }
 
-export function ownValues(count, { bounds, unit } = {}) {
+export function ownValues(count, { bounds, unit, event } = {}) {
   const parts = [];
   if (count.quartiles.length) {
     const [least, lower, median, upper, most] = count.quartiles.map(readable);
     parts.push(element("p", `Median ${median}${unit ? " " + unit : ""}, quartiles ${lower} and ${upper}; from ${least} to ${most}`));
     if (bounds) parts.push(boxPlot(count.quartiles, JSON.parse(bounds)));
   }
-  const levels = Object.entries(count.levels).map(([level, rows]) => `${level}: ${rows.toLocaleString("en")}`);
+  const words = event === undefined ? new Map() : new Map([["0", "no event"], ["1", "the event"]]);
+  const levels = Object.entries(count.levels).map(([level, rows]) => `${words.get(level) ?? level}: ${rows.toLocaleString("en")}`);
   if (levels.length) parts.push(element("p", levels.join(" · ")));
   if (count.rows) {
     const outside = count.outside ? `, ${count.outside} not allowed` : "";

@@ -14,12 +14,17 @@ function facts(pairs, className) {
 }
 
 // An indented note belongs under the note before it.
-function noteList(notes) {
-  const groups = [], list = element("ul");
-  for (const note of notes) {
-    if (note.startsWith(" ") && groups.length) groups.at(-1).lines.push(note.trim());
-    else groups.push({ heading: note, lines: [] });
+function grouped(notes) {
+  const groups = [];
+  for (const { text, decisive } of notes) {
+    if (text.startsWith(" ") && groups.length) groups.at(-1).lines.push(text.trim());
+    else groups.push({ heading: text, decisive, lines: [] });
   }
+  return groups;
+}
+
+function noteList(groups) {
+  const list = element("ul");
   for (const { heading, lines } of groups) {
     const item = list.appendChild(element("li", lines.length ? "" : heading));
     if (!lines.length) continue;
@@ -29,6 +34,37 @@ function noteList(notes) {
     details.append(element("summary", heading), inner);
   }
   return list;
+}
+
+// The notes that could change the decision, and then the others under one fold.
+function noteParts(notes) {
+  const groups = grouped(notes), parts = [];
+  const decisive = groups.filter(group => group.decisive), others = groups.filter(group => !group.decisive);
+  if (decisive.length) parts.push(Object.assign(noteList(decisive), { id: "decisive", ariaLabel: "Before you sign" }));
+  if (!others.length) return parts;
+  const fold = Object.assign(element("details"), { id: "other-notes" });
+  fold.append(element("summary", `${others.length} ${decisive.length ? "more " : ""}note${others.length > 1 ? "s" : ""}`), noteList(others));
+  return [...parts, fold];
+}
+
+// Columns without a row in the mapping follow in the same table; a form without a mapping gets such a table.
+function addValues(form, counts) {
+  let table = form.querySelector("#mapping");
+  if (!table) {
+    table = form.querySelector("#findings").appendChild(Object.assign(element("table", "", "stacked"), { id: "mapping" }));
+    const titles = ["The study reads", "Your column", "Your values, as the study reads them"];
+    table.createTHead().insertRow().append(...titles.map(title => Object.assign(element("th", title), { scope: "col" })));
+  }
+  const body = table.appendChild(element("tbody", "", "counted"));
+  for (const count of counts) {
+    const name = Object.assign(element("th", count.label || count.name, "free"), { scope: "row" }), values = element("td", "", "whole");
+    const isFurther = !["statistics", "outcomes"].includes(count.table);
+    const about = [isFurther && `in ${count.table}`, count.unit].filter(Boolean).join("; ");
+    if (about) name.append(" ", element("small", about));
+    values.dataset.counted = `${count.table}/${count.name}`;
+    values.append(...ownValues(count));
+    body.insertRow().append(name, element("td", count.heading || count.name, "whole free"), values);
+  }
 }
 
 function verdict(check) {
@@ -47,23 +83,27 @@ export function showCheck(form, check) {
     counts.delete(cell.dataset.counts);
   }
   form.querySelector("output").append(verdict(check));
-  if (check.brief.length && !document.getElementById("brief")) { // a draft's five lines follow from the data
-    const brief = facts(check.brief.map(line => [line.question, [line.answer]]), "facts brief");
+  if (check.plain_brief.length) { // a draft's five lines follow from the data, and a proposal's gain the site's labels
+    const brief = facts(check.plain_brief.map(line => [line.question, [line.answer]]), "facts brief");
     brief.id = "brief";
     brief.classList.toggle("weakened", check.weakened.length > 0);
-    findings.append(brief);
+    const shown = document.getElementById("brief");
+    if (shown) shown.replaceWith(brief);
+    else form.querySelector("#in-brief").append(brief);
   }
-  if (counts.size) findings.append(element("h3", "Your values"), facts([...counts.values()].map(count => [count.name, ownValues(count)]), "facts brief"));
-  if (check.notes.length) findings.append(element("h3", "Notes"), noteList(check.notes));
+  if (counts.size) addValues(form, counts.values());
+  findings.append(...noteParts(check.plain_notes));
   form.elements.checked.value = check.checked;
   form.querySelector("[data-after-check]").disabled = !check.fits;
+  form.querySelector("#in-brief:not(:empty)")?.scrollIntoView({ block: "center" }); // it stands above the button
 }
 
 export function forgetCheck(form) {
   if (!form.elements.checked) return;
   form.elements.checked.value = "";
   form.querySelector("[data-after-check]").disabled = true;
-  for (const part of form.querySelectorAll("#findings, output")) part.replaceChildren();
+  for (const part of form.querySelectorAll("#in-brief, #findings, output")) part.replaceChildren();
+  form.querySelector("#mapping .counted")?.remove();
   for (const cell of form.querySelectorAll("[data-counts]")) cell.replaceChildren(element("small", "not checked yet"));
 }
 

@@ -19,7 +19,12 @@ from ledgerfed.membership.data_use import DataUse, Read, Role, Roles
 from ledgerfed.membership.disclosure import disclosure_for
 from ledgerfed.membership.naming_consent import WHAT_NAMING_OPENS, can_name_sites
 from ledgerfed.membership.secure_settings import promises
-from ledgerfed.membership.studies.genesis import configuration_for, configuration_of, planned_configuration
+from ledgerfed.membership.studies.genesis import (
+    configuration_for,
+    configuration_of,
+    planned_configuration,
+    settings_of,
+)
 from ledgerfed.membership.studies.outline import Outline
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.node.runtime.storage.directory import JOINED, founded
@@ -231,7 +236,8 @@ def disclosure_of(record: StudyRecord, named: str | None = None, least: int | No
         )
     try:
         sizes = _sizes(record, counts)
-        use = task_for(sizes[0][2]).data_use(sizes[0][2])
+        loaded = task_for(sizes[0][2])
+        use = loaded.describe_use(loaded.data_use(sizes[0][2]), settings_of(record.proposal))
     except LedgerFedError as error:
         why = error_wording(error, "your IT can see why")
         return _unknown(

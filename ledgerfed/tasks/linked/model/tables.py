@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.data.modalities.labels import listed
-from ledgerfed.data.modalities.source import Changed, Data, open_with_ids, source_of
+from ledgerfed.data.modalities.source import Changed, Data, open_with_ids
 from ledgerfed.data.modalities.source import Source as OpenTable
-from ledgerfed.data.tables.read import read_table
+from ledgerfed.data.modalities.source_tables import main_table
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import NotFoundError
 from ledgerfed.files import read_toml
@@ -87,16 +87,13 @@ def open_table(name: str, source: Source | Data, headings: Headings, *, is_stric
         InvalidValueError: it is no table.
     """
     data = source.place if isinstance(source, Source) else source
-    query = source.query if isinstance(source, Source) else None
-    texts = (ID, None, headings.id_col, headings.outcome)
-    if isinstance(source, Source) and source.sheet:
-        sheet = read_table(source.place, sheet=source.sheet, named=texts, limited=False)
-        data = source_of(sheet, Path(source.place).parent, texts, headings.time_col)
+    if isinstance(source, Source) and (source.query or source.sheet):
+        data = main_table(source)
     lone_heading = _lone_heading(data)
-    if name == OUTCOMES:
+    if name == OUTCOMES or (isinstance(source, Source) and source.mapping):
         data = column_settings_of(source).table(OUTCOMES, data)
     as_text = (headings.id_col, None, ID, headings.outcome, lone_heading)
-    table = open_with_ids(name, data, as_text, headings.time_col, query)
+    table = open_with_ids(name, data, as_text, headings.time_col)
     if table.find(headings.id_col) is None and (is_strict or table.find(ID) is None):
         raise _missing_column(table, headings.id_col, "ids with --series (`id_col` in Python)")
     if is_strict and headings.time_col != TIME and table.find(headings.time_col) is None:

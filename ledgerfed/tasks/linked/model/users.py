@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from ledgerfed.data.modalities.column_settings import ColumnSetting
 from ledgerfed.data.modalities.columns import OwnColumns
 from ledgerfed.data.modalities.encode import settle
 from ledgerfed.data.modalities.encoder import Flags, ModalityTable, Work
@@ -18,6 +19,7 @@ from ledgerfed.data.modalities.labels import counted
 from ledgerfed.data.modalities.read import read_modality
 from ledgerfed.data.modalities.source import Data
 from ledgerfed.data.modalities.source import Source as OpenTable
+from ledgerfed.data.modalities.source_tables import further_tables
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import Note, Weight, decisive, distinct, kind_of, weight_of, weight_of_loss
@@ -147,7 +149,8 @@ def read_users(
     chosen = {name: dict(settings) for name, settings in (encoders or {}).items()}
     tables: dict[str, ModalityTable] = {}
     if places:
-        renamed = {name: headings.applied(place) for name, place in places.items()}
+        listed_places = further_tables(source, places) if isinstance(source, Source) else places
+        renamed = {name: headings.applied(place) for name, place in listed_places.items()}
         tables |= read_tables(renamed, ID, TIME, settings=chosen)
     attributes, chosen[ATTRIBUTES], on_attributes = _read_attributes(table, headings, chosen, tables)
     notes += on_attributes
@@ -193,12 +196,19 @@ def read_users(
 def open_users(source: Source | Data, headings: Headings) -> OpenTable:
     """Return the table of users under the usual headings; raises what `open_table` raises."""
     settings = column_settings_of(source)
-    if any(settings.tables.values()):
+    tables = [table for own in settings.tables.values() for table in own.values()]
+    if not all(_only_leaves_out(setting) for table in tables for setting in table.values()):
         raise InvalidValueError(
             f"the service takes no column settings, since its model could not apply them to new users, and "
             f"got {settings.origin}; change the tables themselves, and remove the settings"
         )
     return open_table(USERS, source, headings)
+
+
+def _only_leaves_out(setting: ColumnSetting) -> bool:
+    """Return whether a setting is a codebook's, and has no more than missing codes."""
+    recodes = any(level for _, level in setting.values)
+    return setting.listed and not (setting.name or setting.converts or setting.keep or recodes)
 
 
 def _read_attributes(

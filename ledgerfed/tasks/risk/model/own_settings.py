@@ -18,7 +18,12 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.column_settings import ColumnSettings, column_settings, with_settings
+from ledgerfed.data.modalities.column_settings import (
+    ColumnSettings,
+    column_settings,
+    with_settings,
+    without_listing,
+)
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.modalities.labels import label, labels, listed
 from ledgerfed.data.modalities.named_events import NamedEvents
@@ -26,6 +31,7 @@ from ledgerfed.data.modalities.source import Changed, Data, Source, plain
 from ledgerfed.data.tables.read import settings_beside
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.tasks.risk.model.data import RiskData, has_rows
 from ledgerfed.tasks.risk.model.event_tables import members_by_unit
 from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, own_encoding
@@ -84,11 +90,19 @@ class OwnSettings:
     def require_known(self, modalities: Collection[str]) -> None:
         """Raise InvalidValueError if there are settings for a table that is none of these."""
         for name in (name for own in self.tables.values() for name in own):
-            if name not in (OUTCOMES, *modalities):
+            if name not in (OUTCOMES, STATISTICS, *modalities):
                 raise InvalidValueError(
                     f"{self.origin} has settings for {name!r}, and the tables are "
                     f"{listed([OUTCOMES, *modalities])}; write the table's name first, such as [{OUTCOMES}]"
                 )
+
+    def for_other_tables(self) -> OwnSettings:
+        """Return the settings for the tables of a prediction, which no codebook describes."""
+        tables = {
+            member: {name: without_listing(settings) for name, settings in own.items()}
+            for member, own in self.tables.items()
+        }
+        return replace(self, tables=tables)
 
     def applied(self, data: RiskData) -> RiskData:
         """Return the data with each table to be opened by its settings."""

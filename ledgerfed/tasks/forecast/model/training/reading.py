@@ -24,6 +24,7 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Work
+from ledgerfed.data.modalities.source_tables import further_tables
 from ledgerfed.data.modalities.withdrawn import Withdrawn
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.observed import observed_in
@@ -72,7 +73,7 @@ def read_rows(
         return rows
     agreed = [encoding.name for encoding in basis.encodings]
     available = {name: places[name] for name in agreed if name in places}
-    tables = read_tables(available, _name_columns(rows.series, rows.time))
+    tables = read_tables(further_tables(source, available), _name_columns(rows.series, rows.time))
     added = with_modalities(rows.panels, basis.encodings, tables, work, source.timezone)
 
     notes: list[str] = []
@@ -114,7 +115,7 @@ def survey_with(
 
     # `survey` calls this once it has read the table, and before it tries which covariates help.
     def add_features(panels: Sequence[Panel], layout: Layout) -> Sequence[Panel]:
-        tables = read_tables(places, _name_columns(layout.series, layout.time))
+        tables = read_tables(further_tables(source, places), _name_columns(layout.series, layout.time))
         encodings.extend(settle_all(tables, chosen, panels[0].frequency))
         added = with_modalities(panels, encodings, tables, work, source.timezone)
         notes.extend([*static_notes(tables, layout.time), *added.notes])

@@ -1,0 +1,44 @@
+"""Leaves of an open table only what a codebook lists; `tables.listed_series` does so for a table of series.
+
+Rules:
+- a column that is not listed is gone, with every note and doubt about it;
+- a long table keeps its columns of names and values, and only the rows of listed variables.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+
+import numpy as np
+
+from ledgerfed.data.modalities.labels import coded, counted
+from ledgerfed.data.modalities.source import Source, plain
+from ledgerfed.data.tables.long_headings import unnamed_pair
+from ledgerfed.display.notes import Note, subject_of
+
+
+def only_listed(listed: Collection[str], source: Source) -> Source:
+    """Return the table with the columns or variables that have these headings."""
+    frame, known = source.frame, {*map(plain, listed)}
+    kept = [column for column in frame.columns if plain(source.written.get(column, column)) in known]
+    on_rows = []
+    if pair := unnamed_pair(frame.columns, listed):
+        codes, variables = coded(frame[pair[0]])
+        is_listed = np.array([plain(variable) in known for variable in variables])[codes]
+        if is_listed.any():
+            kept = [column for column in frame.columns if column in (*kept, *pair)]
+        if is_listed.any() and not is_listed.all():
+            frame, rows = frame[is_listed].reset_index(drop=True), counted(int((~is_listed).sum()), "row")
+            text = f"{source.origin}: left out {rows} of variables that the codebook does not list"
+            on_rows.append(Note(text, "unlisted variables"))
+    gone = [source.written.get(column, column) for column in frame.columns if column not in kept]
+    notes = [note for note in source.notes if not _is_about(note, gone)]
+    doubts = {column: doubt for column, doubt in source.doubts.items() if column in kept}
+    return replace(source, frame=frame[kept], notes=(*notes, *on_rows), doubts=doubts)
+
+
+def _is_about(note: str, columns: Collection[str]) -> bool:
+    return plain(subject_of(note)) in map(plain, columns) or any(repr(column) in note for column in columns)

@@ -1,0 +1,154 @@
+"""Reads a table of series through a codebook, as `modalities.listed_columns` does any other table.
+
+Rules:
+- unlisted columns, and a long table's rows of unlisted variables, are gone before the times are looked for;
+- columns whose headings are times, and the clock times beside a date, have no entry of their own, and stay;
+- names and levels change before the cells get a type, and numbers afterwards. Each change has a note.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from ledgerfed.data.tables.headers import Body
+from ledgerfed.data.tables.headings import plain
+from ledgerfed.data.tables.long_headings import unnamed_pair
+from ledgerfed.data.tables.missing_codes import is_code
+from ledgerfed.data.tables.plain_numbers import examples_of
+from ledgerfed.data.tables.sheets import Sheet
+from ledgerfed.data.tables.table import UNNAMED, Kind, Table
+from ledgerfed.data.tables.times import is_clock
+from ledgerfed.display.notes import Note, on_column, weight_of_loss
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.files import read_toml
+
+
+@dataclass(frozen=True, slots=True)
+class ListedColumn:
+    """The column or variable with a `heading`; the other fields are those of a `ColumnSetting`."""
+
+    heading: str
+    name: str
+    values: tuple[tuple[str, str], ...]
+    missing: tuple[float, ...]
+    factor: float
+    offset: float
+
+
+def read_listing(path: str) -> tuple[ListedColumn, ...]:
+    """Return the listed columns in the settings that a node has written; InvalidValueError: it has not."""
+    settings: Any = read_toml(Path(path), "approve the study again").get("outcomes")
+    given = settings.items() if isinstance(settings, dict) else ()
+    listing = tuple(
+        ListedColumn(
+            heading=heading,
+            name=setting.get("name") or heading,
+            values=tuple(setting.get("values", {}).items()),
+            missing=tuple(setting.get("missing", ())),
+            factor=setting.get("factor", 1.0),
+            offset=setting.get("offset", 0.0),
+        )
+        for heading, setting in given
+        if isinstance(setting, dict) and setting.get("listed")
+    )
+    if not listing:
+        raise InvalidValueError("series take no --mapping; name columns with --target, --time and --series")
+    return listing
+
+
+def listed_body(body: Body, listing: Sequence[ListedColumn], across: Collection[int]) -> Body:
+    """Return the listed cells under their names; `across` are the columns whose headings are times."""
+    body.require_widths(short=True)
+    by_heading = {plain(column.heading): column for column in listing}
+    headings = [name or f"{UNNAMED} {at + 1}" for at, name in enumerate(body.names)]
+    rows, notes, pair = body.rows, list[str](), unnamed_pair(headings, by_heading)
+
+    # 1. The rows of a long table. Its variables keep their names, which are those of series.
+    variables = [by_heading.get(plain(cell)) for cell in rows.column(headings.index(pair[0]))] if pair else []
+    if pair is None or not any(variables):
+        pair, variables = None, []
+    elif not all(variables):
+        gone = variables.count(None)
+        notes.append(f"{rows.place}: left out {gone:,} rows of variables that the codebook does not list")
+        rows = rows.rows(np.array([variable is not None for variable in variables]))
+
+    # 2. The columns.
+    places, names, columns = [], [], []
+    for at, heading in enumerate(headings):
+        cells, column = rows.column(at), by_heading.get(plain(heading))
+        if column is not None:
+            read = _recode(cells, [column] * len(cells)) if column.values else cells
+        elif pair is not None and heading == pair[1]:
+            read = _recode(cells, [*filter(None, variables)])
+        elif at in across or heading in (pair or ()) or all(map(is_clock, examples_of(cells))):
+            read = cells
+        else:
+            continue
+        name = body.names[at] if column is None or at in across or column.name == heading else column.name
+        if changed := sum(cell != new for cell, new in zip(cells, read, strict=True)):
+            notes.append(on_column(rows.place, name, f"{changed:,} cells are read by the codebook's codes"))
+        places.append(at)
+        names.append(name)
+        columns.append(read)
+    table = np.array(columns, dtype=object).reshape(len(places), len(rows)).T
+    sheet = Sheet(rows.place, table, rows.lines, np.searchsorted(places, rows.widths))
+    time = places.index(body.time) if body.time in places else None
+    return replace(body, names=names, rows=sheet, time=time, on_names=(*body.on_names, *notes))
+
+
+def listed_numbers(table: Table, listing: Sequence[ListedColumn], *, is_turned: bool) -> Table:
+    """Return the table without missing codes, in the study's units, and without a spare column of clocks."""
+    names = [column.name for column in listing]
+    pair, notes = unnamed_pair(table.columns, names), [*table.notes]
+    columns = {
+        name: column
+        for name, column in table.columns.items()
+        if is_turned or name in (*names, *(pair or ()), table.time) or name.startswith(UNNAMED)
+    }
+    for listed in listing:
+        name, rows = listed.name, np.ones(len(table), np.bool_)
+        if name not in columns and pair is not None:
+            name = pair[1]
+            rows = np.array([plain(cell) == plain(listed.heading) for cell in columns[pair[0]].cells])
+        elif name not in columns and is_turned:
+            name = [*columns][-1]  # it has the cells of all columns whose headings were times
+        if name not in columns or columns[name].kind is not Kind.NUMBER:
+            continue
+        values, cells = columns[name].values, columns[name].cells
+        is_missing = np.zeros(len(table), np.bool_)
+        for code in listed.missing:
+            is_missing |= rows & is_code(values, code)
+        if lost := int(is_missing.sum()):
+            values = np.where(is_missing, np.nan, values)
+            cells = np.where(is_missing, "", np.array(cells, dtype=object)).tolist()
+            text = f"left out {lost:,} of {int(rows.sum()):,} values, which the codebook calls missing"
+            note = Note(text, "missing codes", weight_of_loss(lost, int(rows.sum())))
+            notes.append(on_column(table.place, listed.name, note))
+        if (listed.factor, listed.offset) != (1, 0):
+            values = np.where(rows, values * listed.factor + listed.offset, values)
+            text = f"converted to the study's unit: times {listed.factor:g}, plus {listed.offset:g}"
+            notes.append(on_column(table.place, listed.name, Note(text, "converted unit")))
+        columns[name] = replace(columns[name], values=values, cells=cells)
+    return replace(table, columns=columns, notes=tuple(notes))
+
+
+def _recode(cells: Sequence[str], columns: Sequence[ListedColumn]) -> list[str]:
+    """Return each cell as the level of its code in the column or variable beside it."""
+    levels = {column: {_code(code): level for code, level in column.values} for column in set(columns)}
+    codes = {cell: _code(cell) for cell in set(cells)}
+    return [levels[column].get(codes[cell], cell) for cell, column in zip(cells, columns, strict=True)]
+
+
+def _code(cell: str) -> str:
+    """Return the same for all spellings of a code, such as 1, 1.0 and 1,0."""
+    with suppress(ValueError):
+        return repr(float(cell.replace(",", ".")))
+    return plain(cell)

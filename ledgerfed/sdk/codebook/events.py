@@ -1,0 +1,59 @@
+"""Names the event of a new risk study by the proposer's codebook, for partners to map their levels to.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ledgerfed.data.tables.answers import answers_of
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, Entry
+from ledgerfed.sdk.mappings import MappedColumn
+
+
+def name_event(
+    codebook: Codebook, target: str, mapped: Sequence[MappedColumn] | None, named: str
+) -> tuple[Sequence[MappedColumn] | None, str]:
+    """Return the mapping with the target's codes, and the event as LABEL=LEVEL; empty if it has no name.
+
+    The event is the level that is `mapped` to 1, that is `named`, whose code is 1, or that says yes.
+
+    Raises:
+        InvalidValueError: another level is `named` than the one that is `mapped` to 1.
+    """
+    chosen = next((one for one in mapped or () if (one.table, one.name) == (OUTCOMES, target)), None)
+    for entry in codebook.listed():
+        if entry.levels and (entry.column == chosen.column if chosen else entry.name == target):
+            break
+    else:
+        return mapped, named
+    level = named.partition("=")[2].strip()
+    if chosen is not None and chosen.codes:
+        events = {
+            entry.codes[code] for code, read in chosen.codes.items() if read == "1" and code in entry.codes
+        }
+        if level in entry.levels and events != {level}:
+            raise InvalidValueError(
+                f"the study's event is {level!r}, and the mapping reads another level as 1; choose that level"
+            )
+    elif level in entry.levels:
+        others = [one for one in mapped or () if one is not chosen]
+        return (*others, event_column(entry, target, level)), named
+    elif {*entry.codes} <= {"0", "1"}:
+        events = {entry.codes["1"]} if "1" in entry.codes else set()
+    else:
+        events = {level for level, answer in answers_of(entry.levels).items() if answer == 1}
+    return mapped, named or (f"{event_label(entry)}={' or '.join(sorted(events))}" if events else "")
+
+
+def event_column(entry: Entry, name: str, level: str) -> MappedColumn:
+    """Return the mapping under which a category is 1 for one level, and else 0."""
+    codes = {code: str(int(own == level)) for code, own in entry.codes.items()}
+    return MappedColumn(table=OUTCOMES, name=name, column=entry.column, codes=codes)
+
+
+def event_label(entry: Entry) -> str:
+    """Return what stands before the = of an event's name."""
+    return entry.title.replace("=", " ").strip() or entry.name

@@ -1,0 +1,45 @@
+"""Maps a data set's columns for a study that forecasts.
+
+Rules:
+- a column has its name in the codebook, unless the study already knows it by its heading;
+- a category has its levels, unless it is written as 0 and 1, or the study reads it as a number;
+- the target is converted if its entry and the study name units that `units.py` knows.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+
+from ledgerfed.data.tables.headings import plain
+from ledgerfed.sdk.codebook.entries import Codebook, Entry
+from ledgerfed.sdk.codebook.units import find_conversion
+from ledgerfed.sdk.mappings import MappedColumn
+
+
+def map_series(codebook: Codebook, known: Collection[str]) -> dict[tuple[str, str], MappedColumn]:
+    """Return how each listed column is read, for a study that has these `known` names already."""
+    names = {plain(name.partition("=")[0]) for name in known}  # an indicator is called COLUMN=LEVEL
+    numbers = {*map(plain, known)}
+    ids, mapping = codebook.id_entry(), {}
+    for entry in codebook.listed(None):
+        keeps_heading = plain(entry.column) in names and plain(entry.name) not in names
+        name = entry.column if keeps_heading else entry.name
+        if ids is not None and entry is codebook.id_entry(entry.table):
+            name = ids.name  # further tables are joined by it
+        stays = {*entry.codes} <= {"0", "1"} or plain(name) in numbers
+        codes = {} if stays else entry.codes
+        mapping[entry.table, entry.column] = MappedColumn(
+            table=entry.table, name=name, column=entry.column, codes=codes
+        )
+    return mapping
+
+
+def in_unit(mapped: MappedColumn, entry: Entry, unit: str) -> MappedColumn:
+    """Return a target's mapping with the conversion to the study's unit, if that is known."""
+    conversion = find_conversion(entry.unit, unit) if entry.unit and unit else None
+    return (
+        mapped if conversion is None else replace(mapped, factor=conversion.factor, offset=conversion.offset)
+    )

@@ -1,0 +1,97 @@
+"""A custodian can read each kind of review in Chromium. With SCREENSHOTS=DIRECTORY, the pages are kept."""
+
+import re
+
+import pytest
+from ledgerfed_api import readers
+from ledgerfed_api.readers import Role
+from support.federations import planted_sites as planted
+from support.federations.served_studies import on_paper
+from support.harness.api_server import online
+from support.harness.chromium import visiting
+from support.harness.draft_form import DraftForm
+from support.harness.ports import reserved_port
+from support.harness.review_forms import check, look, map_column
+
+import ledgerfed as lf
+
+pytestmark = pytest.mark.slow
+MOST_PIXELS = 1600
+
+
+@pytest.fixture
+def office(tmp_path):
+    sites, port = on_paper(tmp_path / "sites"), reserved_port()
+    for part, name in enumerate(("north", "south")):
+        planted.declare(sites.home(name), part, url=f"http://127.0.0.1:{port}")
+        planted.confirm(sites.home(name))
+    key = readers.admit(sites.home("north"), "custodian", readers.EVERYTHING, Role.CUSTODIAN)
+    with online(sites.home("north"), port, answer=print) as url, visiting(tmp_path / "profile") as browser:
+        browser.get(f"{url}/sign-in")
+        browser.fill({"secret": key})
+        browser.press("Sign in")
+        browser.sees("Sign out")
+        yield sites, browser, url
+
+
+def read_review(browser, name):
+    """Check the data, hold the page to plain words, and return its height down to the signature."""
+    check(browser)
+    look(browser, name)
+    browser.as_wide_as(1280)
+    questions = browser.execute_script(
+        "return [...document.querySelectorAll('#brief dt')].map(dt => dt.innerText)"
+    )
+    assert [one for one in questions if "role" not in one][:3] == [
+        "What is read",
+        "What leaves this site",
+        "What is at risk",
+    ]
+    assert len(browser.find_elements("css selector", "#review table")) == 1
+    all_words = browser.execute_script("return document.querySelector('#review').textContent")
+    assert not re.search(r"\s--[a-z]|`", all_words)
+    assert not re.search(r"\by\b", browser.text("#brief"))
+    assert not planted.PLANTED.search(browser.page_source)
+    return browser.execute_script(
+        "return document.querySelector('[data-after-check]').getBoundingClientRect().bottom"
+        " - document.querySelector('#brief').getBoundingClientRect().top"
+    )
+
+
+def test_the_review_of_a_folders_study_fits_in_1600_pixels_and_drops_no_note(office):
+    sites, browser, url = office
+    form = DraftForm(browser)
+    browser.get(f"{url}/propose?data=visits")
+    form.answer(
+        {"Kind of study": "The risk of an event", "Name": "two-years", "Purpose": "Death or a transplant"}
+    )
+    form.answer({"Outcome": ("Death or transplant within two years", "yes"), "Leave out": ["sex (patients)"]})
+    look(browser, "risk-form")
+    form.send()
+    read_review(browser, "risk-draft")
+    assert browser.execute_script("return document.documentElement.scrollHeight") <= MOST_PIXELS
+    assert ("Serum albumin" in browser.text("#mapping"), "sex" in browser.text("#mapping")) == (True, False)
+    review = lf.consortium(sites.home("north")).review(
+        "other", "visits", purpose="Why", task="risk", ignore="patients.sex"
+    )
+    assert len(browser.find_elements("css selector", "#findings li")) >= len(review.notes)
+    assert len(browser.find_elements("css selector", "#decisive > li")) <= 3
+
+
+@pytest.mark.parametrize(
+    ("data", "keywords"),
+    [
+        ("visits", {"task": "risk"}),
+        ("ward", {"target": "beds"}),
+        ("registry", {"task": "linked", "series": "patient_id", "outcome_event": "death"}),
+    ],
+    ids=["risk", "forecast", "linked"],
+)
+def test_a_partners_signature_is_within_1600_pixels_of_the_five_lines(office, data, keywords):
+    sites, browser, url = office
+    lf.consortium(sites.home("south")).propose("study", data, purpose="Why", **keywords)
+    sites.share()
+    browser.get(f"{url}/studies/study?data={data}")
+    if data == "registry":
+        map_column(browser, "y", "status", {"dead": "the event", "alive": "no event"})
+    assert read_review(browser, f"partner-{data}") <= MOST_PIXELS
