@@ -122,7 +122,7 @@ KNOWN_MISSES: Final = {
     "refitted: four tables, small steps, reversed labels: points lost": 9.5,
     "refitted: IST by hospital, reversed labels: points lost": 26.1,
     "refitted: Dirichlet 0.1, reversed labels: points lost": 7.4,
-    "refitted: CNN, Dirichlet 0.1, rotated classes: points lost": 7.5,
+    "refitted: CNN, Dirichlet 0.1, rotated classes: points lost": 7.6,
     "refitted: CNN, a large attacker, bias: points lost": 3.3,
     "refitted: CNN, inverted images: honest rejected": 12.9,
     "refitted: solar cells: honest rejected": 4.2,

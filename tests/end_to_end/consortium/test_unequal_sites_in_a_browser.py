@@ -1,13 +1,13 @@
 """Four unequal sites with their own names, codes and units finish a study in Chromium, and agree with R.
 
 The patients are those of the colon cancer trial in R's package survival (Moertel and others, 1990), assigned
-to the sites in blocks. A fifth site is invited, and its node is never heard from again.
+to the sites in blocks. A fifth site is invited, and its node is never heard from again. The columns on
+HIV are generated.
 """
 
 import io
 import sqlite3
 import sys
-import tomllib
 from contextlib import ExitStack, closing
 from dataclasses import replace
 from pathlib import Path
@@ -15,6 +15,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
+from support.federations.planted_sites import PLANTED, files_with, plant
 from support.harness.chromium import visiting
 from support.harness.draft_form import DraftForm
 from support.harness.node_processes import called
@@ -56,7 +57,7 @@ def patients():
     rows = run_r(TRIAL)
     rows["site"] = np.repeat([*SIZES], [*SIZES.values()])
     rows.loc[rows.index[rows["site"] == "east"][:6], "age"] = np.nan
-    return rows
+    return plant(rows, rows["died"].to_numpy(bool), np.random.default_rng(0))
 
 
 def write_north(folder, rows):
@@ -71,6 +72,7 @@ def write_east(folder, rows):
         "THERAPIE": rows["arm"].map({"treated": "ja, aktiv", "control": "nein"}),
         "NACHBEOB": rows["days"] / 7,
         "LEBT": 1 - rows["died"],
+        "HIV_STATUS": rows["hiv_status"],
     }
     pd.DataFrame(columns).to_csv(folder / "trial.csv", index=False, sep=";", decimal=",")
     return {"path": "../trial.csv"}
@@ -83,6 +85,7 @@ def write_south(folder, rows):
         "RX": rows["arm"].map({"treated": 1, "control": 2}),
         "FU": rows["days"] * 24,
         "STATUS": rows["died"] + 1,
+        "HIV_STATUS": rows["hiv_status"],
     }
     with closing(sqlite3.connect(folder / "registry.db")) as database:
         pd.DataFrame(columns).to_sql("trial", database, index=False, if_exists="replace")
@@ -309,24 +312,24 @@ TIMES_AND_EVENTS = {
 }
 
 
-def test_a_risk_study_has_the_proposers_units_at_every_site(consortium, patients):
+def test_a_risk_study_goes_through_its_validation_to_the_report_and_reads_only_what_is_listed(
+    consortium, patients
+):
     browser, form = consortium.browser, DraftForm(consortium.browser)
-    south = consortium.folder / "south"
-    with closing(sqlite3.connect(south / "registry.db")) as database:  # a risk study reads this table
-        database.execute("ALTER TABLE trial RENAME TO outcomes")
-    setup = tomllib.loads((south / "node" / "site.toml").read_text())
-    del setup["data"]["trial"]["query"]
-    (south / "node" / "site.toml").write_text(toml_text(setup))
     for site, changes in CODEBOOKS.items():
         data = SiteData.all(consortium.folder / site / "node")["trial"]
         suggested = data.suggest_codebook().entries
-        data.confirm(replace(entry, **changes.get(entry.column, {})) for entry in suggested)
+        listed = (replace(entry, is_listed=not PLANTED.search(entry.column)) for entry in suggested)
+        data.confirm(replace(entry, **changes.get(entry.column, {})) for entry in listed)
 
     consortium.visit("north", "/propose")
     form.answer({"Kind of study": "The risk of an event", "Name": "colon", "Purpose": "Death within 3 years"})
     form.answer({"Outcome": ("Status", "dead"), "Predictors": ["age (years)", "arm"]})
     form.answer({"Time of the event, or of the end of follow-up": "Follow-up (days)", "Within": "1096"})
+    look(browser, "risk-1-form")
     form.send()
+    check(browser)
+    look(browser, "risk-2-draft")
     sign(browser, "Propose and sign")
     for site, (time, events) in TIMES_AND_EVENTS.items():
         consortium.visit(site, "/studies/colon")
@@ -336,7 +339,7 @@ def test_a_risk_study_has_the_proposers_units_at_every_site(consortium, patients
         rows = consortium.rows_of(site)
         browser.sees(f"to {rows['days'].max():,}", "[data-counts='outcomes/ds']")
         browser.sees(f"to {rows['age'].max():.0f}", "[data-counts='outcomes/age']")
-        look(browser, "risk-review")
+        look(browser, f"risk-3-review-{site}")
         sign(browser, "Approve and sign")
     browser.press("Go on with 4", confirms=True)
 
@@ -347,9 +350,49 @@ def test_a_risk_study_has_the_proposers_units_at_every_site(consortium, patients
     browser.fill({"by": "sex"})
     browser.press("Check the data")
     browser.sees("The data fit", "#validating output")
-    look(browser, "validation")
+    look(browser, "risk-4-validation")
     study = lf.consortium(consortium.folder / "north" / "node").studies["colon"]
     assert study.show().settings["event"] == "Status is dead"
-    consortium.visit("east", "/studies/colon/results", "researcher")
-    browser.sees("against")
-    look(browser, "risk-results")
+    browser.press("Propose and sign", confirms=True)
+    north = lf.consortium(consortium.folder / "north" / "node")
+    (validation,) = until(lambda: [name for name in north.studies if name.startswith("colon-")])
+    for site in TIMES_AND_EVENTS:
+        until(lambda site=site: validation in lf.consortium(consortium.folder / site / "node").studies)
+        consortium.visit(site, f"/studies/{validation}?data=trial")
+        check(browser)
+        look(browser, f"risk-5-validation-{site}")
+        sign(browser, "Approve and sign")
+    browser.press("Go on with 4", confirms=True)
+    consortium.visit("east", f"/studies/{validation}", "researcher")
+    browser.sees("See the results", seconds=900)
+
+    read = []
+    for name, page in {
+        "6-results": "/colon/results",
+        "7-validated": f"/{validation}/results",
+        "8-study": "/colon",
+    }.items():
+        browser.get(f"{consortium.urls['east']}/studies{page}")
+        look(browser, f"risk-{name}")
+        read.append(browser.page_source)
+    assert "Status = dead within 1096 days" in read[0]
+    assert "in years" in read[0]
+    for name in ("colon", validation):
+        report = consortium.folder / f"{name}.html"
+        done = called(
+            "audit",
+            "report",
+            "--study",
+            name,
+            "--dir",
+            str(consortium.folder / "south" / "node"),
+            "--output",
+            str(report),
+        )
+        assert done.code == 0, done.err
+        browser.get(report.as_uri())
+        look(browser, f"risk-9-report-{name}")
+        read.append(browser.page_source)
+    assert "Units: " in read[-2]
+    assert not PLANTED.search(" ".join(read))
+    assert [files_with(PLANTED, consortium.folder / site / "node" / "studies") for site in SIZES] == [[]] * 4
