@@ -9,7 +9,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.released import keep_released
 
 OF_SERIES: Final = ("sheet", "freq", "agg", "timezone", "country", "season")
-"""The fields of a `Source` that only series use."""
+"""The fields of a `Source` that only series use, and `sheet`."""
 OPTIONS: Final = ("time", "series", "query", *OF_SERIES, "mapping")
 
 

@@ -90,6 +90,12 @@ def keywords_for_study(
     if codebook is not None:
         _require_roles_listed(data, codebook, given)
     mapped, given = with_times(data, wanted, mapped, given)
+    if codebook is not None:  # a column that the study does not name keeps its heading
+        names = {column.name for column in wanted}
+        headings = {
+            entry.name: entry.column for entry in codebook.readable(OUTCOMES) if entry.name not in names
+        }
+        given = with_names(given, headings | {heading: heading for heading in headings.values()})
     mapping = data.mapper().map_columns(wanted, mapped)
     if all(column.table == STATISTICS for column in wanted):
         return _merge(data, data.keywords(mapping, modalities), given)
@@ -178,7 +184,7 @@ def with_times(
 ) -> tuple[Mapped, Mapping[str, Any]]:
     """Return mapping and keywords with a `time` of numbers as the column TIMES, so that it gets its unit.
 
-    `wanted` are the study's columns; None for a new one, whose `time` is a name in the codebook.
+    `wanted` are the study's columns; None for a new one.
     """
     codebook, time = data.codebook(), given.get("time")
     if (
@@ -187,16 +193,20 @@ def with_times(
         or (wanted is not None and all(column.name != TIMES for column in wanted))
     ):
         return mapped, given
-    for entry in codebook.entries:
-        is_named = time == (entry.name if wanted is None else entry.column)
-        if is_named and entry.kind is ColumnKind.NUMBER and {OUTCOMES} == {*data.places}:
-            others = [column for column in mapped or () if column.name != TIMES]
-            chosen = next((column for column in mapped or () if column.name == TIMES), None)
-            times = chosen or with_missing_codes(
-                MappedColumn(table=OUTCOMES, name=TIMES, column=entry.column), entry
-            )
-            return (*others, times), {**given, "time": None}
-    return mapped, given
+    entries = named_entries(codebook.of_table(OUTCOMES), {"time": time})
+    if len(entries) != 1 or entries[0].kind is not ColumnKind.NUMBER:
+        return mapped, given
+    # A further table has its times under the same name.
+    tables = {column.table for column in mapped or () if column.name == TIMES}
+    times = [
+        entry for entry in codebook.entries if entry.name == entries[0].name and entry.table not in tables
+    ]
+    require_listed(data.name, (entry for entry in times if codebook.variables(entry.table)))
+    added = (
+        with_missing_codes(MappedColumn(table=entry.table, name=TIMES, column=entry.column), entry)
+        for entry in times
+    )
+    return (*(mapped or ()), *added), {**given, "time": None}
 
 
 def _new_units(

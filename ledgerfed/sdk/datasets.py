@@ -21,6 +21,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import read_toml, write_whole
@@ -108,10 +109,14 @@ class SiteData:
         return not path.is_dir() or (not has_files(path) and bool(shards_of(path)))
 
     def table_at(self, source: Source) -> str | None:
-        """Return the name of the table that a source reads, if that is one of this data set's."""
+        """Return the name of the table that a source reads, if that is one of this data set's.
+
+        A sheet that is not named may be any, so it is taken for the same.
+        """
         own, place = self.declared, source.resolved().place
-        is_same_part = (source.query or OUTCOMES, source.sheet or "") == (own.query or OUTCOMES, own.sheet)
-        if not is_same_part or (own.folder and not Path(own.folder).is_dir()):
+        is_other_sheet = source.sheet and own.sheet and plain(source.sheet) != plain(own.sheet)
+        is_other_query = (source.query or OUTCOMES) != (own.query or OUTCOMES)
+        if is_other_sheet or is_other_query or (own.folder and not Path(own.folder).is_dir()):
             return None
         return next((name for name, at in self.places.items() if Source(at).resolved().place == place), None)
 

@@ -45,7 +45,8 @@ def owner_of(home: Path, source: Source) -> tuple[SiteData, str] | None:
     described = [data for data in data_sets if data.codebook() is not None]
     owners = [(data, table) for data in described if (table := data.table_at(source))]
     writer = Path(source.mapping or "").stem.rpartition("-")[0]
-    return min(owners, key=lambda owner: owner[0].name != writer, default=None)
+    owners.sort(key=lambda owner: (owner[0].name != writer, owner[0].declared.sheet != (source.sheet or "")))
+    return owners[0] if owners else None
 
 
 def through_codebooks(

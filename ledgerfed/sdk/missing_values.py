@@ -20,6 +20,7 @@ from ledgerfed.data.modalities.source import Source as Opened
 from ledgerfed.data.modalities.source import open_source, plain, source_of
 from ledgerfed.data.modalities.source_tables import main_table
 from ledgerfed.data.tables.long_headings import name_columns, value_column
+from ledgerfed.data.tables.schema import lay_out
 from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
@@ -56,8 +57,12 @@ def count_missing(
 
 def count_series(wanted: Sequence[WantedColumn], source: Source) -> tuple[ColumnCount, ...]:
     """Return the counts of those wanted columns that a table of series has; the first is its target."""
-    table = source_of(source.read(), Path(), (), "")
-    own_names = [source.target or wanted[0].name, *(column.name for column in wanted[1:])]
+    read, (target, *covariates) = source.read(), [column.name for column in wanted]
+    taken = [*filter(None, map(read.find, covariates))]
+    layout = lay_out(
+        read, source.target, source.time, source.series, target, taken, summed=source.agg is not None
+    )
+    table, own_names = source_of(read, Path(), (), ""), [layout.targets[0], *covariates]
     cells = (_cells(table, name) for name in own_names)
     return tuple(_count(column, own) for column, own in zip(wanted, cells, strict=True) if own is not None)
 

@@ -10,11 +10,15 @@ from dataclasses import dataclass
 from typing import Any
 
 from ledgerfed.data.modalities.column_settings import ColumnSetting
+from ledgerfed.data.tables.headings import plain
+from ledgerfed.data.tables.time_names import PARTS, role_of
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.node.runtime.task import task_for
-from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, require_listed
+from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, Entry, require_listed
 from ledgerfed.sdk.codebook.series import in_unit, map_series
+from ledgerfed.sdk.codebook.units import find_conversion
 from ledgerfed.sdk.column_keywords import named_entries, with_names
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.mappings import merge_setting, setting_document
@@ -49,17 +53,27 @@ def series_keywords(
     InvalidValueError: a custodian must list the target, the times, or a column that is named.
     """
     entries, mapping = codebook.of_table(OUTCOMES), map_series(codebook, known.names)
-    asked = {**given, "target": given.get("target") or known.target}
-    require_listed(data.name, named_entries(entries, asked))
+    require_listed(
+        data.name, named_entries(entries, {**given, "target": given.get("target") or known.target})
+    )
     dates = [entry for entry in entries if entry.kind is ColumnKind.DATE]
     if not given.get("time") and not any(entry.is_listed for entry in dates):
-        require_listed(data.name, dates[:1])
+        require_listed(data.name, dates[:1] or [entry for entry in entries if role_of(entry.column) in PARTS])
 
-    for entry in named_entries(entries, {"target": asked["target"]}):
-        place = entry.table, entry.column
-        mapping[place] = in_unit(mapping[place], entry, given.get("unit") or known.unit)
-        if "unit" in given and not known.names:
-            given = {**given, "unit": given["unit"] or entry.unit}
+    targets, unit = _targets(codebook, given, known), given.get("unit") or known.unit
+    for entry in targets if known.target or len(targets) == 1 else ():  # a proposer's others are covariates
+        mapping[OUTCOMES, entry.column] = in_unit(mapping[OUTCOMES, entry.column], entry, unit)
+    units = {entry.unit for entry in targets}
+    if not known.target and "unit" in given and len(units) == 1:
+        given = {**given, "unit": given["unit"] or units.pop()}
+    if known.target and not given.get("target") and len(targets) == 1:
+        (target,) = targets
+        is_namesake = plain(known.target) in (plain(target.name), plain(target.column))
+        if not is_namesake and unit and target.unit and find_conversion(target.unit, unit) is None:
+            raise InvalidValueError(
+                f"the study forecasts {known.target!r} in {unit}, and {target.column!r} is in {target.unit}; "
+                "name the column to forecast, and list it if it is not listed"
+            )
 
     keywords = data.keywords((), modalities)
     document: dict[str, dict[str, Any]] = {name: {} for name in (OUTCOMES, *keywords.get("modalities", ()))}
@@ -69,3 +83,15 @@ def series_keywords(
     listed = [(entry, mapping[OUTCOMES, entry.column].name) for entry in codebook.listed()]
     names = {entry.column: name for entry, name in listed} | {entry.name: name for entry, name in listed}
     return keywords | {"mapping": data.write_settings(document)}, with_names(given, names)
+
+
+def _targets(codebook: Codebook, given: Mapping[str, Any], known: KnownSeries) -> list[Entry]:
+    """Return the entry of the target; if none has its name, those of all numbers without another role."""
+    entries = codebook.listed()
+    if named := named_entries(entries, {"target": given.get("target") or known.target}):
+        return named
+    taken = named_entries(
+        entries, {"time": given.get("time"), "series": given.get("series"), "predictors": known.names}
+    )
+    numbers = (entry for entry in entries if entry.kind is ColumnKind.NUMBER and entry not in taken)
+    return [entry for entry in numbers if role_of(entry.column) is None]

@@ -331,3 +331,90 @@ def test_a_partners_codes_of_yes_and_no_are_read_as_their_levels_also_in_a_table
         count.name: dict(count.levels) for count in site(sites, "south").studies["study"].counts("visits")
     }
     assert counts["ascites"] == {"no": (rows.ascites == 0).sum(), "yes": (rows.ascites == 1).sum()}
+
+
+def with_ward(sites, name, table, **changes):
+    table.to_csv(sites.home(name) / "data" / "ward.csv", index=False)
+    (sites.home(name) / "codebooks" / "ward.json").unlink()
+    planted.confirm(sites.home(name), "ward", **changes)
+
+
+def read_by_partner(sites):
+    sites.share()
+    site(sites, "south").studies["study"].approve("ward")
+    return own_files(sites.record("south", "study").folder).source.read().columns
+
+
+def test_a_target_that_nobody_names_is_converted_and_one_of_another_kind_is_refused(sites):
+    rows = planted.ward(1)[["day", "beds"]].replace(0, 60)
+    with_ward(sites, "north", rows.rename(columns={"beds": "heat"}), heat={"unit": "°F"})
+    site(sites).propose("study", "ward", purpose="Why")
+    with_ward(sites, "south", rows.rename(columns={"beds": "wind"}), wind={"unit": "mph"})
+    with pytest.raises(InvalidValueError, match="forecasts 'heat' in °F, and 'wind' is in mph"):
+        read_by_partner(sites)
+    with_ward(sites, "south", rows[["day"]].assign(grad=(rows.beds - 32) / 1.8), grad={"unit": "°C"})
+    np.testing.assert_allclose(read_by_partner(sites)["grad"].values, rows.beds)
+
+
+@pytest.mark.parametrize(("yes", "no"), [(0, 1), (1, 2)])
+def test_a_forecasts_flag_is_read_by_its_levels(sites, yes, no):
+    rows = planted.ward(1)
+    is_busy = rows.pop("hiv_status") == "seropositive"
+    with_ward(sites, "north", rows.assign(busy=is_busy.astype(int)))
+    with_ward(
+        sites,
+        "south",
+        rows.assign(busy=np.where(is_busy, yes, no)),
+        busy={"codes": {str(yes): "yes", str(no): "no"}},
+    )
+    site(sites).propose("study", "ward", purpose="Why", target="beds")
+    np.testing.assert_array_equal(read_by_partner(sites)["busy"].values, is_busy)
+
+
+def test_a_folders_follow_up_has_the_proposers_unit(sites):
+    for part, (name, unit, factor) in enumerate([("north", "weeks", 1), ("south", "days", 7)]):
+        rows, folder = planted.registry(part), sites.home(name) / "data" / "visits"
+        shutil.rmtree(folder)
+        folder.mkdir()
+        rows[["patient_id", "status"]].assign(fu=(rows.index % 90 + 1) * factor).to_csv(
+            folder / "outcomes.csv", index=False
+        )
+        rows[["patient_id", "age"]].to_csv(folder / "patients.csv", index=False)
+        planted.confirm(sites.home(name), "visits", fu={"unit": unit})
+    site(sites).propose("study", "visits", purpose="Why", time="fu", horizon="40", **DEATH)
+    sites.share()
+    review = site(sites, "south").studies["study"].review("visits", time="fu")
+    assert [count.quartiles[-1] for count in review.columns if count.name == "ds"] == [pytest.approx(90)]
+    assert "within 40 weeks" in review.brief["What is computed"]
+
+
+@pytest.mark.parametrize(("declared", "named"), [({"sheet": "Patients"}, {}), ({}, {"sheet": "Patients"})])
+def test_a_workbook_has_its_codebook_whoever_names_the_sheet(sites, declared, named):
+    home = sites.home("north")
+    planted.registry(0).to_excel(home / "book.xlsx", sheet_name="Patients", index=False)
+    (home / "site.toml").write_text(
+        toml_text({"url": "https://node.example", "data": {"book": {"path": "book.xlsx", **declared}}})
+    )
+    planted.confirm(home)
+    site(sites).propose("study", home / "book.xlsx", purpose="Why", **DEATH, **named)
+    assert columns_at(sites, "north") == {"patient_id", "status", "age", "sex"}
+
+
+def test_an_event_that_is_no_level_is_refused(sites):
+    review = site(sites).review(
+        "study", "registry", purpose="Why", **DEATH | {"outcome_event": "Status=Dead"}
+    )
+    assert "'status' has no level 'Dead'" in review.problem
+
+
+def test_a_heading_in_other_letters_and_a_later_period_are_not_listed(tmp_path):
+    twins = pd.DataFrame({"ER": [1, 2], "er": [3, 4]})
+    opened = open_source("table", with_settings(twins, {"er": ColumnSetting(listed=True)}, ""), ["id"], "ds")
+    assert [*opened.frame] == ["er"]
+    (table := tmp_path / "years.csv").write_text("land,2001,2002,2003,2004,2005\na,1,2,0,4,5\nb,6,7,8,9,10\n")
+    years = {str(year): {"listed": True, "missing": [0], "factor": 2} for year in range(2001, 2005)}
+    (mapping := tmp_path / "mapping.toml").write_text(
+        toml_text({"outcomes": {"land": {"listed": True}, **years}})
+    )
+    *_, values = Source(str(table), mapping=str(mapping)).read().columns.values()
+    np.testing.assert_array_equal(values.values, [2, 4, np.nan, 8, 12, 14, 16, 18])

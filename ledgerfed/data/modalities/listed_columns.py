@@ -15,7 +15,7 @@ from dataclasses import replace
 import numpy as np
 
 from ledgerfed.data.modalities.labels import coded, counted
-from ledgerfed.data.modalities.source import Source, plain
+from ledgerfed.data.modalities.source import Source, find_name, plain
 from ledgerfed.data.tables.long_headings import unnamed_pair
 from ledgerfed.display.notes import Note, subject_of
 
@@ -23,7 +23,9 @@ from ledgerfed.display.notes import Note, subject_of
 def only_listed(listed: Collection[str], source: Source) -> Source:
     """Return the table with the columns or variables that have these headings."""
     frame, known = source.frame, {*map(plain, listed)}
-    kept = [column for column in frame.columns if plain(source.written.get(column, column)) in known]
+    headings = {source.written.get(column, column): column for column in frame.columns}
+    found = {find_name(headings, heading) for heading in listed}  # `er` is not the column `ER` beside it
+    kept = [column for heading, column in headings.items() if heading in found]
     on_rows = []
     if pair := unnamed_pair(frame.columns, listed):
         codes, variables = coded(frame[pair[0]])

@@ -2,7 +2,7 @@
 
 Rules:
 - unlisted columns, and a long table's rows of unlisted variables, are gone before the times are looked for;
-- columns whose headings are times, and the clock times beside a date, have no entry of their own, and stay;
+- the clock times beside a date have no entry of their own, and stay;
 - names and levels change before the cells get a type, and numbers afterwards. Each change has a note.
 
 Internal: it may change in any release.
@@ -24,9 +24,9 @@ from ledgerfed.data.tables.long_headings import unnamed_pair
 from ledgerfed.data.tables.missing_codes import is_code
 from ledgerfed.data.tables.plain_numbers import examples_of
 from ledgerfed.data.tables.sheets import Sheet
-from ledgerfed.data.tables.table import UNNAMED, Kind, Table
+from ledgerfed.data.tables.table import UNNAMED, Kind, Table, find_name
 from ledgerfed.data.tables.times import is_clock
-from ledgerfed.display.notes import Note, on_column, weight_of_loss
+from ledgerfed.display.notes import Note, decisive, on_column, weight_of_loss
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.files import read_toml
 
@@ -82,13 +82,17 @@ def listed_body(body: Body, listing: Sequence[ListedColumn], across: Collection[
 
     # 2. The columns.
     places, names, columns = [], [], []
+    own = {find_name(headings, column.heading): column for column in listing}
+    if later := [headings[at] for at in across if headings[at] not in own]:
+        text = f"{rows.place}: left out {len(later):,} columns of times that the codebook does not list"
+        notes.append(decisive(text, "unlisted times"))
     for at, heading in enumerate(headings):
-        cells, column = rows.column(at), by_heading.get(plain(heading))
+        cells, column = rows.column(at), own.get(heading)
         if column is not None:
             read = _recode(cells, [column] * len(cells)) if column.values else cells
         elif pair is not None and heading == pair[1]:
             read = _recode(cells, [*filter(None, variables)])
-        elif at in across or heading in (pair or ()) or all(map(is_clock, examples_of(cells))):
+        elif heading in (pair or ()) or all(map(is_clock, examples_of(cells))):
             read = cells
         else:
             continue
@@ -113,13 +117,15 @@ def listed_numbers(table: Table, listing: Sequence[ListedColumn], *, is_turned: 
         for name, column in table.columns.items()
         if is_turned or name in (*names, *(pair or ()), table.time) or name.startswith(UNNAMED)
     }
+    if is_turned and (periods := [column for column in listing if column.name not in columns]):
+        # The last column has the cells of all those whose headings were times.
+        codes = tuple({code for column in periods for code in column.missing})
+        listing = [replace(periods[0], name=[*columns][-1], missing=codes)]
     for listed in listing:
         name, rows = listed.name, np.ones(len(table), np.bool_)
         if name not in columns and pair is not None:
             name = pair[1]
             rows = np.array([plain(cell) == plain(listed.heading) for cell in columns[pair[0]].cells])
-        elif name not in columns and is_turned:
-            name = [*columns][-1]  # it has the cells of all columns whose headings were times
         if name not in columns or columns[name].kind is not Kind.NUMBER:
             continue
         values, cells = columns[name].values, columns[name].cells

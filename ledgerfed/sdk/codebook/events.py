@@ -7,10 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from ledgerfed.data.modalities.labels import listed
 from ledgerfed.data.tables.answers import answers_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, Entry
 from ledgerfed.sdk.mappings import MappedColumn
+from ledgerfed.tasks.statistics.levels import are_numbers
 
 
 def name_event(
@@ -21,7 +23,7 @@ def name_event(
     The event is the level that is `mapped` to 1, that is `named`, whose code is 1, or that says yes.
 
     Raises:
-        InvalidValueError: another level is `named` than the one that is `mapped` to 1.
+        InvalidValueError: what is `named` is no level, or not the one that is `mapped` to 1.
     """
     chosen = next((one for one in mapped or () if (one.table, one.name) == (OUTCOMES, target)), None)
     for entry in codebook.listed():
@@ -30,6 +32,11 @@ def name_event(
     else:
         return mapped, named
     level = named.partition("=")[2].strip()
+    has_words = not are_numbers(entry.levels) and not answers_of(entry.levels)
+    if level and has_words and level not in entry.levels and not (chosen and chosen.codes):
+        raise InvalidValueError(
+            f"{entry.name!r} has no level {level!r}; name one of {listed(entry.levels)} as the event"
+        )
     if chosen is not None and chosen.codes:
         events = {
             entry.codes[code] for code, read in chosen.codes.items() if read == "1" and code in entry.codes

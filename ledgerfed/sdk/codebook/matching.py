@@ -159,7 +159,8 @@ def _match_levels(entry: Entry, wanted: WantedColumn, mapped: MappedColumn) -> M
     unread = dict.fromkeys(level for code, level in entry.codes.items() if code not in codes)
     question = ""
     if unread:
-        question = f"{wanted.name!r} has {wanted.expects}, and {entry.column!r} has {listed(unread)}"
+        asked = "is an event without a name" if wanted.is_unnamed_event else f"has {wanted.expects}"
+        question = f"{wanted.name!r} {asked}, and {entry.column!r} has {listed(unread)}"
     return Match(mapped=replace(mapped, codes=codes), entry=entry, question=question)
 
 

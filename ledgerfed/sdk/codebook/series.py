@@ -1,22 +1,26 @@
 """Maps a data set's columns for a study that forecasts.
 
 Rules:
-- a column has its name in the codebook, unless the study already knows it by its heading;
-- a category has its levels, unless it is written as 0 and 1, or the study reads it as a number;
-- the target is converted if its entry and the study name units that `units.py` knows.
+- a column has its name in the codebook, unless the study knows its heading, or that names a part of a date;
+- yes and no are 1 and 0. Any other category has its levels, unless it is written as 0 and 1, or the study
+  reads it as a number and its levels are words;
+- a target is converted if its entry and the study name units that `units.py` knows.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 
+from ledgerfed.data.tables.answers import answers_of
 from ledgerfed.data.tables.headings import plain
+from ledgerfed.data.tables.time_names import PARTS, role_of
 from ledgerfed.sdk.codebook.entries import Codebook, Entry
 from ledgerfed.sdk.codebook.units import find_conversion
 from ledgerfed.sdk.mappings import MappedColumn
+from ledgerfed.tasks.statistics.levels import are_numbers
 
 
 def map_series(codebook: Codebook, known: Collection[str]) -> dict[tuple[str, str], MappedColumn]:
@@ -25,16 +29,23 @@ def map_series(codebook: Codebook, known: Collection[str]) -> dict[tuple[str, st
     numbers = {*map(plain, known)}
     ids, mapping = codebook.id_entry(), {}
     for entry in codebook.listed(None):
-        keeps_heading = plain(entry.column) in names and plain(entry.name) not in names
-        name = entry.column if keeps_heading else entry.name
+        is_known = plain(entry.column) in names and plain(entry.name) not in names
+        name = entry.column if is_known or role_of(entry.column) in PARTS else entry.name
         if ids is not None and entry is codebook.id_entry(entry.table):
             name = ids.name  # further tables are joined by it
-        stays = {*entry.codes} <= {"0", "1"} or plain(name) in numbers
-        codes = {} if stays else entry.codes
+        codes = _codes_of(entry, is_read_as_number=plain(name) in numbers)
         mapping[entry.table, entry.column] = MappedColumn(
             table=entry.table, name=name, column=entry.column, codes=codes
         )
     return mapping
+
+
+def _codes_of(entry: Entry, *, is_read_as_number: bool) -> Mapping[str, str]:
+    answers = answers_of(entry.levels)
+    if answers.keys() == {*entry.levels} and {*answers.values()} <= {0, 1}:
+        return {code: str(int(answers[level])) for code, level in entry.codes.items()}
+    stays = {*entry.codes} <= {"0", "1"} or is_read_as_number
+    return {} if stays and not are_numbers(entry.levels) else entry.codes
 
 
 def in_unit(mapped: MappedColumn, entry: Entry, unit: str) -> MappedColumn:

@@ -151,7 +151,7 @@ def _settings(founder: Founder) -> str:
 def outcomes_source(source: Source) -> Source:
     """Return the source of a member's outcomes; ConfigurationError: it has an option of series."""
     for name in OF_SERIES:
-        if isinstance(getattr(source, name), str):
+        if name != "sheet" and isinstance(getattr(source, name), str):
             raise ConfigurationError(f"a federation that predicts risks has no use for {name}; leave it out")
     return valid_source(source)
 
