@@ -267,6 +267,9 @@ _COUNTS: Final = {
     "quartiles": [19, 61, 72, 80, 97],
     "levels": {},
     "doubt": None,
+    "label": "Age",
+    "heading": "AGE_YRS",
+    "unit": "years",
 }
 _ENTRY: Final = RecordEntry(time=1_798_000_000, person="data-office", action="decline", study="relapse")
 EXAMPLES: Final[dict[str, dict[str, Any]]] = {
@@ -281,6 +284,8 @@ EXAMPLES: Final[dict[str, dict[str, Any]]] = {
         "brief": [{"question": "What is read", "answer": "one table, in all its rows: age"}],
         "weakened": [],
         "checked": _HASH,
+        "plain_brief": [{"question": "What is read", "answer": "one table, in all its rows: Age"}],
+        "plain_notes": [],
     },
     "Outcome": {
         **{"study": "relapse", "state": "proposed", "detail": "2 of 4 have approved"},

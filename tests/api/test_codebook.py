@@ -380,6 +380,8 @@ def test_a_column_that_was_signed_for_statistics_is_found_for_risks(office):
     assert [(entry.table, entry.column) for entry in mapped] == [("outcomes", "BP")]
 
 
-def test_a_query_is_refused_for_a_risk_study_with_its_remedy(office):
+def test_a_risk_study_reads_a_query(office):
+    office.write(cases())
     office.be_asked(task="risk")
-    assert "make the query that view" in office.check(data="database")["problem"]
+    assert office.check(data="database")["columns"][0]["rows"] == len(cases())
+    assert office.approve(data="database").status_code == 200

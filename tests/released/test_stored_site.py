@@ -108,7 +108,8 @@ def test_the_remembered_mapping_is_suggested_as_the_codebook_and_fits_once_confi
         before = client.post(f"{DRAFT_PATH}/check", json={}).json()
         assert client.post("/v1/datasets/coded/codebook", json={"entries": entries}).is_success
         after = client.post(f"{DRAFT_PATH}/check", json={}).json()
-    assert (after["fits"], after["columns"]) == (True, before["columns"])
+    counts = [column | {"heading": ""} for column in after["columns"]]  # only a codebook has the headings
+    assert (after["fits"], counts) == (True, before["columns"])
 
 
 def test_the_record_has_its_entries(custodian, stored):
