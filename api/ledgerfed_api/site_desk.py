@@ -25,7 +25,8 @@ from fastapi import Request
 from pydantic import BaseModel
 
 from ledgerfed.data.tables.consistent_read import consistent_read
-from ledgerfed.display.notes import Weight, distinct, weight_of
+from ledgerfed.data.tables.source import Source
+from ledgerfed.display.notes import Weight, distinct, reworded, weight_of
 from ledgerfed.display.wording import plain_of
 from ledgerfed.errors import (
     ConfigurationError,
@@ -33,6 +34,7 @@ from ledgerfed.errors import (
     InvalidValueError,
     LedgerFedError,
     NotFoundError,
+    shown_url,
 )
 from ledgerfed.membership.naming_consent import NAMED
 from ledgerfed.membership.studies.book import StudyBook
@@ -210,6 +212,7 @@ class SiteDesk:
 
     def _checked(self, review: Review) -> schemas.Checked:
         notes, labels = distinct([*self._notes, *review.notes]), labels_of(review.columns)
+        plain = distinct(reworded(note, self._with_names(plain_note(note, labels))) for note in notes)
         brief = in_page_order(review.brief, is_weakened=bool(review.weakened))
         return schemas.Checked(
             fits=review.problem is None,
@@ -227,11 +230,7 @@ class SiteDesk:
                 for question, answer in brief.items()
             ],
             plain_notes=[
-                schemas.PlainNote(
-                    text=self._with_names(plain_note(note, labels)),
-                    decisive=weight_of(note) >= Weight.DECISIVE,
-                )
-                for note in notes
+                schemas.PlainNote(text=note, decisive=weight_of(note) >= Weight.DECISIVE) for note in plain
             ],
         )
 
@@ -239,9 +238,10 @@ class SiteDesk:
         """Return a text that calls the site's tables by their data sets' names, and not by their paths."""
         for name, data in self.site.datasets.items():
             text = re.sub(rf"\b{re.escape(name)}-[0-9a-f]{{12}}\.toml", "the mapping", text)
-            if place := data.declared.path or data.declared.folder:
-                for path in (place, str(Path(place).resolve())):
-                    text = re.sub(rf"{re.escape(path)}(?![\w.-])", name, text)
+            place = data.declared.path or data.declared.folder or data.declared.url
+            for path in (place, Source(place).resolved().place):
+                shown = shown_url(path) if data.declared.url else path
+                text = re.sub(rf"{re.escape(shown)}(?![\w.-])", name, text)
         return text
 
     def _plain(self, name: str) -> ConsortiumStudy:

@@ -37,7 +37,8 @@ from ledgerfed.node.runtime.studies.overview import (
 )
 from ledgerfed.node.runtime.studies.table_check import wanted_by
 from ledgerfed.protocol.charter import Stance
-from ledgerfed.sdk.data_keywords import Mapped, find_data_set, with_data_set, with_times
+from ledgerfed.protocol.task import RISK
+from ledgerfed.sdk.data_keywords import Mapped, find_data_set, product_of_study, with_data_set, with_times
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.keywords import ApproveKeywords, OfPropose, Place
 from ledgerfed.sdk.listed_columns import through_codebooks
@@ -734,7 +735,8 @@ class Consortium:
             place, named = with_data_set(self.directory, table, given, mapped)
             made = propose(self.directory, name, place, purpose, named, self._tell, checked=checked)
             if (data := find_data_set(self.directory, table, mapped, given)) is not None:
-                chosen, _ = with_times(data, None, mapped, given)
+                is_risk = product_of_study(StudyBook(self.directory).named(made.name)) == RISK
+                chosen = with_times(data, None, mapped, given)[0] if is_risk else mapped
                 if chosen:
                     data.remember(chosen, self._study(made.name).wanted())
         for line in made.notes:

@@ -29,6 +29,7 @@ from ledgerfed.membership.wanted_columns import TIMES, WantedColumn
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, Entry, own_table, place_of, require_listed
 from ledgerfed.sdk.codebook.matching import match_column, with_missing_codes
+from ledgerfed.sdk.column_keywords import named_entries
 from ledgerfed.sdk.datasets import SiteData, read_settings, settings_document
 from ledgerfed.sdk.mappings import MappedColumn, by_column, merge_setting, setting_document
 
@@ -82,7 +83,8 @@ def through_codebooks(
                 f"the codebook of {data.name!r} lists no variable of {table}; a custodian can list some there"
             )
         if section not in (STATISTICS, OUTCOMES):  # without times, later values would seem known at entry
-            require_listed(data.name, (entry for entry in codebook.of_table(table) if entry.name == TIMES))
+            times = named_entries(codebook.of_table(table), {"time": source.time or TIMES})
+            require_listed(data.name, times)
         entries = [entry for entry in codebook.readable(table) if entry not in left_out]
         settings = column_settings(document.get(section, {}), f"the column settings, [{section}]")
         document[section] = _mark_listed(settings, entries)

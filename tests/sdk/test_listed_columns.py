@@ -249,6 +249,16 @@ def test_a_rest_draft_gets_only_listed_columns_and_a_researcher_reads_no_other(s
     assert "albumin" not in sites.record("north", "study").proposal.settings
 
 
+def test_a_check_calls_a_database_by_its_data_set_and_says_each_note_once(sites):
+    draft = {"name": "study", "purpose": "Why", "data": "queried", "task": "risk", "event": "dead"}
+    with client(sites, Role.CUSTODIAN) as custodian:
+        custodian.post("/v1/drafts", json=draft | {"settings": {"target": "status", "predictors": ["age"]}})
+        check = custodian.post("/v1/drafts/study/check", json={})
+    notes = [note["text"] for note in check.json()["plain_notes"]]
+    assert ("registry.db" in check.text, len(notes)) == (False, len({*notes}))
+    assert any("left out 'sex'" in note for note in notes)
+
+
 def test_a_forecast_leaves_out_the_codebooks_missing_codes(sites):
     review = site(sites).review("study", "ward", purpose="Why", target="beds", time="day")
     assert any(note.startswith("195 of 200 rows") for note in review.notes)

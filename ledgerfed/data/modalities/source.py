@@ -174,7 +174,8 @@ def open_source(
 
     sheet = None
     if isinstance(data, Part):
-        data, query, sheet = data.place, data.query or query, data.sheet
+        query, sheet = data.query or query, data.sheet
+        data = data.place
 
     def keeps(column: str, _: object, text: str) -> bool:
         kept = (*categories, *filter(None, [*texts][:2]))  # ids and members are never measured
