@@ -14,7 +14,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from random import SystemRandom
 
 import numpy as np
 
@@ -128,7 +127,8 @@ class Hospital:
             scores = open_scores(self._answered_ids(log), patients.names, sealed)
         except (InvalidValueError, VerificationError) as error:
             return HospitalReport(failure=f"the service's message cannot be read: {error}")
-        stated, scores = own_event_effect(summary) if report.is_used else 0.0, dither(scores, SystemRandom())
+        stated = own_event_effect(summary) if report.is_used else 0.0
+        scores = dither(scores, patients.names, self.seat.secret)
         linked = np.array([score for score in scores if score is not None], np.float64)
         if (effect := plausible_effect(linked, stated)) != stated:
             self.seat.tell(

@@ -308,7 +308,7 @@ def test_a_risk_study_runs_the_same_way(sites):
     sites.look("draft-risk")
     form.send()
     browser.press("Check the data")
-    browser.sees("bilirubin", "#findings dl:not(#brief)")
+    browser.sees("bilirubin", "#mapping .counted")
     sites.sign("Propose and sign")
     for site in SITES[1:]:
         sites.approve(site, "two-years", "visits")

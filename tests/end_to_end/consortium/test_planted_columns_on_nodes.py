@@ -66,4 +66,4 @@ def test_no_planted_word_is_in_a_nodes_studies_results_or_bundles(tmp_path):
 
     assert not planted.PLANTED.search(" ".join([*said, forecast.out, predicted.out, predicted.err]))
     assert [planted.files_with(planted.PLANTED, home / "studies") for home in homes] == [[], []]
-    assert values.mean.min() > 45  # the last two days have the missing code 0
+    assert values["ledgerfed"].min() > 45  # the last two days have the missing code 0

@@ -1,7 +1,6 @@
 """What a hospital's scores show of its outcomes, and what a service or a quorum gains by a false figure."""
 
 from dataclasses import replace
-from random import Random
 
 import numpy as np
 import pandas as pd
@@ -21,7 +20,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.messages import Content
 from ledgerfed.protocol.totals import Answered, DeclaredSize, Progress, totals_model
-from ledgerfed.tasks.linked import founding, hospital, service
+from ledgerfed.tasks.linked import founding, service
 from ledgerfed.tasks.linked.model.scores import without_own_outcomes
 from ledgerfed.tasks.linked.settings import LinkedSettings
 
@@ -38,9 +37,8 @@ def generated():
     return users, users[["unique_id"]].assign(y=(random.logistic(size=USERS) < users.a - 0.5).astype(int))
 
 
-def test_the_decimals_of_an_honest_studys_scores_tell_nothing(monkeypatch):
+def test_the_decimals_of_an_honest_studys_scores_tell_nothing():
     users, outcomes = generated()
-    monkeypatch.setattr(hospital, "SystemRandom", lambda: Random(0))
     scores = lf.simulate_linked({"north": outcomes}, users=users).scores["north"]
     decimals = 16 * scores.set_index("unique_id").score[outcomes.unique_id].to_numpy() % 1
     assert ks_2samp(decimals[outcomes.y == 1], decimals[outcomes.y == 0]).pvalue > 1e-6

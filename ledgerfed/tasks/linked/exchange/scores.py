@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from math import isnan
-from random import Random
 from typing import Final
 
 from ledgerfed.consensus.intersection.layout import SCORES_PER_PART
 from ledgerfed.consensus.intersection.lists import join_items
 from ledgerfed.consensus.intersection.scores import EFFECT_UNITS, MOST_EFFECT, FitSummary, require_scores
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.messages import Content
 from ledgerfed.tasks.linked.exchange.keys import ServiceKeys
 from ledgerfed.tasks.linked.exchange.matching import AnsweredIds, pseudonyms_of
@@ -24,6 +24,7 @@ STEP: Final = 1 / 16
 LOWEST: Final = -10.0
 """Events are the rarer outcome, so the range reaches further down than up."""
 HIGHEST: Final = LOWEST + 255 * STEP
+_DITHER: Final = b"ledgerfed: the dither of a score"
 
 
 def summarize_fit(model_hash: bytes, used: Iterable[int], own_event_effect: float) -> FitSummary:
@@ -59,12 +60,16 @@ def open_scores(answered: AnsweredIds, names: Sequence[bytes], content: Content)
     ]
 
 
-def dither(scores: Sequence[float | None], random: Random) -> list[float | None]:
-    """Return each score at a random place within its step.
+def dither(scores: Sequence[float | None], names: Sequence[bytes], secret: bytes) -> list[float | None]:
+    """Return each patient's score at a place within its step that only the hospital's `secret` gives.
 
     Scores on a grid would show in their decimals any correction by the patient's own outcome.
     """
-    return [None if score is None else score + random.uniform(-STEP / 2, STEP / 2) for score in scores]
+    shares = (int.from_bytes(keccak(_DITHER + secret + name)[:6]) / 2**48 for name in names)
+    return [
+        None if score is None else score + STEP * (share - 0.5)
+        for score, share in zip(scores, shares, strict=True)
+    ]
 
 
 def _clip(value: float, lowest: float, highest: float) -> float:
