@@ -52,7 +52,8 @@ def series_keywords(
 
     InvalidValueError: a custodian must list the target, the times, or a column that is named.
     """
-    entries, mapping = codebook.of_table(OUTCOMES), map_series(codebook, known.names)
+    entries = codebook.of_table(OUTCOMES)
+    mapping = map_series(codebook, known.names, named_entries(entries, {"series": given.get("series")}))
     require_listed(
         data.name, named_entries(entries, {**given, "target": given.get("target") or known.target})
     )

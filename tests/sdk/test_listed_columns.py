@@ -428,3 +428,27 @@ def test_a_heading_in_other_letters_and_a_later_period_are_not_listed(tmp_path):
     )
     *_, values = Source(str(table), mapping=str(mapping)).read().columns.values()
     np.testing.assert_array_equal(values.values, [2, 4, np.nan, 8, 12, 14, 16, 18])
+
+
+def test_a_forecast_of_another_table_reads_a_data_set_as_its_modality_through_the_codebook(sites):
+    planted.ward(3)[["day", "beds"]].rename(columns={"beds": "calls"}).to_csv(
+        table := sites.root / "own.csv", index=False
+    )
+    modalities = {"ward": sites.home("north") / "data" / "ward.csv"}
+    review = site(sites).review("study", table, purpose="Why", target="calls", modalities=modalities)
+    assert (review.problem, PLANTED.search(str(review))) == (None, None)
+
+
+def test_series_keep_the_codes_by_which_they_are_withdrawn(sites):
+    rows = pd.concat(planted.ward(room)[["day", "beds"]].assign(room=room) for room in (1, 2, 3))
+    for name in ("north", "south"):
+        with_ward(sites, name, rows, room={"codes": {"1": "east", "2": "west", "3": "hall"}})
+    site(sites).propose("study", "ward", purpose="Why", target="beds", series="room")
+    own = own_files(sites.record("north", "study").folder).source.read().columns
+    sites.share()
+    site(sites, "south").studies["study"].approve("ward", series="room")
+    assert (
+        {*own["room"].cells}
+        == {*own_files(sites.record("south", "study").folder).source.read().columns["room"].cells}
+        == {"1", "2", "3"}
+    )

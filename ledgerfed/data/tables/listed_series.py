@@ -44,10 +44,15 @@ class ListedColumn:
 
 
 def read_listing(path: str) -> tuple[ListedColumn, ...]:
-    """Return the listed columns in the settings that a node has written; InvalidValueError: it has not."""
-    settings: Any = read_toml(Path(path), "approve the study again").get("outcomes")
-    given = settings.items() if isinstance(settings, dict) else ()
-    listing = tuple(
+    """Return the main table's listed columns; none if only a further table has a codebook.
+
+    InvalidValueError: these are no settings that a node has written.
+    """
+    document = read_toml(Path(path), "approve the study again")
+    marked = {name: _marked(table) for name, table in document.items()}
+    if not any(marked.values()):
+        raise InvalidValueError("series take no --mapping; name columns with --target, --time and --series")
+    return tuple(
         ListedColumn(
             heading=heading,
             name=setting.get("name") or heading,
@@ -56,12 +61,15 @@ def read_listing(path: str) -> tuple[ListedColumn, ...]:
             factor=setting.get("factor", 1.0),
             offset=setting.get("offset", 0.0),
         )
-        for heading, setting in given
-        if isinstance(setting, dict) and setting.get("listed")
+        for heading, setting in marked.get("outcomes", {}).items()
     )
-    if not listing:
-        raise InvalidValueError("series take no --mapping; name columns with --target, --time and --series")
-    return listing
+
+
+def _marked(table: object) -> dict[str, dict[str, Any]]:
+    given = table.items() if isinstance(table, dict) else ()
+    return {
+        heading: setting for heading, setting in given if isinstance(setting, dict) and setting.get("listed")
+    }
 
 
 def listed_body(body: Body, listing: Sequence[ListedColumn], across: Collection[int]) -> Body:

@@ -23,8 +23,14 @@ from ledgerfed.sdk.mappings import MappedColumn
 from ledgerfed.tasks.statistics.levels import are_numbers
 
 
-def map_series(codebook: Codebook, known: Collection[str]) -> dict[tuple[str, str], MappedColumn]:
-    """Return how each listed column is read, for a study that has these `known` names already."""
+def map_series(
+    codebook: Codebook, known: Collection[str], keys: Collection[Entry]
+) -> dict[tuple[str, str], MappedColumn]:
+    """Return how each listed column is read, for a study that has these `known` names already.
+
+    The `keys` name the series. They keep their codes, by which patients are withdrawn; so does every column
+    that an existing study does not read as a covariate.
+    """
     names = {plain(name.partition("=")[0]) for name in known}  # an indicator is called COLUMN=LEVEL
     numbers = {*map(plain, known)}
     ids, mapping = codebook.id_entry(), {}
@@ -33,7 +39,8 @@ def map_series(codebook: Codebook, known: Collection[str]) -> dict[tuple[str, st
         name = entry.column if is_known or role_of(entry.column) in PARTS else entry.name
         if ids is not None and entry is codebook.id_entry(entry.table):
             name = ids.name  # further tables are joined by it
-        codes = _codes_of(entry, is_read_as_number=plain(name) in numbers)
+        is_covariate = plain(name) in names if known else all(key.name != entry.name for key in keys)
+        codes = _codes_of(entry, is_read_as_number=plain(name) in numbers) if is_covariate else {}
         mapping[entry.table, entry.column] = MappedColumn(
             table=entry.table, name=name, column=entry.column, codes=codes
         )
