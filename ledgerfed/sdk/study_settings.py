@@ -40,7 +40,6 @@ from ledgerfed.tasks.products import inputs_of
 
 UNWRITTEN: Final = Path("the file that --write makes")
 """What notes call the settings' file if the proposer has asked for none."""
-_SHOW: Final = "`ledgerfed config show`"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -94,9 +93,7 @@ def write_study_settings(asked: Asked, file: Path, called: Path) -> Notes:
 
 
 def _for_a_study(notes: tuple[str, ...]) -> tuple[str, ...]:
-    return tuple(
-        reworded(note, note.replace(_SHOW, "--dry-run")) if _SHOW in note else note for note in notes
-    )
+    return tuple(reworded(note, note.replace("`ledgerfed config show`", "--dry-run")) for note in notes)
 
 
 def require_only_file(table: Place, given: Mapping[str, Any]) -> None:

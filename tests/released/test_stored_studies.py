@@ -58,13 +58,23 @@ def folder(request, tmp_path_factory):
 from_directories = pytest.mark.parametrize("folder", ["directory"], indirect=True)
 
 
+RERUN = "A rerun spends epsilon again"
+CONSENT_ADDED = (
+    "Scores that it uses in another study are outside epsilon. Its node's key, also from a backup that is "
+    "older than the study, can test any id against the audit bundle for good. By approving again after a "
+    "restore, it states that the lost node never ran the study"
+)
+"""What a hospital's consent says today, and did not in the release."""
+
+
 def ask(folder, what):
     return run(*questions(folder)[what])
 
 
 @pytest.mark.parametrize("what", ["service", "hospital", "predict", "show", "outputs"])
 def test_a_member_gets_the_answer_of_its_release(folder, said, what):
-    require_same(ask(folder, what), without_words(said[what], FURTHER_STUDIES, folder), where=what)
+    then = json.loads(json.dumps(said[what]).replace(RERUN, f"{RERUN}. {CONSENT_ADDED}"))
+    require_same(ask(folder, what), without_words(then, FURTHER_STUDIES, folder), where=what)
 
 
 @pytest.mark.parametrize("study", [LINKED, DRIFTED])

@@ -36,11 +36,7 @@ def only_listed(listed: Collection[str], source: Source) -> Source:
             frame, rows = frame[is_listed].reset_index(drop=True), counted(int((~is_listed).sum()), "row")
             text = f"{source.origin}: left out {rows} of variables that the codebook does not list"
             on_rows.append(Note(text, "unlisted variables"))
-    gone = [source.written.get(column, column) for column in frame.columns if column not in kept]
-    notes = [note for note in source.notes if not _is_about(note, gone)]
+    gone = headings.keys() - found
+    notes = [note for note in source.notes if subject_of(note) not in gone]
     doubts = {column: doubt for column, doubt in source.doubts.items() if column in kept}
     return replace(source, frame=frame[kept], notes=(*notes, *on_rows), doubts=doubts)
-
-
-def _is_about(note: str, columns: Collection[str]) -> bool:
-    return plain(subject_of(note)) in map(plain, columns) or any(repr(column) in note for column in columns)

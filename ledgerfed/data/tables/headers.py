@@ -87,6 +87,7 @@ class Body:
             Note(
                 f"{place} has the column {name!r} twice with the same cells; it is read once",
                 "copied columns",
+                about=name,
             )
             for name, count in Counter(self.names).items()
             if name and count > 1 and name not in _OF_EACH_FORM
