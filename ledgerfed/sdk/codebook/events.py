@@ -52,7 +52,9 @@ def name_event(
         events = {entry.codes["1"]} if "1" in entry.codes else set()
     else:
         events = {level for level, answer in answers_of(entry.levels).items() if answer == 1}
-    return mapped, named or (f"{event_label(entry)}={' or '.join(sorted(events))}" if events else "")
+    if named or not events or are_numbers(entry.levels):  # a code is no name
+        return mapped, named
+    return mapped, f"{event_label(entry)}={' or '.join(sorted(events))}"
 
 
 def event_column(entry: Entry, name: str, level: str) -> MappedColumn:

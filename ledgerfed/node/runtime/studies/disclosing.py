@@ -29,7 +29,7 @@ from ledgerfed.membership.studies.outline import Outline
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.node.runtime.storage.directory import JOINED, founded
 from ledgerfed.node.runtime.studies.roles import has_proposed
-from ledgerfed.node.runtime.task import task_for
+from ledgerfed.node.runtime.task import task_for, task_named
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.noise_budget import LIMITS
 from ledgerfed.protocol.privacy import OPEN
@@ -236,8 +236,8 @@ def disclosure_of(record: StudyRecord, named: str | None = None, least: int | No
         )
     try:
         sizes = _sizes(record, counts)
-        loaded = task_for(sizes[0][2])
-        use = loaded.describe_use(loaded.data_use(sizes[0][2]), settings_of(record.proposal))
+        use = task_for(sizes[0][2]).data_use(sizes[0][2])
+        use = task_named(task).describe_use(use, settings_of(record.proposal))
     except LedgerFedError as error:
         why = error_wording(error, "your IT can see why")
         return _unknown(
