@@ -1,7 +1,7 @@
 """Counts a node's signed messages by topic, and its study's steps by cause; for `crowd.py --count`.
 
-A message counts each time that it arrives, so one to 15 members counts 15 times, and a copy counts too. So
-does an answer. A step "does nothing" if its agent neither sends nor reads a new event.
+A message counts each time that it arrives, so one to 15 members counts 15 times, and a copy counts too.
+Answers to requests are counted apart. A step "does nothing" if its agent neither sends nor reads a new event.
 """
 
 from __future__ import annotations
@@ -15,13 +15,14 @@ from pathlib import Path
 from typing import Any
 
 from ledgerfed.node.rounds.agent import NodeAgent
+from ledgerfed.node.rounds.step_schedule import StepSchedule
 from ledgerfed.transport.envelope import Envelope, Kind
 from ledgerfed.transport.in_process import Inbox, Message
 from ledgerfed.transport.lanes import OWN, lane_of
 from ledgerfed.transport.study_transport import StudyTransport
 from ledgerfed.transport.zenoh_transport import ZenohTransport
 
-MESSAGE, STEP = "message", "step"
+MESSAGE, ANSWER, STEP, READING = "message", "answer", "step", "wakeup"
 _COPY = f"{MESSAGE}: a copy, or one that is dropped"
 _counts: Counter[str] = Counter()
 _unread: dict[int, set[str]] = {}  # by inbox: the topics that have come since the last step
@@ -55,7 +56,7 @@ def _note_envelope(_links: object, _heard: object, envelope: Envelope, *_: objec
 
 def _note_answer(_links: object, _query: object, envelope: Envelope, _answer: bytes) -> None:
     topic = envelope.topic if lane_of(envelope.topic) == OWN else _answering.topic
-    _counts[f"{MESSAGE}: {topic}, answered"] += 1
+    _counts[f"{ANSWER}: {topic}"] += 1
 
 
 def _note_arrival(inbox: Inbox, message: Message) -> None:
@@ -95,6 +96,15 @@ def _counted_step(plain: Callable[..., bool]) -> Callable[..., bool]:
     return step
 
 
+def _counted_wakeup(plain: Callable[..., bool]) -> Callable[..., bool]:
+    def is_step_needed(schedule: StepSchedule) -> bool:
+        is_needed = plain(schedule)
+        _counts[f"{READING}: messages are only stored"] += not is_needed
+        return is_needed
+
+    return is_step_needed
+
+
 def begin_counting(file: Path) -> None:
     """Count in this process, and write the counts to `file` at each SIGUSR1."""
 
@@ -108,12 +118,14 @@ def begin_counting(file: Path) -> None:
     _before(Inbox, "put", _note_arrival)
     StudyTransport._read = _counted_read(StudyTransport._read)
     NodeAgent.step = _counted_step(NodeAgent.step)
+    if hasattr(StepSchedule, "is_step_needed"):  # earlier commits step at each wakeup
+        StepSchedule.is_step_needed = _counted_wakeup(StepSchedule.is_step_needed)
     signal.signal(signal.SIGUSR1, write)
 
 
 def lines_of(counts: Counter[str], per: int) -> Iterable[str]:
     """Yield the counts of all nodes divided by `per`: the total of each kind, and then its parts."""
-    for kind in (MESSAGE, STEP):
+    for kind in (MESSAGE, ANSWER, STEP, READING):
         parts = {
             key.partition(": ")[2]: count / per for key, count in counts.most_common() if key.startswith(kind)
         }

@@ -147,12 +147,12 @@ class LedgerReader:
         return self._rpc.kept_blocks
 
     def watch(self, seen: int, due: int, wake: Callable[[], None], *, is_idle: bool = False) -> bool:
-        """Call `wake` once: at block `due`, or at an earlier one after block `seen` that has transactions.
+        """Call `wake` once: at block `due`, or at an earlier one after block `seen` that may have an event.
 
         For a caller that `is_idle`, the call may come up to a block late. Return False if the connection
         cannot tell, so that the caller must poll.
         """
-        return self._rpc.watch(seen, due, wake, is_idle=is_idle)
+        return self._rpc.watch(seen, due, wake, is_idle=is_idle, contract=self.federation.contract)
 
     def head(self) -> BlockHeader:
         """Return the header of the newest block."""

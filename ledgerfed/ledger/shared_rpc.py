@@ -197,13 +197,23 @@ class SharedRpc(JsonRpc):
         if self._feed is not None:
             self._feed.close()
 
-    def watch(self, seen: int, due: int, wake: Callable[[], None], *, is_idle: bool = False) -> bool:
+    def watch(
+        self,
+        seen: int,
+        due: int,
+        wake: Callable[[], None],
+        *,
+        is_idle: bool = False,
+        contract: bytes | None = None,
+    ) -> bool:
         """Call `wake` once: at block `due`, or at an earlier one after block `seen` that has transactions.
 
         For a caller that `is_idle`, the call may come up to a block late. Return False if there is no feed,
         or it is closed, so that the caller must poll.
         """
-        return self._feed is not None and self._feed.watch(seen, due, wake, is_idle=is_idle)
+        return self._feed is not None and self._feed.watch(
+            seen, due, wake, is_idle=is_idle, contract=contract
+        )
 
     def _take_streamed_block(self, block: _Block) -> None:
         self._cache_block(block)

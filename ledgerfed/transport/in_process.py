@@ -25,7 +25,8 @@ ASIDE: Final = "aside "
 MAX_MESSAGE_BYTES: Final = 1 << 24
 MAX_WAITING: Final = 256
 """The most messages that wait to be sent, and the most unread ones per sender."""
-RECENT: Final = 256
+CALLED: Final = ""
+"""The cause of a wakeup that is no message."""
 Item = TypeVar("Item")
 
 
@@ -68,8 +69,7 @@ class Newest(deque[tuple[int, Item]], Generic[Item]):
 class Inbox:
     """The unread messages of one peer, with a limit per sender, so that nobody can displace another's.
 
-    Safe to use from several threads. `arrived` is set when a message comes; if `repeats_wait`, not for one
-    that repeats one of the last RECENT.
+    Safe to use from several threads. `arrived` is set when a message comes, and by `wake`.
     """
 
     def __init__(self, max_messages: int = MAX_WAITING, max_bytes: int = MAX_MESSAGE_BYTES) -> None:
@@ -78,8 +78,8 @@ class Inbox:
         self._bounds, self._numbers = (max_messages, max_bytes), count()
         self._lock = threading.Lock()
         self._topics: set[str] = set()
-        self.repeats_wait = False
-        self._recent: deque[int] = deque(maxlen=RECENT)
+        self._causes: set[str] = set()
+        self._unread_topics: set[str] = set()
         self._senders: defaultdict[int, Newest[tuple[int, Message]]] = defaultdict(Newest)
 
     def subscribe(self, topic: str) -> None:
@@ -93,17 +93,30 @@ class Inbox:
         with self._lock:
             numbered = next(self._numbers), message
             self._senders[message.sender].keep(len(message.data), numbered, *self._bounds)
-            is_repeat = (mark := hash(message)) in self._recent
-            if not is_repeat:
-                self._recent.append(mark)
+            self._unread_topics.add(message.topic)
         if (wake := self.wakers.get(message.topic)) is not None:
             wake()
-        elif not (is_repeat and self.repeats_wait):
-            self.arrived.set()
+        else:
+            self.wake(message.topic)
+
+    def wake(self, cause: str = CALLED) -> None:
+        """End the peer's wait."""
+        with self._lock:
+            self._causes.add(cause)
+        self.arrived.set()
+
+    def take_causes(self) -> set[str]:
+        """Return and forget what has ended the peer's waits: topics of messages, and CALLED."""
+        with self._lock:
+            causes, self._causes = self._causes, set()
+        return causes
 
     def take(self, topic: str) -> list[Message]:
         """Return and delete the messages of a topic, in the order of arrival."""
+        if topic not in self._unread_topics:  # a step asks for each topic, and most have nothing
+            return []
         with self._lock:
+            self._unread_topics.discard(topic)
             unread = [
                 one for waiting in self._senders.values() for _, one in waiting if one[1].topic == topic
             ]
@@ -169,15 +182,15 @@ class InProcessTransport:
 
     def wake(self, peer: int) -> None:
         """End the peer's wait for messages, as if one had come."""
-        self._inboxes[peer].arrived.set()
+        self._inboxes[peer].wake()
 
     def wake_on(self, topic: str, peer: int, wake: Callable[[], None]) -> None:
         """Let a topic's messages call `wake` instead of ending the peer's wait: another thread reads them."""
         self._inboxes[peer].wakers[topic] = wake
 
-    def let_repeats_wait(self, peer: int, *, wait: bool) -> None:
-        """Say whether the peer reads its messages soon anyway, so that a repeated one need not wake it."""
-        self._inboxes[peer].repeats_wait = wait
+    def take_causes(self, peer: int) -> set[str]:
+        """Return and forget what has woken the peer: the topics of messages, and CALLED for `wake`."""
+        return self._inboxes[peer].take_causes()
 
     def neighbours(self, own: int, members: Collection[int]) -> tuple[int, ...]:
         """Return those of the `members` that are next to `own` in its topology; here, all others."""

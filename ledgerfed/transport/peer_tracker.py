@@ -24,6 +24,7 @@ from math import inf
 from typing import Any, Final
 
 from ledgerfed.errors import ConflictError, InvalidValueError, NewerVersionError, VerificationError
+from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.signature import recover_address
@@ -238,6 +239,13 @@ class PeerTracker:
     def is_silent(self, index: int) -> bool:
         """Return whether a member left a question unanswered, and has sent nothing since."""
         return self._of(index).is_silent
+
+    def heard_all_at(self) -> float:
+        """Return the last moment after which every other member has been heard."""
+        others = (peer for index, peer in enumerate(self.peers) if index != self._index)
+        return min(
+            (self._known[peer.address].last for peer in others if peer.address != VACANT), default=-inf
+        )
 
     def answer_timeout(self, receiver: int) -> float:
         """Return how many seconds to wait for answers of a member, or of EVERYONE."""

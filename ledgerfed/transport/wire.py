@@ -8,8 +8,7 @@ Rules:
 - changed links need another zenoh session, since zenoh reads its settings once: the old one is closed, a new
   one is opened, and messages on their way may be lost;
 - zenoh 1.10 can lose a node's subscriptions for good at some other nodes, if they arrive while it computes
-  its routes. So a node repeats its subscriptions regularly, each time under another name. What
-  arrives under a new name overtakes a backlog under the older ones; no rule depends on the order of messages;
+  its routes. So a node repeats its subscriptions regularly, each time under another name;
 - zenoh 1.10 finishes the handshakes under way after it has closed a session's links. Such a link outlives the
   session: its reader panics on the emptied routes, while its keep-alives stop the neighbour from dialling
   again. So the port and its handshakes are ended before a session is closed, and any link that is left
@@ -133,6 +132,7 @@ class Wire:
         self._hear, self._on_link = hear, on_link
         self._lock, self._names = threading.Lock(), count()
         self._plan: Plan | None = None
+        self._is_client = False
         self._session: zenoh.Session | None = None
         self._poisoned: zenoh.Session | None = None
         self._declared: deque[tuple[Any, Any]] = deque()
@@ -247,13 +247,18 @@ class Wire:
 
         with self._surviving(session):
             session.info.declare_transport_events_listener(on_link, history=True)
+            session.declare_subscriber(
+                f"{self._gossip}/all", self._take, allowed_origin=zenoh.Locality.REMOTE
+            )
             self._declare(session)
         self._tunnelled.offer()
 
     def _new_session(self, plan: Plan, tries: int = 3) -> zenoh.Session:
         tunnelled = self._tunnelled = TunnelledLinks(plan.tunnels)
+        configuration = plan.configuration(tunnelled.listen, tunnelled.connect)
+        self._is_client = json.loads(configuration.get_json("mode")) == _OF_CLIENT["mode"]
         try:
-            return zenoh.open(plan.configuration(tunnelled.listen, tunnelled.connect))
+            return zenoh.open(configuration)
         except zenoh.ZError as error:
             tunnelled.close()
             if plan.is_crowd:
@@ -317,16 +322,18 @@ class Wire:
             zenoh_threads.wake(session)
 
     def _declare(self, session: zenoh.Session) -> None:
-        """Subscribe under a new name, and drop all but the last two names.
+        """Subscribe under a new name, and drop all but the last two names, of which one may have been lost.
 
-        So no message is missed if one of the two was lost; a message that arrives under both is accepted
-        once.
+        A published message that any name draws here also reaches the session's first subscriber, so the later
+        ones are never read. A request arrives under both names, and is accepted once. A client's names go to
+        its one router, which needs no routes to take them, so a client keeps only the newest.
         """
         name, others = next(self._names), zenoh.Locality.REMOTE
-        gossip = session.declare_subscriber(f"{self._gossip}/{name}", self._take, allowed_origin=others)
+        unread = zenoh.handlers.RingChannel(1)
+        gossip = session.declare_subscriber(f"{self._gossip}/{name}", unread, allowed_origin=others)
         asked = session.declare_queryable(f"{self.own}/{name}", self._take, allowed_origin=others)
         self._declared.append((gossip, asked))
-        while len(self._declared) > 2:
+        while len(self._declared) > (1 if self._is_client else 2):
             for declared in self._declared.popleft():
                 declared.undeclare()
 

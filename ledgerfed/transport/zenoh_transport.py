@@ -10,6 +10,7 @@ No node on the way is trusted, neither members nor relays. Rules:
   takes, and where each listens, so a node that knows one address finds the others;
 - in a crowd (`crowd`), only members that listen answer that. The signed question is the others' sign of life,
   and their sessions are asked for when they first speak;
+- the question is put off while other messages show all members that this node lives, and it that they do;
 - a member that did not answer gets no more requests until it sends something.
 """
 
@@ -82,6 +83,8 @@ FEW: Final = 8
 """With more members than this, a question that times out is not followed by a call to all."""
 FIRST_PAUSE, LONGEST_PAUSE = 0.5, 10.0
 """The pause between two requests to all members to introduce themselves."""
+MOST_PUT_OFF: Final = 6
+"""Other messages replace so many of these requests in a row: only a request finds a twin or a new address."""
 MANY: Final = 50
 """Beside a node of an earlier release, these pauses grow in proportion from so many members on (ADR 31)."""
 _AGE_BYTES: Final = 8
@@ -126,6 +129,7 @@ class ZenohTransport(NodeTransport):
         self._passes: PassFinder | None = None
         self._began, self._counter = time.monotonic(), Counter()
         self._peers = PeerTracker(federation, index, peers)
+        self._told_all_at = -inf
         self._versions: dict[bytes, str] = {}
         self._closed, self._news, self._met = threading.Event(), threading.Event(), threading.Event()
         self._answerers, self._outbox = Answerers(f"answers of {index}"), SendQueue()
@@ -368,9 +372,19 @@ class ZenohTransport(NodeTransport):
         credentials, _ = self._seal(Kind.GOSSIP, topic, named, data)
         if receiver == EVERYONE:
             self._wire.put(data, credentials)
+            if self._is_read_by_all(topic):
+                self._told_all_at = time.monotonic()
             return
         for member in each:  # zenoh addresses one node only with a query, which stays without an answer
             self._wire.get(member, data, credentials, self._stretched(REQUEST_SECONDS))
+
+    def _is_read_by_all(self, topic: str) -> bool:
+        """Return whether every member takes messages on a topic; those outside a study drop its messages."""
+        if lane_of(topic) == OWN:
+            return True
+        opened = self._lanes.get(topic)
+        others = {peer.address for peer in self._peers.peers} - {VACANT, self._signer.address}
+        return opened is not None and all(map(opened[0].admits, others))
 
     def _stretched(self, seconds: float) -> float:
         """Return a time-out for this number of members: among many, a node may be busy for long."""
@@ -591,9 +605,15 @@ class ZenohTransport(NodeTransport):
             self._passes = self._passes or PassFinder(self._index, found)
             self._passes.look(self._peers.peers)
 
+    def _last_signs_of_life(self) -> float:
+        """Return the last moment after which other messages have done all that a greeting does."""
+        if self.crowd_factor > 1:  # it gets no answers from the others there
+            return self._told_all_at
+        return min(self._told_all_at, self._peers.heard_all_at())
+
     def _watch(self) -> None:
         """Keep up the links, and ask all members regularly to introduce themselves."""
-        pause, asked, renewal = FIRST_PAUSE, -inf, RENEW_SECONDS
+        pause, asked, greeted, renewal = FIRST_PAUSE, -inf, -inf, RENEW_SECONDS
         while not self._closed.is_set():
             try:
                 self._wire.follow(self._plan())
@@ -609,9 +629,12 @@ class ZenohTransport(NodeTransport):
                 self._peers.note_silence(now - 2 * crowd * LONGEST_PAUSE)
             elif now - asked >= REQUEST_SECONDS:
                 self._peers.note_silence(asked)
+            is_settled = is_quiet or pause == LONGEST_PAUSE  # no link has changed lately
+            if is_settled and now - greeted < MOST_PUT_OFF * between:
+                asked = max(asked, self._last_signs_of_life())
             if now - asked >= between:
                 self._greet(EVERYONE)
-                pause, asked = min(2 * pause, LONGEST_PAUSE), now
+                pause, asked, greeted = min(2 * pause, LONGEST_PAUSE), now, now
             if self._news.wait(
                 asked + between - now if is_quiet else min(pause, renewal) * max(1.0, members / MANY)
             ):

@@ -19,7 +19,7 @@ from ledgerfed.transport import InProcessTransport
 
 @dataclass(slots=True, eq=False)
 class ChainView:
-    """What one member knows of the ledger; only `NodeContext.follow` changes it.
+    """What one member knows of the ledger; only `NodeContext.follow` changes that.
 
     Attributes:
         index: the member's place in the contract's list of members.
@@ -29,6 +29,8 @@ class ChainView:
         obstacle: why the configuration in force cannot be followed; empty if it can. The contract has only
             its hash, so the reason may be that no peer has the document.
         name: returns what logs call the member with an index; by default, its number.
+        lacked_in: the newest block in which a role lacked something that no message will bring. It asks
+            again in the next block.
     """
 
     index: int
@@ -37,6 +39,11 @@ class ChainView:
     head: int = 0
     obstacle: str = ""
     name: Names = NUMBERED
+    lacked_in: int = -1
+
+    def retry_next_block(self) -> None:
+        """Have the next block wake the node, since a role must ask for something again."""
+        self.lacked_in = self.head
 
     @property
     def is_validator(self) -> bool:

@@ -117,6 +117,7 @@ class Fetcher:
             if len(data) <= at_most and keccak(data) == digest:
                 self._blobs.put(data)
                 return data
+        self._chain.retry_next_block()
         raise NotFoundError(f"no peer has the bytes with the hash {to_hex(digest)}; wait for one that does")
 
     def _offers(self, digest: bytes, at_most: int, author: int | None) -> Iterator[bytes]:

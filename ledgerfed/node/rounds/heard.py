@@ -54,8 +54,10 @@ class HeardStatements:
             self._kept = set()
         self._notebook = notebook
 
+        if not self._chain.is_validator:
+            return
         new = [statement for statement in signed_in(notebook) if statement not in self._kept]
-        if new and self._chain.is_validator:
+        if new:
             self._log.add(write_statements(notebook, new), is_first=not self._kept)
         self._kept.update(new)
 

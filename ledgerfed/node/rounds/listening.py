@@ -112,6 +112,7 @@ class Listener:
 
     def find_missing(self, key: str) -> None:
         """Request the round's evidence now, and again after 1, 2, 4, ... blocks; `key` names the reason."""
+        self._chain.retry_next_block()
         if self._publisher.is_due(key):
             self._publisher.put_off(key)
             self.ask_validators()

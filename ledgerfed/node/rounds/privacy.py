@@ -17,6 +17,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 from functools import cache
 from typing import Protocol
@@ -34,6 +35,13 @@ class ModeSteps:
 
     def while_scored(self) -> None:
         """Do a validator's further part after the scores are anchored."""
+
+    def listen(self) -> None:
+        """Store the messages of these steps that have arrived."""
+
+    def milestones(self) -> Iterable[str]:
+        """Return the names of the sets of those messages that are complete (`node.rounds.milestones`)."""
+        return ()
 
 
 class Mode(Protocol):

@@ -14,19 +14,22 @@ or a change on the chain. The *first pause* is a sixteenth of the shortest windo
 - a leaf always waits these three, unless it seems lost: other leaves have receipts, and it has none. An
   *idle* round, which stays open beyond its window, has no end, so there a leaf is repeated every quarter of
   the commit window;
+- a repeat leaves out the members whose own messages show that they have it, and a receipt is repeated only to
+  its member;
 - a peer that has just started gets the messages of the phase at once, and alone;
 - an update's bytes are never repeated: the message that reveals it has their hash, by which they are fetched.
 
 A member outside the committee is *light*, unless a node of an earlier release is present:
 - messages go to the committee, and a receipt also to the member that it is for;
 - all get the validators' leaves, which show that a round has begun; the sealed set, though not its repeats;
-  the leaves of a round that stalls; and the topics of `_FOR_ALL`;
+  the leaves of a round that stalls; and the topics of `_FOR_ALL`. The members of a fixed roster send in every
+  round uncalled, so there all get only the relayer's leaf;
 - a light member hears no news of a round, so its repeats always wait for three first pauses.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sized
+from collections.abc import Collection, Sized
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
@@ -101,12 +104,19 @@ class Publisher:
         return sent is None or bool(sent.owed) or self._is_overdue(key, sent)
 
     def publish_with_backoff(
-        self, topic: str, key: str, data: bytes, first_to: int | None = None, about: int | None = None
+        self,
+        topic: str,
+        key: str,
+        data: bytes,
+        first_to: int | None = None,
+        about: int | None = None,
+        *,
+        having: Collection[int] = (),
     ) -> bool:
         """Publish `data` if it is due; return whether it was the first time.
 
         If only one member needs it at once, the first time it goes to that one, `first_to`. The member that
-        it is `about` gets it, even if it is light.
+        it is `about` gets it, even if it is light. A repeat leaves out those `having` it.
         """
         if not self.is_due(key):
             return False
@@ -124,7 +134,12 @@ class Publisher:
             if sent is None and first_to is not None:
                 receivers = frozenset({first_to})
 
-        audience = self._audience(topic, key, about, is_repeat=sent is not None and receivers is None)
+        is_repeat = sent is not None and receivers is None
+        audience = self._audience(topic, key, about, is_repeat=is_repeat)
+        # A peer that has started may have lost what it had. The earliest releases take only messages to all.
+        if sent is not None and is_repeat and having and not self._transport.has_released_member:
+            everybody = frozenset(range(len(self._chain.view.members)))
+            audience = (audience or everybody) - ({*having} - sent.owed)
         if receivers is not None:
             if audience:
                 receivers &= audience
@@ -141,12 +156,19 @@ class Publisher:
         if key not in self._published:
             self.publish_with_backoff(topic, key, data)
 
-    def publish_evidence(self, key: str, fragment: RoundEvidence) -> bool:
+    def publish_evidence(self, key: str, fragment: RoundEvidence, having: Collection[int] = ()) -> bool:
         """Publish a piece of evidence if it is due, and add it to this node's notebook."""
         if not self.is_due(key):
             return False
         self._inbox.notebook.merge(fragment, self._chain.index)
-        return self.publish_with_backoff(EVIDENCE, key, fragment.to_bytes())
+        return self.publish_with_backoff(EVIDENCE, key, fragment.to_bytes(), having=having)
+
+    def count_as_sent(self, key: str, within: str) -> bool:
+        """Treat a new message as sent if it has gone out `within` another; return whether it has."""
+        if key in self._published or within not in self._published:
+            return False
+        self._schedule_repeat(key, self._first_pause(), MOST_PUT_OFF)
+        return True
 
     def propose(self, proposal: RoundEvidence) -> bool:
         """Publish all evidence for validators to decide from, this one too; return whether it is new."""
@@ -161,7 +183,10 @@ class Publisher:
 
     def repeat_for(self, peer: int) -> None:
         """Send a peer that has started this phase's messages at the next step; once per peer."""
+        is_new = peer not in self._started_peers
         self._started_peers.add(peer)
+        if is_new and self._published:
+            self._transport.wake(self._chain.index)
 
     def repeat_if_asked(self) -> None:
         """Make every message due for the peers of `repeat_for`, and note whether the round has got on."""
@@ -196,7 +221,10 @@ class Publisher:
         # `has_released_member`: a node of an earlier release is present, and so no member is light.
         if self._transport.has_released_member or topic in _FOR_ALL or key.startswith(CALL):
             return None
-        if self._chain.index in view.committee and (key == LEAF or (key == SEALED_SET and not is_repeat)):
+        if self._chain.index in view.committee and key == SEALED_SET and not is_repeat:
+            return None
+        callers = view.turns[:1] if self._chain.config.roster else view.committee
+        if self._chain.index in callers and key == LEAF:
             return None
         audience = frozenset(view.committee if about is None else (*view.committee, about))
         return None if len(audience) >= len(view.members) else audience

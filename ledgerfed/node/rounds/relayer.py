@@ -305,8 +305,9 @@ class Relayer:
             )
         )
         self._inbox.notebook.take_receipt(receipt)
+        witnesses = {*view.committee} - {leaf.index}
         self._publisher.publish_with_backoff(
-            RECEIPT, f"receipt {leaf.index}", receipt.to_bytes(), about=leaf.index
+            RECEIPT, f"receipt {leaf.index}", receipt.to_bytes(), about=leaf.index, having=witnesses
         )
 
     def _all_leaves(self) -> bytes:
@@ -335,7 +336,10 @@ class Relayer:
         """Publish the set that the journal holds for a step, if there is one and the message `key` is due."""
         data = self._signing.recalled(step, about)
         if data is not None and self._publisher.is_due(key):
-            self._publisher.publish_evidence(key, read_evidence(data))
+            notebook = self._inbox.notebook
+            # A member opens its update only after it has the sealed leaves.
+            having = notebook.openings.keys() if step == SEAL else ()
+            self._publisher.publish_evidence(key, read_evidence(data), having)
 
     def _propose(self) -> None:
         """Propose the evidence whose outcome this node's validator has accepted, else all that is here."""

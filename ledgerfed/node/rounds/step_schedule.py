@@ -1,4 +1,4 @@
-"""Decides when a node takes its next step, unless a message wakes it first.
+"""Decides when a node takes its next step: when the phase changes, a set is complete, or a deadline comes.
 
 In a *step*, the node's *agent* reads the chain and its messages, and does what is due. Deadlines are counted
 in blocks, so the schedule asks the chain's connection to wake the agent at the next block that may matter.
@@ -8,13 +8,19 @@ blocks for *objections*, which last until the block `view.end`: a member may cha
 certificate, or add its commitment (*leaf*) if the seal left it out.
 
 Rules:
-1. A block with a transaction wakes every agent. In a round, empty blocks also wake a validator; any other
-   member only during objections, and often enough to repeat a lost message.
-2. While a certificate can be challenged, every block wakes a member that could not check it, or that holds a
+1. An event of the contract causes a step, and so do a command and the end of a background job.
+2. A message of a round under way is only stored, unless it completes a set (`node.rounds.milestones`). The
+   relayer steps for each, and so does any node whose round is not an ordinary one. Other messages cause a
+   step.
+3. No role has a deadline in the first eighth of a window, and most phases end in it. So empty blocks cause a
+   step only after that, or while the node lacks something: each block at a validator, and at any other member
+   often enough to repeat a lost message. The end of the objections wakes those who act on it.
+4. While a certificate can be challenged, every block wakes a member that could not check it, or that holds a
    proof of a fault.
-3. Timers are for what no event announces: a step is due after IN_ROUND seconds in a round, and else after
-   AT_REST polls. A *poll* is the interval at which the member's files are looked at.
-4. On a connection that cannot tell of blocks, each poll is a step, and polls are more frequent in a round.
+5. Timers are for what no event announces. A step is due after AT_REST polls; in a round whose first eighth is
+   over, or whose task does long jobs, after IN_ROUND seconds. A *poll* is the interval at which the member's
+   files are looked at.
+6. On a connection that cannot tell of blocks, each poll is a step, and polls are more frequent in a round.
 """
 
 from __future__ import annotations
@@ -26,6 +32,17 @@ from typing import Final
 from ledgerfed.consensus import scheme_of
 from ledgerfed.membership.defaults import WINDOWS
 from ledgerfed.node.rounds.agent import NodeAgent
+from ledgerfed.node.rounds.messages import (
+    ATTENDANCE,
+    INQUIRY,
+    PACE,
+    PART,
+    SETTLED,
+    STATEMENT,
+    TOPICS,
+    VOTE,
+    WELCOME,
+)
 from ledgerfed.node.rounds.publishing import PARTS
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.transcript import Phase
@@ -46,6 +63,10 @@ QUIET_PARTS: Final = 6
 """A network's phases can be long: there the pause grows to this part of the time since anything happened."""
 FAR: Final = 48
 """After so many blocks an agent reads the chain in any case, while its connection still has them cached."""
+_STORED: Final = frozenset((*TOPICS, SETTLED, VOTE, PART))
+"""The topics that `NodeAgent.listen` reads."""
+_UNHURRIED: Final = frozenset((STATEMENT, PACE, ATTENDANCE, WELCOME, INQUIRY))
+"""The topics that can wait for the next step of a round: only the relayer could end a phase by them."""
 
 
 def hurried_pause(config: FederationConfig, poll: float) -> float:
@@ -97,14 +118,34 @@ class StepSchedule:
         self.has_unsent_data = False
         self.is_watching = False
 
+    def begin_step(self) -> None:
+        """Forget what has woken the agent, since the step that begins serves all of it."""
+        self._agent.node.ports.transport.take_causes(self._agent.index)
+
+    def is_step_needed(self) -> bool:
+        """Return whether a wakeup needs a step; if not, its messages are stored (rules 1 and 2)."""
+        agent = self._agent
+        causes = agent.node.ports.transport.take_causes(agent.index)
+        if not causes:
+            return False
+        if not self._awaits_sets() or not causes <= _STORED | _UNHURRIED:
+            return True
+        agent.listen()
+        return agent.has_complete_set() or not agent.is_content()
+
+    def is_another_step_needed(self) -> bool:
+        """Return whether a step that has done something is followed by another at once."""
+        self._note_heard()
+        agent = self._agent
+        may_commit = agent.view.phase is Phase.OPEN and agent.owes_leaf()
+        return not self._awaits_sets() or may_commit or agent.has_complete_set()
+
     def record_step(self) -> None:
         """Note that the agent has taken a step, and have the chain wake it for the next."""
-        agent, view, ports = self._agent, self._agent.view, self._agent.node.ports
+        view, ports = self._agent.view, self._agent.node.ports
         self._stepped_at = self._clock()
-        heard = agent.heard()
+        self._note_heard()
         self.has_unsent_data = self._has_new_data()
-        if heard != self._heard:
-            self._heard, self._heard_at = heard, self._stepped_at
         progress = self._round_progress()
         if progress != self._progress:
             self._progress, self._progress_at = progress, self._stepped_at
@@ -119,14 +160,12 @@ class StepSchedule:
             self.is_watching = ports.ledger.watch(
                 view.block, self._due_block(), self._wake, is_idle=not is_in_round
             )
-        # A message that is only a repeat need not wake an agent that steps soon anyway.
-        ports.transport.let_repeats_wait(agent.index, wait=self.is_watching and is_in_round)
 
     looked = record_step
     """Its name in the release 55f9e6c."""
 
     def pause(self) -> float:
-        """Return the seconds until the next step is due, 0 if it is (rules 3 and 4)."""
+        """Return the seconds until the next step is due, 0 if it is (rules 5 and 6)."""
         is_in_round = self._is_in_round()
         if not is_in_round and not self.has_unsent_data and self._has_new_data():
             return 0.0
@@ -135,17 +174,17 @@ class StepSchedule:
             interval = min(max(self._poll_in_round, self._quiet_pause()), self._poll)
         elif not self.is_watching:
             interval = self._poll
-        elif is_in_round or self._agent.node.signing.silent:  # silent: it may not sign yet, as after a start
+        elif self._needs_short_timer():
             interval = min(IN_ROUND, self._poll) * crowd
         else:
             interval = AT_REST * self._poll * crowd
         return max(0.0, self._stepped_at + interval - self._clock())
 
     def _due_block(self) -> int:
-        """Return the block that wakes the agent even if it is empty (rules 1 and 2)."""
+        """Return the block that wakes the agent even if it is empty (rules 3 and 4)."""
         agent, view = self._agent, self._agent.view
         can_be_challenged = view.contestable(view.block + 1) is not None
-        if can_be_challenged and not agent.is_content():  # rule 2
+        if can_be_challenged and not agent.is_content():  # rule 4
             return view.block + 1
         repeat_blocks = max(1, view.window // PARTS)  # about when a lost message is sent again
         if not self._is_in_round():
@@ -154,11 +193,58 @@ class StepSchedule:
             has_rounds = agent.node.chain.config.has_rounds  # a consortium's contract may only keep members
             return view.block + (repeat_blocks if may_have_duty and has_rounds else FAR)
         if agent.only_awaits_end():  # of the objections, and has none itself
-            return view.end
+            return view.end if self._acts_after_objections() else agent.node.timing.first_deadline()
+        if self._is_early() and not self._may_object():
+            return agent.node.timing.first_deadline()
         if agent.node.chain.is_validator or self._may_object():
             block_seconds = POLLS_A_BLOCK * self._poll_in_round
             return view.block + max(1, int(min(self._quiet_pause(), self._poll) / block_seconds))
         return view.block + repeat_blocks
+
+    def _needs_short_timer(self) -> bool:
+        """Return whether something may become due that no event announces (rule 5)."""
+        node = self._agent.node
+        if node.signing.silent:  # it may not sign yet, as after a start
+            return True
+        has_long_jobs = self._agent.task.pacing is not None or node.chain.config.message_plan is not None
+        return self._is_in_round() and (has_long_jobs or not self._is_early())
+
+    def _acts_after_objections(self) -> bool:
+        """Return whether the agent may have something to do in the block that ends the objections."""
+        agent = self._agent
+        if not self._is_early() or self._is_relayer():
+            return True
+        # A validator then confirms the seal. Any other member can only wait for those confirmations.
+        is_sealed = agent.view.phase is Phase.SEALED
+        return is_sealed and (agent.node.chain.is_validator or agent.witnesses.confirm_seal())
+
+    def _is_ordinary(self) -> bool:
+        """Return whether a round is under way whose roles wait for nothing but its messages and blocks."""
+        agent, node = self._agent, self._agent.node
+        if not self._is_in_round() or agent.view.next_epoch is not None:
+            return False
+        if node.chain.obstacle or node.signing.silent:
+            return False
+        return agent.witnesses.confirm_epoch() and agent.is_content()
+
+    def _is_early(self) -> bool:
+        """Return whether an ordinary phase is in its first eighth, and the node lacks nothing (rule 3)."""
+        node = self._agent.node
+        has_time = node.chain.head < node.timing.first_deadline()
+        return has_time and node.chain.lacked_in != node.chain.head and self._is_ordinary()
+
+    def _awaits_sets(self) -> bool:
+        """Return whether only complete sets of the round's messages cause a step (rule 2)."""
+        return self.is_watching and self._is_ordinary() and not self._is_relayer()
+
+    def _is_relayer(self) -> bool:
+        chain = self._agent.node.chain
+        return chain.view.turns[:1] == (chain.index,)
+
+    def _note_heard(self) -> None:
+        heard = self._agent.heard()
+        if heard != self._heard:
+            self._heard, self._heard_at = heard, self._clock()
 
     def _wake(self) -> None:
         """Wake the agent; the chain's connection calls this."""

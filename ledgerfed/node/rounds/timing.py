@@ -118,6 +118,13 @@ class Timing:
                 wait = min(max(0, lateness, self.quorum_since - start) + patience, longest)
         return chain.head + ahead < start + wait
 
+    def first_deadline(self) -> int:
+        """Return the first block after the objections in which a role may stop waiting, or take a turn."""
+        view = self._chain.view
+        if view.phase is Phase.SCORED:
+            return self._scored_block() + self._chain.config.windows.certify // 8
+        return view.end + view.window // 8
+
     def waits_since(self) -> int:
         """Return the block from which on this node and a quorum of validators could exchange updates."""
         return max(self._chain.view.end, self._receives_since(), self.quorum_since)

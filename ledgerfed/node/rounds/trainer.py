@@ -50,6 +50,7 @@ from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.replay.events import Sealed
+from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.update import write_payload
 from ledgerfed.released import keep_released
 
@@ -159,7 +160,9 @@ class Trainer:
             # The signature expires too early: on this branch of the chain the round opened later. It is no
             # fault to sign the same leaf again.
             leaf = self._sign_leaf(leaf.leaf)
-        if self._publisher.publish_evidence(LEAF, self._inbox.notebook.fragment(leaves=(leaf,))):
+        notebook = self._inbox.notebook
+        having = [signer for signer, member in notebook.receipts if member == leaf.index]
+        if self._publisher.publish_evidence(LEAF, notebook.fragment(leaves=(leaf,)), having):
             self._reporter.report("commit", to_hex(leaf.leaf))
 
     def _sign_leaf(self, leaf: bytes) -> SignedLeaf:
@@ -205,7 +208,10 @@ class Trainer:
             self._blobs.put(payload)  # not earlier: the blob store answers anybody
             # The payload goes first, or those who see the opening would request it.
             self._publisher.publish_once(PAYLOAD, "payload", payload)
-        if self._publisher.publish_evidence("opening", self._inbox.notebook.fragment(openings=(opening,))):
+        notebook = self._inbox.notebook
+        # A validator that has committed to its scores waits for no update until the next phase.
+        having = notebook.commitments.keys() if view.phase is Phase.SEALED else ()
+        if self._publisher.publish_evidence("opening", notebook.fragment(openings=(opening,)), having):
             self._reporter.report("open", to_hex(opening.update_hash))
         self._statements.show(opening)  # lets others check which statement the salt binds
 

@@ -246,7 +246,9 @@ class Validator:
         if not quorum(self._chain.config.committee).is_met(anchored):
             return  # no honest relayer anchors so few; others may still copy
         fragment = self._inbox.notebook.fragment(reveals=read_evidence(entry).reveals)
-        if self._publisher.publish_evidence("reveal", fragment):
+        is_known = mode_of(self._chain.config).reveals_at_once
+        is_sent = is_known and self._publisher.count_as_sent("reveal", within="score commitment")
+        if is_sent or self._publisher.publish_evidence("reveal", fragment):
             self._reporter.report("reveal")
 
     def _judge_proposals(self) -> None:

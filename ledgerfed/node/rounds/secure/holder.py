@@ -78,7 +78,10 @@ class Holder:
                         received.shares[member] = received.key.open(batch.terms, member, seat, letter)
                 if received.shares.keys() >= {*wanted}:  # a member that hangs holds no request up
                     break
-        return not self._missing(batch)
+        if self._missing(batch):
+            self._chain.retry_next_block()
+            return False
+        return True
 
     def receipts(self, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         """Return ONE at each position whose share is right and on disk, as a score vector."""

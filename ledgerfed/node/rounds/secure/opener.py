@@ -78,6 +78,7 @@ class Opener:
         self._votes: defaultdict[int, deque[RosterVote]] = defaultdict(partial(deque, maxlen=2))
         self._parts: dict[int, Part] = {}
         self._checked = _Checked()
+        self._awaited: tuple[Batch, _Roster] | None = None  # the roster that lacked votes at the last step
         for topic in (VOTE, PART):
             node.ports.transport.subscribe(topic, node.index)
 
@@ -101,14 +102,24 @@ class Opener:
             return
         self._vote(batch, roster)
         votes = self._signed(batch)
-        if not quorum(batch.holders).is_met(vote.index for vote in votes if vote.roster == roster.name):
+        if not _has_quorum(batch, roster, votes):
+            self._awaited = batch, roster
             return
+        self._awaited = None
         self._publish_part(batch, roster)
         if notebook.opened is None and self._node.timing.may_propose():
             notebook.opened = self._open(batch, roster, votes)
 
+    def has_awaited_votes(self) -> bool:
+        """Return whether the votes have come that this holder's part was waiting for."""
+        if self._awaited is None:
+            return False
+        batch, roster = self._awaited
+        return _has_quorum(batch, roster, self._signed(batch))
+
     def forget(self, before: int) -> None:
         """Erase this holder's parts, but for the last batch's: its certificate can still be overturned."""
+        self._awaited = None
         self._shares.erase(OWN_PART, before - 1)
 
     def _take(self, sender: int, item: RosterVote | Part) -> None:
@@ -224,6 +235,10 @@ class Opener:
         return {
             i: decode_entry(fetcher.fetch(entry), openings[i]).public for i, entry in roster.by_member.items()
         }
+
+
+def _has_quorum(batch: Batch, roster: _Roster, votes: list[RosterVote]) -> bool:
+    return quorum(batch.holders).is_met(vote.index for vote in votes if vote.roster == roster.name)
 
 
 def _is_by(batch: Batch, index: int, digest: bytes, signature: bytes) -> bool:

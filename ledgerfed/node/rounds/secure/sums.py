@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from contextlib import suppress
 
 from ledgerfed.consensus import RoundInput
@@ -65,8 +65,7 @@ class NodeSums(NodeTask, ModeSteps):
         self._batch = self._tested_in = 0
 
     def follow(self) -> None:
-        """Read the holders' messages, and erase the secrets of batches that are over."""
-        self.opener.listen()
+        """Erase the secrets of batches that are over."""
         view = self._chain.view
         if (batch := view.batch_of(view.round)) != self._batch:
             for role in (self.dealer, self.holder, self.opener):
@@ -76,6 +75,12 @@ class NodeSums(NodeTask, ModeSteps):
             with suppress(NotFoundError):  # the roles that need the document report that
                 self.dealer.forget_tested()
                 self._tested_in = batch
+
+    def listen(self) -> None:
+        self.opener.listen()
+
+    def milestones(self) -> Iterable[str]:
+        return ("a quorum's votes",) if self.opener.has_awaited_votes() else ()
 
     def before_opening(self) -> None:
         self.dealer.show()

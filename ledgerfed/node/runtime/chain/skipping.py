@@ -6,6 +6,8 @@ Rules:
 - a waiver counts for VALID_SECONDS, longer in a crowd, while the blocks that it names are on the chain, and
   none of its contracts has had an event since;
 - nothing is skipped while a transaction waits: it may be an objection;
+- a node without a round sends no waiver by itself, so the host asks all. If all have sent one unasked lately,
+  it first gives them UNASKED_SECONDS to do so again;
 - each skip needs an event since the last, so no member can have blocks made without end.
 
 Internal: it may change in any release.
@@ -17,6 +19,8 @@ import logging
 import threading
 import time
 from collections.abc import Callable, Collection, Iterable
+from math import inf
+from typing import Final
 
 from chain_devnet.chain import Chain
 from chain_devnet.store import LogFilter
@@ -28,6 +32,8 @@ from ledgerfed.transport.crowd import crowd_factor
 
 Ask = Callable[[int], Iterable[tuple[bytes, Waiver]]]
 """Asks all members for a waiver up to a block; yields the addresses of those that give one, with it."""
+UNASKED_SECONDS: Final = 1.0
+"""Longer in a crowd."""
 _log = logging.getLogger(__name__)
 
 
@@ -44,10 +50,14 @@ class Skipping:
         self._waivers: dict[bytes, tuple[Waiver, float]] = {}
         self._asked_for = self._skipped_to = 0
         self._asking = threading.Lock()
+        self._has_skipped = threading.Event()
+        self._unasked_at: dict[bytes, float] = {}
 
-    def take(self, member: bytes, waiver: Waiver) -> None:
+    def take(self, member: bytes, waiver: Waiver, *, was_asked: bool = False) -> None:
         """Keep a member's waiver, and make the blocks that all have waived."""
         with self._chain.lock:
+            if not was_asked:
+                self._unasked_at[member] = self._clock()
             present = self._present()
             if member in present and present[member].serial >= waiver.serial:
                 return
@@ -56,21 +66,32 @@ class Skipping:
                 self._skip(until)
 
     def ask_the_others(self, until: int, ask: Ask) -> None:
-        """Ask once for each window, in a thread: a node without a round sends no waiver by itself."""
+        """Ask once for each window, in a thread."""
         with self._chain.lock:
             is_new = until != self._asked_for and self._is_ahead(until)
             if not is_new or not self._asking.acquire(blocking=False):
                 return
             self._asked_for = until
+            self._has_skipped.clear()
+            patience = self._patience()
 
         def run() -> None:
             try:
-                for member, waiver in ask(until):
-                    self.take(member, waiver)
+                if not self._has_skipped.wait(patience):
+                    for member, waiver in ask(until):
+                        self.take(member, waiver, was_asked=True)
             finally:
                 self._asking.release()
 
         threading.Thread(target=run, name="asking for waivers", daemon=True).start()
+
+    def _patience(self) -> float:
+        """Return the seconds to wait before all are asked."""
+        members = self._members()
+        crowd = crowd_factor(len(members))
+        lately = self._clock() - VALID_SECONDS * crowd
+        have_rounds = all(self._unasked_at.get(member, -inf) > lately for member in members)
+        return UNASKED_SECONDS * crowd if have_rounds else 0.0
 
     def _skip(self, until: int) -> None:
         try:
@@ -78,6 +99,7 @@ class Skipping:
         except LedgerFedError as error:
             _log.error("the waived blocks were not made: %s; the window takes its time", error)
         self._skipped_to = until
+        self._has_skipped.set()
 
     def _present(self) -> dict[bytes, Waiver]:
         now, members = self._clock(), self._members()

@@ -3,6 +3,8 @@
 Rules:
 - a node publishes an inventory, one hash for each study, and fetches the studies in which another's differs.
   It fetches no state of a study twice, and does not hurry to publish one that another member has published;
+- of a study that it knows, a node names the documents that it has, and gets only the others. A node of 0.3.0
+  or earlier gives no answer to that, and is asked for the whole dossier;
 - in a crowd, inventories pass through the committee (`inventory_relay`);
 - a document counts by its author's signature, whoever brings it;
 - a start counts for its author once another member holds it. Until then it gives way to one that is in use,
@@ -51,6 +53,8 @@ FETCH_SECONDS: Final = 1.0
 LONGEST_INVENTORY: Final = 1 << 22
 """Bytes: some 25,000 studies."""
 MOST_REFUSALS, LONGEST_REFUSAL = 16, 300
+_HASH_BYTES, _MARK_BYTES = 32, 16
+"""A question names the proposal by its hash, and each document that the asker has by the start of one."""
 _REFUSED: Final = (InvalidValueError, VerificationError, ConflictError)
 
 
@@ -71,6 +75,14 @@ class _Inventory(Document):
 @dataclass(frozen=True, slots=True)
 class _Dossier(Document):
     signed: SignedProposal
+    answers: tuple[SignedAnswer, ...]
+    start: SignedStart | None
+
+
+@dataclass(frozen=True, slots=True)
+class _Supplement(Document):
+    """The part of a dossier that the asker lacks."""
+
     answers: tuple[SignedAnswer, ...]
     start: SignedStart | None
 
@@ -206,16 +218,29 @@ class StudyExchange:
             held = self._held.get(holding.proposal)
             if held is None or not (holding == held[0] or holding in self._had):
                 fetches += 1
-                data = self._transport.request(sender, DOSSIER, holding.proposal, self._index)
                 try:
-                    if data:  # a node that has just started again has none yet, and sends a new inventory
-                        self._keep(_Dossier.from_bytes(data), sender)
+                    if (dossier := self._request(sender, holding.proposal)) is not None:
+                        self._keep(dossier, sender)
                 except _REFUSED as error:
                     self._refuse(sender, error)
                 self._take_stock()
             wanted.pop()
         if not wanted:
             del self._wanted[sender]
+
+    def _request(self, member: int, proposal: bytes) -> _Dossier | None:
+        """Return a member's dossier, or what this node lacks of it.
+
+        Return None if the member has just started again and has none yet; it then sends a new inventory.
+        """
+        if (held := self._held.get(proposal)) is not None:
+            record = held[1]
+            marks = b"".join(digest[:_MARK_BYTES] for digest in (proposal, *_hashes(record)))
+            if data := self._transport.request(member, DOSSIER, proposal + marks, self._index):
+                lacking = _Supplement.from_bytes(data)
+                return _Dossier(record.signed, lacking.answers, lacking.start)
+        data = self._transport.request(member, DOSSIER, proposal, self._index)
+        return _Dossier.from_bytes(data) if data else None
 
     def _refuse(self, sender: int, error: Exception) -> None:
         """Tell a fault; its sender chooses part of the words, and must not fill the log with them."""
@@ -237,8 +262,12 @@ class StudyExchange:
                 folder = book.add_proposal(dossier.signed, draft).folder
         before = record = book.record_in(folder)
         hosts_first = sorted(dossier.answers, key=lambda one: one.answer.author not in proposal.invited)
+        known = {one.answer.hash() for one in record.answers}
+        if before.start is None and dossier.start is not None:
+            # The start's own file will hold its approvals. Those that name guests let the guests answer.
+            known |= {one.answer.hash() for one in dossier.start.start.approvals if not one.answer.invites}
         for answer in hosts_first:  # before the start: one who has left must not look like a member meanwhile
-            if answer not in record.answers and answer.answer.author in self._members:
+            if answer.answer.hash() not in known and answer.answer.author in self._members:
                 with suppress(ConflictError):  # its author has said too much, which must not silence others
                     book.add_answer(record, answer)
                     record = replace(record, answers=(*record.answers, answer))
@@ -269,18 +298,29 @@ class StudyExchange:
                 "approved, and takes no more; let another member propose it"
             )
 
-    def _serve(self, _sender: int, proposal: bytes) -> bytes:
-        if (held := self._held.get(proposal)) is None:
+    def _serve(self, _sender: int, question: bytes) -> bytes:
+        if (held := self._held.get(question[:_HASH_BYTES])) is None:
             return b""
         record = held[1]
-        return _Dossier(record.signed, record.answers, record.start).to_bytes()
+        if len(question) == _HASH_BYTES:
+            return _Dossier(record.signed, record.answers, record.start).to_bytes()
+        has = {question[at : at + _MARK_BYTES] for at in range(_HASH_BYTES, len(question), _MARK_BYTES)}
+        answers = tuple(one for one in record.answers if one.answer.hash()[:_MARK_BYTES] not in has)
+        lacks_start = record.start is not None and record.start.start.hash()[:_MARK_BYTES] not in has
+        return _Supplement(answers, record.start if lacks_start else None).to_bytes()
 
 
 def _age(signed: SignedStart) -> tuple[int, bytes]:
     return signed.start.block, signed.start.contract
 
 
+def _hashes(record: StudyRecord) -> list[bytes]:
+    """Return the hashes of a study's answers, and of its start."""
+    hashes = [one.answer.hash() for one in record.answers]
+    if record.start is not None:
+        hashes.append(record.start.start.hash())
+    return hashes
+
+
 def _holding(record: StudyRecord) -> _Holding:
-    answers = b"".join(one.answer.hash() for one in record.answers)
-    start = b"" if record.start is None else record.start.start.hash()
-    return _Holding(record.proposal.hash(), keccak(answers + start))
+    return _Holding(record.proposal.hash(), keccak(b"".join(_hashes(record))))

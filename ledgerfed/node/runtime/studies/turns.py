@@ -60,7 +60,7 @@ class Turns:
             self._forget_others(wanted)
             if wanted.contract not in self._begun:
                 self._waiting[wanted.contract] = wanted, wake
-                self._hand_out()
+                self._hand_out(asking=wanted.contract)
             return wanted.contract in self._begun
 
     def saw(self, current: Round, phase: Phase | None) -> None:
@@ -108,10 +108,12 @@ class Turns:
         if contract in self._waiting and self._waiting[contract][0].opened_at != current.opened_at:
             del self._waiting[contract]
 
-    def _hand_out(self) -> None:
+    def _hand_out(self, asking: bytes = b"") -> None:
+        """Begin the first rounds that have a place, and wake their studies, unless one is `asking`."""
         now = self._clock()
         free = AT_ONCE - sum(now - place.since < LEASE_SECONDS for place in self._begun.values())
         for first, wake in sorted(self._waiting.values(), key=lambda one: one[0])[: max(0, free)]:
             del self._waiting[first.contract]
             self._begun[first.contract] = _Place(first.opened_at, Phase.OPEN, now)
-            wake()
+            if first.contract != asking:
+                wake()
