@@ -1,59 +1,27 @@
-"""The commands of `ledgerfed`, and how they end."""
+"""The commands of `ledgerfed`, and how they end. `app` is the whole program, made when it is first used."""
 
 from __future__ import annotations
 
 import io
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from copy import copy
+from functools import cache
+from importlib import import_module
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, Final
 
 import typer
 from typer.main import get_command
 
 from ledgerfed.cli import options, print_version
-from ledgerfed.cli.audit import audit_app
-from ledgerfed.cli.backup import backup, restore
-from ledgerfed.cli.chain import chain_app
-from ledgerfed.cli.config import config_app, owner_app
-from ledgerfed.cli.demo import demo
-from ledgerfed.cli.evaluate import evaluate
-from ledgerfed.cli.flags import FoundingCommand
-from ledgerfed.cli.forecast import accuracy, forecast
 from ledgerfed.cli.help_layout import lay_out, name_of
-from ledgerfed.cli.init import init
-from ledgerfed.cli.invite import invite
-from ledgerfed.cli.join import join
-from ledgerfed.cli.key import key_app
-from ledgerfed.cli.members import approve, motions, remove
-from ledgerfed.cli.models import models
 from ledgerfed.cli.output import emit, say
-from ledgerfed.cli.peers import peers
-from ledgerfed.cli.policy import policy_app
-from ledgerfed.cli.predict import model, predict
-from ledgerfed.cli.pretrained import pretrained
 from ledgerfed.cli.process import INTERRUPTED, INTERRUPTION
 from ledgerfed.cli.progress import plain_warnings
-from ledgerfed.cli.relay import relay
-from ledgerfed.cli.results import results
-from ledgerfed.cli.serve import serve
-from ledgerfed.cli.simulate import compare, simulate
 from ledgerfed.cli.simulate_line import UnsettledTableError
-from ledgerfed.cli.site import site_app
-from ledgerfed.cli.statement import statement_app
-from ledgerfed.cli.status import status
-from ledgerfed.cli.study import study_app
-from ledgerfed.cli.study_cross_site import study_cross_site
 from ledgerfed.cli.study_option import add_study_option
-from ledgerfed.cli.study_release import study_release
-from ledgerfed.cli.terms import terms_app
-from ledgerfed.cli.up import up
-from ledgerfed.cli.upgrade import upgrade
-from ledgerfed.cli.validate import study_validate, validate
-from ledgerfed.cli.withdraw import withdraw
-from ledgerfed.compat.commands import add_released_spellings
 from ledgerfed.errors import ConfigurationError, LedgerFedError, lack_of_memory, without_secrets
 from ledgerfed.files import disk_full
 
@@ -61,40 +29,20 @@ EPILOG = (
     "Exit codes: 0 ok, 1 unexpected, 2 usage or configuration, 3 verification failed, 4 not found, "
     "5 conflict or refused by the contract, 6 chain unreachable, 8 timeout, 130 interrupted."
 )
-app = typer.Typer(
-    name="ledgerfed",
-    epilog=EPILOG,
-    no_args_is_help=True,
-    context_settings={"help_option_names": ["--help", "-h"]},
-    pretty_exceptions_enable=False,
-    add_completion=True,
-    rich_markup_mode=None,  # with frames and colours, help takes twice as long
-)
-study_app.command("validate")(study_validate)
-study_app.command("release")(study_release)
-study_app.command("cross-site")(study_cross_site)
-app.add_typer(study_app, name="study")
-app.add_typer(audit_app, name="audit")
-app.add_typer(chain_app, name="chain")
-app.add_typer(key_app, name="key")
-app.add_typer(config_app, name="config")
-app.add_typer(owner_app, name="owner")
-app.add_typer(policy_app, name="policy")
-app.add_typer(site_app, name="site")
-app.add_typer(terms_app, name="terms")
-app.add_typer(statement_app, name="statement")
-for command in (
-    *(up, invite, join, approve, remove, motions),
-    *(status, peers, relay, backup, restore, upgrade),
-    *(forecast, accuracy, models, predict, model, results, validate, withdraw, pretrained, serve),
-    *(simulate, compare, evaluate, demo),
-):
-    app.command()(command)
-app.command(cls=FoundingCommand)(init)
 DEFAULT_DEVNET = Path(".ledgerfed/devnet")
+_MODULES: Final = {
+    **{"up": "up", "invite": "invite", "join": "join"},
+    **dict.fromkeys(("approve", "remove", "motions"), "members"),
+    **{"status": "status", "peers": "peers", "relay": "relay"},
+    **{"backup": "backup", "restore": "backup", "upgrade": "upgrade"},
+    **{"forecast": "forecast", "accuracy": "forecast", "models": "models"},
+    **{"predict": "predict", "model": "predict", "results": "results", "validate": "validate"},
+    **{"withdraw": "withdraw", "pretrained": "pretrained", "serve": "serve"},
+    **{"simulate": "simulate", "compare": "simulate", "demo": "demo"},
+}
+"""The commands that need no other, each with its module in this package; one of them is loaded alone."""
 
 
-@app.command()
 def devnet(
     directory: Annotated[
         Path, typer.Option("--dir", help="Where the chain lives.", file_okay=False)
@@ -120,7 +68,6 @@ def devnet(
     raise typer.Exit(run_devnet(place, host, port, block_time=block_time, as_json=as_json))
 
 
-@app.command()
 def version(as_json: options.AsJson = False) -> None:
     """Print the versions of the program and its file formats.
 
@@ -168,10 +115,77 @@ def _program(
     """
 
 
-add_released_spellings(app)
-add_study_option(app)
-app.callback()(_program)
-lay_out(app)
+def _with_commands(names: Iterable[str]) -> typer.Typer:
+    """Return a new program with some of the commands of _MODULES."""
+    program = typer.Typer(
+        name="ledgerfed",
+        epilog=EPILOG,
+        no_args_is_help=True,
+        context_settings={"help_option_names": ["--help", "-h"]},
+        pretty_exceptions_enable=False,
+        add_completion=True,
+        rich_markup_mode=None,  # with frames and colours, help takes twice as long
+    )
+    for name in names:
+        program.command()(getattr(import_module(f"ledgerfed.cli.{_MODULES[name]}"), name))
+    return program
+
+
+def _completed(program: typer.Typer) -> typer.Typer:
+    add_study_option(program)
+    program.callback()(_program)
+    lay_out(program)
+    return program
+
+
+@cache
+def _whole_program() -> typer.Typer:
+    """Return the program with all commands; once, since it changes the groups that it is given."""
+    from ledgerfed.cli.audit import audit_app
+    from ledgerfed.cli.chain import chain_app
+    from ledgerfed.cli.config import config_app, owner_app
+    from ledgerfed.cli.evaluate import evaluate
+    from ledgerfed.cli.flags import FoundingCommand
+    from ledgerfed.cli.init import init
+    from ledgerfed.cli.key import key_app
+    from ledgerfed.cli.policy import policy_app
+    from ledgerfed.cli.site import site_app
+    from ledgerfed.cli.statement import statement_app
+    from ledgerfed.cli.study import study_app
+    from ledgerfed.cli.study_cross_site import study_cross_site
+    from ledgerfed.cli.study_release import study_release
+    from ledgerfed.cli.terms import terms_app
+    from ledgerfed.cli.validate import study_validate
+    from ledgerfed.compat.commands import add_released_spellings
+
+    program = _with_commands(_MODULES)
+    program.command()(evaluate)
+    program.command(cls=FoundingCommand)(init)
+    program.command()(devnet)
+    program.command()(version)
+    study_app.command("validate")(study_validate)
+    study_app.command("release")(study_release)
+    study_app.command("cross-site")(study_cross_site)
+    program.add_typer(study_app, name="study")
+    program.add_typer(audit_app, name="audit")
+    program.add_typer(chain_app, name="chain")
+    program.add_typer(key_app, name="key")
+    program.add_typer(config_app, name="config")
+    program.add_typer(owner_app, name="owner")
+    program.add_typer(policy_app, name="policy")
+    program.add_typer(site_app, name="site")
+    program.add_typer(terms_app, name="terms")
+    program.add_typer(statement_app, name="statement")
+    add_released_spellings(program)
+    return _completed(program)
+
+
+def __getattr__(name: str) -> typer.Typer:
+    if name != "app":
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return _whole_program()
+
+
 _TyperError: Any = [kind for kind in typer.BadParameter.__mro__ if hasattr(kind, "format_message")][-1]
 """The root of typer's errors: its own, or click's under the older typer that Flower requires."""
 
@@ -215,9 +229,13 @@ def run(arguments: Sequence[str] | None = None) -> int:
 def _narrowed(arguments: Sequence[str]) -> typer.Typer:
     """Return the program with only the command that `arguments` begin with; all of it if they name none.
 
-    typer reads the signature of every command that it is given, which takes longer than many commands run.
+    To import every command and read its signature takes longer than many commands run.
     """
-    first, part = next(iter(arguments), None), copy(app)
+    first = next(iter(arguments), "")
+    if first in _MODULES:
+        return _completed(_with_commands([first]))
+    app = _whole_program()
+    part = copy(app)
     part.registered_commands = [one for one in app.registered_commands if name_of(one) == first]
     part.registered_groups = [one for one in app.registered_groups if one.name == first]
     return part if part.registered_commands or part.registered_groups else app

@@ -50,6 +50,7 @@ from ledgerfed.node.rounds import Progress
 from ledgerfed.node.runtime.chain.devnet import own_chain
 from ledgerfed.node.runtime.storage.audit_export import gas_by_round, read_history
 from ledgerfed.node.runtime.storage.directory import founded
+from ledgerfed.node.runtime.storage.last_audit import record_audit
 from ledgerfed.node.runtime.storage.showcase import write_showcase
 from ledgerfed.node.simulation.federation import SimulatedFederation
 from ledgerfed.node.simulation.progress import progress_bar
@@ -90,9 +91,11 @@ class ForecastDemo:
         """Play, check and forecast, on the workspace's chain or that at `rpc`; return the JSON keys."""
         chain = own_chain(self.directory) if rpc is None else nullcontext(rpc)
         with chain as url, self._play_rounds(url, rounds) as federation:
-            checks = self._check_record(federation, JsonRpc(url))
+            report, checks = self._check_record(federation, JsonRpc(url))
             forecasts = self._make_forecasts(federation)
-            return {"scenario": self.scenario.name, **checks, **forecasts}
+        if report.passed and rpc is None:
+            record_audit(self.directory, report.manifests)
+        return {"scenario": self.scenario.name, **checks, **forecasts}
 
     @contextmanager
     def _play_rounds(self, url: str, rounds: int) -> Iterator[SimulatedFederation]:
@@ -133,7 +136,9 @@ class ForecastDemo:
                 self.tell(story.describe_new_events())
             yield federation
 
-    def _check_record(self, federation: SimulatedFederation, rpc: JsonRpc) -> dict[str, Any]:
+    def _check_record(
+        self, federation: SimulatedFederation, rpc: JsonRpc
+    ) -> tuple[AuditReport, dict[str, Any]]:
         """Step 2: index and export the history, and check it against the contract and offline."""
         # An agent is a member's node, and the `file` has the members, the contract and the configuration.
         first_node, file, ledger = federation.agents[0], federation.file, federation.ledger
@@ -168,7 +173,7 @@ class ForecastDemo:
         self.tell(_describe_gas(deployment_gas, round_gas) if self.details else ())
         self.tell(["", "== Checking the record ==", *(reputation.lines if reputation else ())])
         self.tell([*self._describe_audit(report, bundle), *(altered.lines if altered else ())])
-        return {
+        return report, {
             "contract": to_hex(file.federation.contract),
             "chain_id": file.federation.chain_id,
             "rounds": [

@@ -42,6 +42,7 @@ from ledgerfed.display.notes import from_warning, kind_of
 from ledgerfed.files import write_whole
 from ledgerfed.node.runtime.storage.audit_export import read_directory
 from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.storage.last_audit import record_audit
 from ledgerfed.node.runtime.storage.showcase import Showcase, write_showcase
 from ledgerfed.node.simulation.progress import progress_bar
 
@@ -61,13 +62,16 @@ HEADING: Final = f"== Risk prediction: {TITLE} =="
 
 def risk_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[str, Any], list[str]]:
     """Run the risk federation in `directory`, and return what came of it as JSON keys and as lines."""
-    demo, report = _load_finished_run(directory, seed) or _run_on_chain(directory, seed)
+    earlier = _load_finished_run(directory, seed)
+    demo, report = earlier or _run_on_chain(directory, seed)
     federation = demo.federation
     compared = demo.compared()  # a row for each honest clinic and model, with its measures
     risks = risk_text.ranked(demo.at_enrolment())  # of the held-out patients at their first visit
     if report.passed:
         _write_report(directory)
         record_patients(directory, report.manifests, *first_clinic(seed))
+    if report.passed and earlier is None:  # an earlier run's bundle says nothing of the chain as it is now
+        record_audit(directory, report.manifests, directory / BUNDLE)
     # The showcase is the dashboard's title and introduction.
     write_showcase(
         directory, Showcase(TITLE, f"{_describe_patients(demo)}. {FLIPPER} is Byzantine on purpose.")

@@ -22,6 +22,7 @@ from ledgerfed.cli.demo_workspace import COX, discard
 from ledgerfed.cli.evaluation.statistics_demo import CLINICS, fit_cox, trial_table
 from ledgerfed.node.runtime.storage.audit_export import read_directory
 from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.storage.last_audit import record_audit
 from ledgerfed.node.runtime.storage.showcase import SHOWCASE, Showcase, write_showcase
 
 BUNDLE: Final = Path("bundles", "cox.zip")
@@ -34,7 +35,8 @@ def statistics_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[
     """Run the study in `directory`, unless it has ended there, and return its JSON keys and its lines."""
     workspace = directory / COX
     bundle = workspace / BUNDLE
-    if not (workspace / SHOWCASE).exists() or not bundle.exists():
+    is_new = not (workspace / SHOWCASE).exists() or not bundle.exists()
+    if is_new:
         _run_on_chain(directory, seed)
 
     # Audit the bundle, knowing only the hash of the contract's deployment from the federation's `file`.
@@ -43,6 +45,8 @@ def statistics_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[
     if report.passed:  # leave the first clinic's table, so that `ledgerfed results` works here
         patients = trial_table(seed)
         record_patients(workspace, report.manifests, patients[patients["clinic"] == file.names[0]], {})
+    if report.passed and is_new:  # an earlier run's bundle says nothing of the chain as it is now
+        record_audit(workspace, report.manifests)
     audited = Results() if report.study is None else report.study.results(file.names.__getitem__)
     results = audited.document()["results"]
 

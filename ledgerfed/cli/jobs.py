@@ -1,4 +1,4 @@
-"""The processes in which `simulate` and `compare` fit and forecast series."""
+"""The processes in which `simulate` and `compare` fit and forecast series, or train folds."""
 
 from __future__ import annotations
 
@@ -20,8 +20,13 @@ MOST_JOBS: Final = 8
 
 def default_jobs(series: int) -> int:
     """Return how many processes pay for so many series on this machine."""
+    return jobs_for(series // SERIES_PER_JOB)
+
+
+def jobs_for(shares: int) -> int:
+    """Return how many processes get work that has so many shares, each of which pays for one."""
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    return max(1, min(cores, MOST_JOBS, series // SERIES_PER_JOB))
+    return max(1, min(cores, MOST_JOBS, shares))
 
 
 @contextmanager

@@ -9,7 +9,7 @@ import typer
 
 from ledgerfed.cli.flags import flag
 from ledgerfed.limits import MOST_HORIZON
-from ledgerfed.node.runtime.storage import directory
+from ledgerfed.node.runtime.storage import default_paths
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.released import keep_released
 from ledgerfed.sdk.keywords import (
@@ -64,7 +64,7 @@ Validations = Annotated[
 ]
 AsJson = Annotated[bool, typer.Option("--json", help="Print JSON, one object a line.")]
 Details = Annotated[bool, typer.Option("--details", help="Print all notes.")]
-DEFAULT_NODE = directory.DEFAULT_NODE
+DEFAULT_NODE = default_paths.DEFAULT_NODE
 NodeDirectory = Annotated[Path, flag(UpKeywords, "directory")]
 OneSeries = Annotated[str | None, typer.Option("--series", help="Only the series of this name.")]
 Tables = Annotated[
@@ -101,7 +101,7 @@ PagePort = Annotated[
 ]
 OpenPage = Annotated[bool, typer.Option("--open", help="Open this member's dashboard in your browser.")]
 Decided = Annotated[Path, flag(UpKeywords, "file")]
-DEFAULT_FILE = directory.DEFAULT_FILE
+DEFAULT_FILE = default_paths.DEFAULT_FILE
 
 
 def addresses_in(members: str) -> tuple[bytes, ...]:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import warnings
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ledgerfed.cli.jobs import jobs_for, pool
 from ledgerfed.cli.simulate_risk_report import Shown, print_report
 from ledgerfed.data.tables.read import files_of
 from ledgerfed.data.tables.write import checked_ending
@@ -103,4 +105,16 @@ def simulate_risk(
         warnings.simplefilter("always", UserWarning)
         federation = trained(asked)
     shown = Shown(asked.cases, output, next(iter(asked.levels), 95), asked.by_modality, details, as_json)
-    print_report(federation, shown, [*notes, *federation.notes, *map(from_warning, warned)])
+    with _workers_for(federation):
+        print_report(federation, shown, [*notes, *federation.notes, *map(from_warning, warned)])
+
+
+@contextmanager
+def _workers_for(federation: RiskSimulation) -> Iterator[None]:
+    """Let as many processes train the folds as pay for the table's size."""
+    from ledgerfed.tasks.risk.model.cohort import FOLDS
+    from ledgerfed.tasks.risk.simulation.fold_workers import VALUES_PER_WORKER, folds_on
+
+    values = int(federation.cases()["cases"].sum()) * len(federation.basis.columns)
+    with pool(jobs_for(min(FOLDS, values // VALUES_PER_WORKER))) as executor, folds_on(executor):
+        yield

@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 from typing import Annotated, Any, Final, TypedDict
 
-from ledgerfed.node.runtime.storage.directory import DEFAULT_FILE, DEFAULT_NODE
+from ledgerfed.node.runtime.storage.default_paths import DEFAULT_FILE, DEFAULT_NODE
 from ledgerfed.options import Scope
 from ledgerfed.sdk.signature import Option
 

@@ -16,10 +16,12 @@ from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.node.runtime.storage.backlog import read_backlog
 from ledgerfed.node.runtime.storage.directory import KEY, require_founded
+from ledgerfed.node.runtime.storage.last_audit import last_audit, record_audit
 from ledgerfed.node.runtime.storage.member_record import FILE, remembered
 from ledgerfed.node.runtime.storage.showcase import is_simulated
 from ledgerfed.node.runtime.task import task_for
 from ledgerfed.protocol.replay.words import namer
+from ledgerfed.store.blobs import BlobStore
 from ledgerfed.store.directory_version import require_known
 from ledgerfed.store.names import read_names
 from ledgerfed.store.study_folders import consortium_home, is_study
@@ -58,7 +60,6 @@ def results_in(home: Path) -> Results:
     """Return the results in a member's directory, which needs no chain, or in a simulation's workspace."""
     from ledgerfed.audit.model_validations import last_fit
     from ledgerfed.audit.scheme_results import audited_results, model_results
-    from ledgerfed.node.runtime.studies.validations import site_validations
 
     config, name = require_founded(home).config, namer(read_names(home))
     manifests: Sequence[Manifest] = ()
@@ -67,12 +68,19 @@ def results_in(home: Path) -> Results:
     elif _is_members(home):
         manifests = task_for(config).kept_manifests(home)
         certified = model_results(config, manifests, name, proposal=proposal_in(home))
-    else:
-        report = _audit(home)
+    elif (audited := last_audit(home)) is not None and config.risk is None:
+        manifests = audited.manifests
+        certified = model_results(config, manifests, name)
+    else:  # a risk model's figures come from a replay of its updates
+        report = _audit(home, audited and audited.bundle)
         manifests, certified = report.manifests, audited_results(report, name)
     results = with_local_results(home, config, with_backlog(home, certified))
     fitted = last_fit(manifests)
-    return results if fitted is None else site_validations(home, fitted, read_validation).put_first(results)
+    if fitted is None:
+        return results
+    from ledgerfed.node.runtime.studies.validations import site_validations
+
+    return site_validations(home, fitted, read_validation).put_first(results)
 
 
 def proposal_in(home: Path) -> StudyProposal | None:
@@ -104,7 +112,6 @@ def with_local_results(home: Path, config: FederationConfig, certified: Results)
 def study_in(home: Path, config: FederationConfig) -> Study:
     """Return a plan as far as a node has kept it; of a simulation, as far as its chain has it."""
     from ledgerfed.audit.study import Study
-    from ledgerfed.node.runtime.storage.audit_export import read_directory
     from ledgerfed.node.runtime.summing import RosterTask
     from ledgerfed.protocol.model import decode_model
     from ledgerfed.protocol.replay.events import Certified
@@ -114,6 +121,10 @@ def study_in(home: Path, config: FederationConfig) -> Study:
             return Study(config, task.kept_model(home))
         except NotFoundError:
             return Study(config, config.genesis_model())
+    if (audited := last_audit(home)) is not None and audited.manifests:
+        return Study(config, decode_model(BlobStore(home / "blobs").get(audited.manifests[-1].model)))
+    from ledgerfed.node.runtime.storage.audit_export import read_directory
+
     history = read_directory(home, None)
     hashes = [event.model for event in history.events if isinstance(event, Certified)]
     return Study(config, decode_model(history.blobs[hashes[-1]]) if hashes else config.genesis_model())
@@ -131,14 +142,21 @@ def _is_members(home: Path) -> bool:
     return (consortium_home(home) / KEY).exists()
 
 
-def _audit(home: Path) -> AuditReport:
-    from ledgerfed.audit.bundle import write_bundle
+def _audit(home: Path, kept_bundle: Path | None) -> AuditReport:
+    """Return the report on a workspace: of the bundle that is kept of it, or else of a new one."""
     from ledgerfed.audit.trust import TrustInputs
     from ledgerfed.audit.verify import verify_bundle
+
+    if kept_bundle is not None:
+        report = verify_bundle(kept_bundle, TrustInputs())
+        report.require_passed()
+        return report
+    from ledgerfed.audit.bundle import write_bundle
     from ledgerfed.node.runtime.storage.audit_export import read_directory
 
     with TemporaryDirectory() as scratch:
         write_bundle(read_directory(home, None), bundle := Path(scratch, "bundle.zip"))
         report = verify_bundle(bundle, TrustInputs())
-    report.require_passed()
+        report.require_passed()
+        record_audit(home, report.manifests, None if report.risk is None else bundle)
     return report

@@ -33,7 +33,7 @@ from ledgerfed.ledger.block_feed import Polling
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.ledger.shared_rpc import SharedRpc
-from ledgerfed.membership.federation_file import own_index
+from ledgerfed.membership.federation_file import name_of, own_index
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.node.runtime.chain.appeals import APPEAL, Appeals, appeal
 from ledgerfed.node.runtime.chain.chain_copy import ChainCopy
@@ -48,7 +48,7 @@ from ledgerfed.node.runtime.chain.embedded import (
     move_at,
 )
 from ledgerfed.node.runtime.chain.finality import FinalityGuard
-from ledgerfed.node.runtime.chain.move import ChainNotes, chain_address, name_of
+from ledgerfed.node.runtime.chain.move import ChainNotes, chain_address
 from ledgerfed.node.runtime.chain.replica import BLOCKS, Blocks, after_move, hand_out
 from ledgerfed.node.runtime.chain.waiver_links import exchanging
 from ledgerfed.node.runtime.chain.waiving import Waiving

@@ -9,8 +9,8 @@ from collections.abc import Collection
 from pathlib import Path
 
 from ledgerfed.display.wording import Wording
+from ledgerfed.membership.federation_file import name_of
 from ledgerfed.membership.studies.book import StudyBook
-from ledgerfed.node.runtime.chain.move import name_of
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.roles import own_address
 from ledgerfed.protocol.hashing import to_hex

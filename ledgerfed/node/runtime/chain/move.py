@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.ledger.keys import Signer
-from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.federation_file import FederationFile, name_of
 from ledgerfed.node.runtime.chain.embedded import known_place
 from ledgerfed.node.runtime.chain.votes import (
     Note,
@@ -37,7 +37,6 @@ from ledgerfed.node.runtime.storage.directory import (
     require_home,
 )
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.quorum import quorum
 from ledgerfed.released import keep_released
 from ledgerfed.store.chain_place import (
@@ -383,12 +382,6 @@ class ChainNotes:
         else:
             self._transport.publish(TOPIC, self._index, note.to_bytes())
         self._is_asked = False
-
-
-def name_of(file: FederationFile, address: bytes) -> str:
-    """Return the name of the member with an address, or the address if the file lacks it."""
-    names = {peer.address: name for peer, name in zip(file.members, file.names, strict=True)}
-    return names.get(address, to_hex(address))
 
 
 def _address_of(file: FederationFile, name: str) -> bytes:

@@ -17,6 +17,8 @@ from zlib import crc32
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.files import replace_file, sync_directory, write_whole
+from ledgerfed.node.runtime.storage.default_paths import DEFAULT_FILE as DEFAULT_FILE
+from ledgerfed.node.runtime.storage.default_paths import DEFAULT_NODE as DEFAULT_NODE
 from ledgerfed.node.runtime.storage.places import note_places, with_present_places
 from ledgerfed.transport import Links
 from ledgerfed.transport.peer import peer_url
@@ -30,8 +32,6 @@ if TYPE_CHECKING:
     from ledgerfed.node.runtime.progress import Reporter
     from ledgerfed.node.runtime.site import Site
 
-DEFAULT_NODE: Final = Path("ledgerfed-node")
-DEFAULT_FILE: Final = Path("federation.toml")
 KEY, PASSWORD, JOINED = "key.json", "key.password", "joined.json"
 EARLIER: Final = "federation.json"
 """Where the first release named the federation of a directory, instead of `FOUNDED`."""

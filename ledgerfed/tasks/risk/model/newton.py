@@ -59,8 +59,8 @@ def calibration_of(
     """Return the events that `theta` expects of the rows; None if no member may have its own intercept."""
     if not basis.is_penalised and not basis.site_intercepts:
         return None
-    log_odds = rows.log_odds(theta)
-    expected = (float((rows.at_risk * expit(log_odds + offset / ONE)).sum(1).mean()) for offset in OFFSETS)
+    shifted = rows.log_odds(theta) + (np.array(OFFSETS) / ONE)[:, None, None]
+    expected = (rows.at_risk * expit(shifted)).sum(2).mean(1).tolist()
     return Calibration(
         tuple(round(ONE * min(1.0, share)) for share in expected),
         own_intercept=bool(site_intercept(rows, basis, theta, units, gap)[1]),
