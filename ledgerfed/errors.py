@@ -101,6 +101,10 @@ def _quoted(piece: str) -> str:
     return quote(unquote(piece), safe="", errors="replace")
 
 
+RESTORE = "`ledgerfed restore"
+"""Stands in the message on a node's damaged database, and so tells it from a study's other failures."""
+
+
 class LedgerFedError(Exception):
     """Root of all deliberate errors. `code` names the problem for machines (RFC 9457 type suffix).
 

@@ -99,6 +99,8 @@ def _verdict(federation: RiskSimulation) -> Iterator[str]:
     if evidence and len(splits.each) > 1:
         drawn = "members and folds" if federation.has_random_members else "folds"
         yield f"It averages {len(splits.each)} random splits into {drawn}; the table shows the first."
+    elif evidence and splits.is_beyond_doubt():
+        yield "One split into folds was enough to put that beyond doubt."
     if others := len(federation.members) - counted:
         lack = "lack one of the outcomes"
         if federation.basis.horizon:

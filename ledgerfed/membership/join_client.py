@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
@@ -71,11 +71,38 @@ class Welcome:
         return "" if self.decisions.anchor_chain == NO_ANCHOR_CHAIN else self.decisions.anchor_chain
 
 
+class KeptConnection:
+    """Keeps the connection to a join endpoint from one question to the next, until it fails or is closed.
+
+    Each new one costs both sides two handshakes of TLS.
+    """
+
+    def __init__(self) -> None:
+        self._kept: dict[tuple[str, bytes], tuple[requests.Session, str]] = {}
+
+    @contextmanager
+    def session(self, url: str, token_hash: bytes) -> Iterator[tuple[requests.Session, str]]:
+        """Yield what `session_at` returns."""
+        session, place = self._kept.pop((url, token_hash), None) or session_at(url, JOIN_ENDPOINT, token_hash)
+        with ExitStack() as on_failure:
+            on_failure.enter_context(session)
+            yield session, place
+            on_failure.pop_all()
+        self._kept[url, token_hash] = session, place
+
+    def close(self) -> None:
+        while self._kept:
+            _, (session, _) = self._kept.popitem()
+            session.close()
+
+
 def ask(
     invitation: Invitation,
     body: Mapping[str, Any] | None = None,
     task: str | None = None,
     known: str | None = None,
+    *,
+    connection: KeptConnection | None = None,
 ) -> Welcome:
     """Return the inviter's answer, or another's if it is away; a `node_document` as `body` asks to join.
 
@@ -86,25 +113,33 @@ def ask(
         NewerVersionError: the inviter runs a later release.
         ConfigurationError: the federation has another task, or a plug-in that is not named.
     """
+    if connection is None:
+        with closing(KeptConnection()) as for_once:
+            return ask(invitation, body, task, known, connection=for_once)
     waits = {} if known is None else {KNOWN_HEADER: known}
     try:
-        return _ask_at(invitation, body or {}, waits, task)
+        return _ask_at(invitation, body or {}, waits, task, connection)
     except WaitTimeoutError:
         for door in invitation.others:
             there = replace(invitation, url=door.url, founder=door.keeper, secret=invitation.token)
             with suppress(WaitTimeoutError, VerificationError):  # it may not have heard of the invitation
                 if there.is_pinned:
-                    return _ask_at(there, body or {}, waits | {TOKEN_HEADER: to_hex(invitation.token)}, task)
+                    headers = waits | {TOKEN_HEADER: to_hex(invitation.token)}
+                    return _ask_at(there, body or {}, headers, task, connection)
         raise
 
 
 def _ask_at(
-    invitation: Invitation, body: Mapping[str, Any], headers: Mapping[str, str], task: str | None
+    invitation: Invitation,
+    body: Mapping[str, Any],
+    headers: Mapping[str, str],
+    task: str | None,
+    connection: KeptConnection,
 ) -> Welcome:
     question = write_question(invitation, body)
     token = invitation.secret if TOKEN_HEADER in headers else invitation.token
     try:
-        status, answer = _post(invitation.url, question, headers, keccak(token))
+        status, answer = _post(connection, invitation.url, question, headers, keccak(token))
     except DialError as error:
         lasting = {Cause.NOT_INVITED: VerificationError, Cause.WRONG_PIN: WrongServerError}
         raise lasting.get(error.cause, WaitTimeoutError)(f"the inviter cannot be asked: {error}") from error
@@ -151,14 +186,13 @@ def require_named(task: object, named: str | None) -> None:
 
 
 def _post(
-    url: str, question: bytes, headers: Mapping[str, str], token_hash: bytes | None = None
+    connection: KeptConnection, url: str, question: bytes, headers: Mapping[str, str], token_hash: bytes
 ) -> tuple[int, bytes]:
     """Return status and body of the answer; not decompressed, as a short one could expand without end."""
-    session, place = session_at(url, JOIN_ENDPOINT, token_hash)
     sent = {"Accept-Encoding": "identity", LISTS_HEADER: "1", **headers}
     patience = ANSWER_SECONDS + HOLD_SECONDS * (KNOWN_HEADER in headers)
     with (
-        session,
+        connection.session(url, token_hash) as (session, place),
         session.post(
             place + PATH, question, headers=sent, timeout=(ANSWER_SECONDS, patience), stream=True
         ) as response,

@@ -20,13 +20,12 @@ from sqlalchemy.exc import ArgumentError, DBAPIError, NoSuchModuleError
 from sqlalchemy.exc import TimeoutError as PoolTimeoutError
 from sqlalchemy.pool import ConnectionPoolEntry
 
+from ledgerfed.errors import RESTORE as RESTORE
 from ledgerfed.errors import StoreError, shown_url, without_secrets
 from ledgerfed.files import disk_full, is_damage
 from ledgerfed.store.study_folders import consortium_home
 
 BUSY_MILLISECONDS = 30_000
-RESTORE = "`ledgerfed restore"
-"""Stands in the message on a node's damaged database, and so tells it from a study's other failures."""
 _POOL = {"pool_size": 8, "max_overflow": 40}  # a FastAPI thread pool has 40 threads
 
 

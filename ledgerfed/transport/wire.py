@@ -325,15 +325,17 @@ class Wire:
         """Subscribe under a new name, and drop all but the last two names, of which one may have been lost.
 
         A published message that any name draws here also reaches the session's first subscriber, so the later
-        ones are never read. A request arrives under both names, and is accepted once. A client's names go to
-        its one router, which needs no routes to take them, so a client keeps only the newest.
+        ones are never read. A request arrives under both names, and is accepted once. Names are lost only
+        between two routers, so a client keeps only the newest, and so does a router of clients alone.
         """
         name, others = next(self._names), zenoh.Locality.REMOTE
         unread = zenoh.handlers.RingChannel(1)
         gossip = session.declare_subscriber(f"{self._gossip}/{name}", unread, allowed_origin=others)
         asked = session.declare_queryable(f"{self.own}/{name}", self._take, allowed_origin=others)
         self._declared.append((gossip, asked))
-        while len(self._declared) > (1 if self._is_client else 2):
+        routers = {*map(str, session.info.routers_zid())} - {str(session.info.zid())}
+        kept = 2 if routers and not self._is_client else 1
+        while len(self._declared) > kept:
             for declared in self._declared.popleft():
                 declared.undeclare()
 

@@ -13,6 +13,7 @@ from functools import lru_cache
 
 from ledgerfed.consensus import PastUpdate
 from ledgerfed.consensus.history import authors_of_copies, held_openings, past_updates
+from ledgerfed.node.rounds.inbox import read_evidence
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest
@@ -24,7 +25,7 @@ from ledgerfed.protocol.reputation import NEWCOMER, Reputation
 _read_model = lru_cache(maxsize=16)(adopt_model)
 _read_config = lru_cache(maxsize=16)(FederationConfig.from_bytes)
 _read_manifest = lru_cache(maxsize=16)(Manifest.from_bytes)
-_read_evidence = lru_cache(maxsize=16)(RoundEvidence.from_bytes)
+_read_evidence = lru_cache(maxsize=16)(read_evidence)
 
 
 class Archive:

@@ -17,15 +17,16 @@ from ledgerfed.node.rounds.privacy import mode_of
 from ledgerfed.protocol.evidence import RoundEvidence
 
 SMALL_BYTES: Final = 4096
-"""Fragments up to this size are cached once decoded, which bounds the cache's memory."""
+"""Many fragments up to this size are cached once decoded, and only the newest few longer documents."""
 _read_small: Final = lru_cache(maxsize=128)(RoundEvidence.from_bytes)
+_read_long: Final = lru_cache(maxsize=2)(RoundEvidence.from_bytes)
 _HEADER_BYTES, _BYTES_PER_MEMBER, _BYTES_PER_SCORE = 4096, 2048, 16
 """The allowances from which `Inbox.max_evidence_bytes` is added up."""
 
 
 def read_evidence(data: bytes) -> RoundEvidence:
-    """Decode evidence or a fragment of it. Small ones are cached, since steps and peers repeat them."""
-    return _read_small(data) if len(data) <= SMALL_BYTES else RoundEvidence.from_bytes(data)
+    """Decode evidence or a fragment of it. It is cached, since roles, steps and peers repeat it."""
+    return _read_small(data) if len(data) <= SMALL_BYTES else _read_long(data)
 
 
 class Inbox:

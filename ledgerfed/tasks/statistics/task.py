@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import compress
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.audit.results.study_tables import AnalysisTable, table_of
 from ledgerfed.audit.results.value import Results
@@ -39,7 +39,6 @@ from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.tasks.statistics import init
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.data_use import data_use, wanted_with_model
-from ledgerfed.tasks.statistics.member import StatisticsMember
 from ledgerfed.tasks.statistics.model_rows import task_of_model
 from ledgerfed.tasks.statistics.options import GROUPS
 from ledgerfed.tasks.statistics.own_rows import (
@@ -64,6 +63,9 @@ from ledgerfed.tasks.statistics.settings import (
 from ledgerfed.tasks.statistics.site_file import id_headings
 from ledgerfed.tasks.statistics.wanted import column_counts, wanted_columns
 from ledgerfed.tasks.table_patients import table_patients
+
+if TYPE_CHECKING:
+    from ledgerfed.tasks.statistics.member import StatisticsMember
 
 _OWN_OPTIONS: Final = """\
 # options = {size = 1000, allow_restart = true}  # a public bound on your rows; a restart if you leave
@@ -238,6 +240,7 @@ class MultiCentreStatistics(SummingTask):
     def open(self, home: Path) -> StatisticsMember:
         """Return the results in a member's directory, or in a simulation's workspace."""
         from ledgerfed.node.runtime.results import study_in
+        from ledgerfed.tasks.statistics.member import StatisticsMember  # it loads pandas
 
         return StatisticsMember(home, lambda: study_in(home, require_founded(home).config).model)
 

@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from ledgerfed.display.remedies import in_study
 from ledgerfed.display.wording import Wording, join
-from ledgerfed.errors import LedgerFedError
+from ledgerfed.errors import RESTORE, LedgerFedError
 from ledgerfed.membership.ballot_box import in_words, open_motions
 from ledgerfed.membership.consent import open_offers
 from ledgerfed.membership.studies.policy import read_policy
@@ -48,7 +48,6 @@ from ledgerfed.node.runtime.studies.overview import (
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.replay.words import Names, namer
 from ledgerfed.store.chain_place import read_host_wait
-from ledgerfed.store.database import RESTORE
 from ledgerfed.store.drift_note import read_drift_note
 from ledgerfed.store.final_rounds import read_final_rounds
 from ledgerfed.store.mail_state import read_state

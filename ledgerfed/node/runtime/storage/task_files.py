@@ -13,13 +13,17 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Final
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.files import read_toml
 from ledgerfed.membership.endpoint_note import FILE as ENDPOINT_NOTE
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.node.runtime.task import Task, task_named
-from ledgerfed.protocol.task import BUILT_IN, task_in_settings
+from ledgerfed.protocol.task import BUILT_IN, FORECAST, task_in_settings
+
+_WITH_INPUTS: Final = (FORECAST,)
+"""Built-in tasks whose `inputs` include those of all others; to load every task would take seconds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +40,7 @@ class DirectoryTasks:
 
     def spared(self) -> list[Path]:
         """Return what no command may overwrite for the tasks' sake."""
-        readers = (*self.tasks, *map(task_named, BUILT_IN))  # another node of this machine may run these
+        readers = (*self.tasks, *map(task_named, _WITH_INPUTS))  # another node of this machine may run these
         inputs = [path for task in readers for path in task.inputs()]
         if self.failure is not None:
             return [*(path for path in self.home.glob("*") if path.name != "bundles"), *inputs]

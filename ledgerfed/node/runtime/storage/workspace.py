@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import errno
+import re
+import socket
 from collections.abc import Collection, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
@@ -26,6 +29,7 @@ from ledgerfed.store.study_folders import consortium_home
 from ledgerfed.transport.tunnel.session import last_failure
 
 ANSWER_SECONDS: Final = 5.0
+_LOOPBACK: Final = re.compile(r"http://127\.0\.0\.1:(\d{1,5})")
 
 
 @contextmanager
@@ -91,12 +95,24 @@ def _lacks(home: Path, lacking: Collection[Certificate]) -> ChainUnreachableErro
 
 def _holds(url: str, file: FederationFile) -> bool:
     """Return whether the federation is on the chain behind a URL; it is asked once."""
+    if _is_closed_here(url):  # a call would first load web3, which takes seconds
+        return False
     try:
         connected_chain_id(JsonRpc(url, attempts=1, timeout=ANSWER_SECONDS), file.federation.chain_id)
         connect(url, file)
     except (ChainUnreachableError, ConfigurationError):
         return False
     return True
+
+
+def _is_closed_here(url: str) -> bool:
+    """Return whether a URL is a plain port of this machine at which nothing listens."""
+    port = _LOOPBACK.fullmatch(url)
+    if port is None or int(port[1]) >= 1 << 16:
+        return False
+    with socket.socket() as probe:
+        probe.settimeout(ANSWER_SECONDS)
+        return probe.connect_ex(("127.0.0.1", int(port[1]))) == errno.ECONNREFUSED
 
 
 def connect(url: str, file: FederationFile) -> LedgerGateway:

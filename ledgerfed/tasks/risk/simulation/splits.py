@@ -7,7 +7,8 @@ Rules:
   counts once, and the variance of the mean between splits is added (`data.gain.gain_over_splits`);
 - on an outcome that nothing predicts, the model with more cases fits less noise. That is no reason to join,
   so a gain counts only if the federated model is also shown to beat each member's constant event rate;
-  and where cases recur, to beat the time since entry alone.
+  and where cases recur, to beat the time since entry alone;
+- no further split is made once the federated model beats all of these beyond doubt.
 
 Internal: it may change in any release.
 """
@@ -34,6 +35,9 @@ SPLITS: Final = 5
 SPLITS_IF_LARGE: Final = 3
 LARGE: Final = 100_000
 """With more cases times columns than this, a split takes ten seconds or longer."""
+BEYOND_DOUBT: Final = 2.0
+"""A gain is beyond doubt if an interval so many times as wide still shows it. That allows for a variance
+between splits of three times that between units, since few splits cannot estimate it."""
 _EVENT_RATE: Final = "event rate"
 _BASELINES: Final = {_EVENT_RATE: "each member's event rate", TIME_ALONE: "elapsed time"}
 
@@ -61,6 +65,15 @@ class Splits:
             if baseline in losses[0][0].sums and gain_over_splits(losses, FEDERATED, baseline).shown() != 1:
                 return words
         return None
+
+    def is_beyond_doubt(self) -> bool:
+        """Return whether joining pays so clearly that further splits would not change that."""
+        losses = [[_with_event_rate(member) for member in split] for split in self._losses()]
+        if not losses[0]:
+            return False
+        others = [model for model in (LOCAL, *_BASELINES) if model in losses[0][0].sums]
+        gains = (gain_over_splits(losses, FEDERATED, other) for other in others)
+        return all(replace(gain, std_error=BEYOND_DOUBT * gain.std_error).shown() == 1 for gain in gains)
 
     def summary(self) -> list[str]:
         """Return the sentences of the first split, with the mean gain of all."""
@@ -90,6 +103,8 @@ def further_splits(
     count = min(SPLITS, SPLITS_IF_LARGE) if values > LARGE else SPLITS
     splits = [first]
     for number in range(2, count + 1):
+        if Splits(tuple(splits)).is_beyond_doubt():
+            break
         rng, name = np.random.default_rng(number), f"split {number} of {count}"
         other = federation
         if has_random_members:
