@@ -87,3 +87,16 @@ def test_a_chain_without_the_stream_is_polled_for_those_who_watch(given):
         rpc.close_feed()
         assert not rpc.watch(1, 2, woken.set)
         assert rpc.call(*LATEST)["number"] == "0x1"
+
+
+def test_a_transaction_wakes_only_those_who_watch_a_contract_of_its_events(chain):
+    rpc, account = _fed(chain), chain.accounts[0].checksum_address
+    plain, logging = JsonRpc(chain.url), "0x60006000a0"  # LOG0 of no bytes, in a constructor
+    receipt = plain.call(
+        "eth_getTransactionReceipt", plain.call("eth_sendTransaction", {"from": account, "data": logging})
+    )
+    own, other = threading.Event(), threading.Event()
+    rpc.watch(0, 10, other.set, contract=bytes(20))
+    rpc.watch(0, 10, own.set, contract=bytes.fromhex(receipt["contractAddress"][2:]))
+    assert own.wait(PATIENCE)
+    assert not other.is_set()

@@ -75,3 +75,11 @@ def test_each_endpoint_of_a_list_keeps_its_secret_and_its_pin() -> None:
 def test_a_malformed_endpoint_is_refused(text: str) -> None:
     with pytest.raises(ConfigurationError, match="starts with http"):
         require_endpoint(text)
+
+
+@pytest.mark.integration
+def test_a_pinned_connection_loads_none_of_the_systems_authorities(tmp_path, monkeypatch) -> None:
+    with pinned_server(tmp_path) as (origin, pin, _), session_for(origin + pin) as session:
+        for loading in ("load_default_certs", "load_verify_locations"):
+            monkeypatch.setattr(f"ssl.SSLContext.{loading}", lambda *_, **__: pytest.fail("it loads them"))
+        assert session.post(origin + pin, data=b"{}", timeout=30).ok

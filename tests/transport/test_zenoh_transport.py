@@ -702,3 +702,32 @@ def test_a_long_request_to_an_absent_member_ends_early(new_town, peer: int) -> N
     with pytest.raises(WaitTimeoutError):
         asker.request_bulk(peer, "blob", b"", 1, 80)
     assert time.monotonic() - began < 15
+
+
+def test_a_published_message_arrives_once_whatever_names_are_subscribed(new_town, monkeypatch):
+    arrived, hear = [], ZenohTransport._hear
+
+    def counted(node, message):
+        arrived.append(message.payload.to_bytes())
+        hear(node, message)
+
+    monkeypatch.setattr(ZenohTransport, "_hear", counted)
+    speaker, listener = new_town(2).start_all()
+    for _ in range(3):
+        assert listener._wire._renew()
+    speaker.publish("leaves", 0, b"once")
+    speaker.publish("leaves", 0, b"and then")
+    assert [message.data for message in heard(listener, 2)] == [b"once", b"and then"]
+    assert arrived.count(b"once") == 1
+
+
+def test_other_traffic_stands_for_a_greeting_only_once_all_were_told_and_heard(new_town):
+    first, *others = new_town(3).start_all()
+    began = time.monotonic()
+    first.publish("study 0x00", 0, b"nobody reads this lane")
+    for node in others:
+        node.publish("leaves", node.index, b"alive")
+    heard(first, 2)
+    assert first._last_signs_of_life() < began
+    first.publish("leaves", 0, b"alive")
+    until(lambda: first._last_signs_of_life() > began)
