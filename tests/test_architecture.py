@@ -41,6 +41,7 @@ ALLOWED_MODULES = {
     "btclib_secp256k1",
     "eth_hash",
     "rfc8785",
+    "sha3",
     "ledgerfed",
     "numpy",
 }

@@ -83,7 +83,8 @@ class KeptConnection:
     @contextmanager
     def session(self, url: str, token_hash: bytes) -> Iterator[tuple[requests.Session, str]]:
         """Yield what `session_at` returns."""
-        session, place = self._kept.pop((url, token_hash), None) or session_at(url, JOIN_ENDPOINT, token_hash)
+        kept = self._kept.pop((url, token_hash), None)
+        session, place = session_at(url, JOIN_ENDPOINT, token_hash) if kept is None else kept
         with ExitStack() as on_failure:
             on_failure.enter_context(session)
             yield session, place

@@ -267,7 +267,8 @@ def require_study_name(name: str) -> str:
 def _require_signed(
     consortium: Federation, document: StudyProposal | Answer, signature: bytes, author: bytes
 ) -> None:
-    require_signer(study_digest(consortium, document), signature, author, f"the {in_words(type(document))}")
+    kind: type = type(document)
+    require_signer(study_digest(consortium, document), signature, author, f"the {in_words(kind)}")
 
 
 def _require_text(what: str, text: str) -> None:

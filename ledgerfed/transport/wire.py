@@ -329,7 +329,7 @@ class Wire:
         between two routers, so a client keeps only the newest, and so does a router of clients alone.
         """
         name, others = next(self._names), zenoh.Locality.REMOTE
-        unread = zenoh.handlers.RingChannel(1)
+        unread: zenoh.handlers.RingChannel[zenoh.Sample] = zenoh.handlers.RingChannel(1)
         gossip = session.declare_subscriber(f"{self._gossip}/{name}", unread, allowed_origin=others)
         asked = session.declare_queryable(f"{self.own}/{name}", self._take, allowed_origin=others)
         self._declared.append((gossip, asked))

@@ -383,7 +383,8 @@ class ZenohTransport(NodeTransport):
         if lane_of(topic) == OWN:
             return True
         opened = self._lanes.get(topic)
-        others = {peer.address for peer in self._peers.peers} - {VACANT, self._signer.address}
+        peers = self._peers.peers
+        others = {peer.address for peer in peers} - {VACANT, peers[self._index].address}
         return opened is not None and all(map(opened[0].admits, others))
 
     def _stretched(self, seconds: float) -> float:

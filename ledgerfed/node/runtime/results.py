@@ -72,7 +72,7 @@ def results_in(home: Path) -> Results:
         manifests = audited.manifests
         certified = model_results(config, manifests, name)
     else:  # a risk model's figures come from a replay of its updates
-        report = _audit(home, audited and audited.bundle)
+        report = _audit(home, None if audited is None else audited.bundle)
         manifests, certified = report.manifests, audited_results(report, name)
     results = with_local_results(home, config, with_backlog(home, certified))
     fitted = last_fit(manifests)

@@ -48,7 +48,8 @@ class Pair:
             index=1,
             on_refused=lambda _, error: self.refused.append(str(error)),
         )
-        self.transport.serve(0, DOSSIER, lambda _, proposal: self.dossiers[proposal])
+        # Like a node of 0.3.0, it has no answer to a question that lists what the asker has.
+        self.transport.serve(0, DOSSIER, lambda _, question: self.dossiers.get(question, b""))
 
     def send(self, proposal=PROPOSAL, answers=(), start=None):
         data = exchange._Dossier(signed_proposal(proposal), tuple(answers), start).to_bytes()

@@ -8,7 +8,7 @@ from functools import cached_property, lru_cache
 
 import numpy as np
 
-from ledgerfed.audit.results.newton_steps import JITTER, Step, penalty_matrix
+from ledgerfed.audit.results.newton_steps import JITTER, Step, along, penalty_matrix
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.regression import model_to_precision, model_to_theta
 from ledgerfed.data.series.arrays import Floats
@@ -20,6 +20,7 @@ __all__ = [
     "JITTER",
     "SharedModel",
     "Step",
+    "along",
     "global_theta",
     "in_floats",
     "penalty_matrix",
