@@ -111,7 +111,13 @@ def test_noise_with_early_deaths_is_at_chance_under_secure_aggregation():
 
 @pytest.mark.slow
 @pytest.mark.ci
-def test_a_hospitals_linked_scores_do_not_give_its_outcomes_back():
+def test_a_hospitals_linked_scores_do_not_give_its_outcomes_back(monkeypatch):
+    rng = np.random.default_rng(0)
+
+    def gaussian(scale):  # OpenDP's takes no seed
+        return lambda values: [value + round(rng.normal(0, scale)) for value in values]
+
+    monkeypatch.setattr("ledgerfed.tasks.linked.exchange.noise.gaussian", gaussian)
     assert max(other_models.draw("linked", "one row", 0).values()) < 0.08
 
 
