@@ -205,6 +205,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "tasks.transformer.forecast": {"tasks.transformer.forecast": "keeper=recorder"},
     "tasks.transformer.risk": {"tasks.transformer.risk": "keeper=recorder"},
     "transport": {"compat.python.network": "Fault deliver"},
+    "transport.in_process": {"compat.python.network": "RECENT"},
     "transport.stalls": {"transport.stalls": "LOOK_SECONDS=POLL_SECONDS"},
     "transport.zenoh_transport": {"transport.lanes": "ANSWERERS MAX_AT_ONCE"},
 }

@@ -17,6 +17,7 @@ from typing import Final, Generic, TypeVar
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError
 from ledgerfed.protocol.hashing import require_range
+from ledgerfed.released import keep_released
 
 Handler = Callable[[int, bytes], bytes]
 """Answers a request: (sender, data) -> answer."""
@@ -221,3 +222,6 @@ class InProcessTransport:
             with suppress(LedgerFedError):
                 if answer := self.request(peer, protocol, data, sender):
                     yield peer, answer
+
+
+keep_released(__name__)

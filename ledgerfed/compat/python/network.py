@@ -1,4 +1,4 @@
-"""The released parameter `fault` of `InProcessTransport`, which loses, repeats and delays messages."""
+"""What releases had of `InProcessTransport`: mainly `fault`, which loses, repeats and delays messages."""
 
 from __future__ import annotations
 
@@ -6,14 +6,17 @@ import threading
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from sys import maxsize
-from typing import Any
+from typing import Any, Final
 
+from ledgerfed.compat.notes import warn
 from ledgerfed.compat.python.calls import amends, besides
 from ledgerfed.errors import WaitTimeoutError
 from ledgerfed.transport.in_process import Handler, Inbox, InProcessTransport, Message
 
 Fault = Callable[[Message, int], Sequence[int]]
 """Returns one delay for each copy of a message that reaches a receiver, in calls of `receive` without it."""
+RECENT: Final = 256
+"""The messages among which an inbox of 0.3.0 looked for repeats."""
 
 
 def deliver(_message: Message, _receiver: int) -> Sequence[int]:
@@ -72,9 +75,25 @@ class _LossyHandlers(dict[tuple[int, str], Handler]):
         super().__setitem__(key, answer)
 
 
+@amends(Inbox)
+class _Inbox:
+    @property
+    def repeats_wait(self) -> bool:
+        return bool(vars(self).get("_repeats_wait"))
+
+    @repeats_wait.setter
+    def repeats_wait(self, wait: bool) -> None:
+        self._repeats_wait = wait
+
+
 @amends(InProcessTransport)
 class _Transport:
     @besides(InProcessTransport.__init__, "InProcessTransport(fault)", "a subclass that overrides `publish`")
     def __init__(self: Any, fault: Fault = deliver) -> None:
         InProcessTransport.__init__(self)
         self._inboxes, self._handlers = _LateInboxes(fault), _LossyHandlers(fault)
+
+    def let_repeats_wait(self: Any, peer: int, *, wait: bool) -> None:
+        """Note a wish that has no effect any more: a repeat wakes the peer, but causes no step."""
+        warn("let_repeats_wait", "take_causes")
+        self._inboxes[peer].repeats_wait = wait
