@@ -15,7 +15,7 @@ import rlp
 from eth_hash.auto import keccak
 
 from chain_devnet.transaction import Transaction, integer_bytes
-from chain_devnet.trie import rlp_decode, rlp_encode
+from chain_devnet.trie import rlp_encode, rlp_list
 from ledgerfed.errors import InvalidValueError
 
 ZERO_HASH = bytes(32)
@@ -200,7 +200,7 @@ def _bloom_bits(item: bytes) -> int:
 def encode_block(header: Header, transactions: Sequence[Transaction]) -> bytes:
     """RLP([header, transactions, no ommers, no withdrawals])."""
     body = [rlp.decode(tx.raw) if tx.kind == 0 else tx.raw for tx in transactions]
-    return rlp_encode([rlp_decode(header.encode()), body, [], []])
+    return rlp_list([header.encode(), rlp_encode(body), rlp_encode([]), rlp_encode([])])
 
 
 def block_size(header: Header, transactions: Sequence[Transaction]) -> int:

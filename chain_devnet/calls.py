@@ -10,12 +10,14 @@ from eth_abi.abi import decode as decode_abi
 from eth_abi.exceptions import DecodingError
 
 from chain_devnet.backend import Call, CallOutcome, Environment, ExecutionBackend, NodeSource
+from chain_devnet.block import Header
 from chain_devnet.errors import ExecutionFailedError
 from chain_devnet.state import Layered, StateEdit, edit_state, read_account
 
 ERROR_SELECTOR = bytes.fromhex("08c379a0")  # Error(string)
 PANIC_SELECTOR = bytes.fromhex("4e487b71")  # Panic(uint256)
 TOLERANCE = 64  # the search ends within 1/64 of the answer
+KEPT_CALLS, KEPT_BYTES = 64, 1 << 15  # a node's start reads a dozen views; together at most 2 MB
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +53,29 @@ def run_call(
     if outcome.error is not None:
         raise ExecutionFailedError(f"execution failed: {outcome.error}", b"", reverted=False)
     return outcome
+
+
+class RecentCalls:
+    """The outputs of recent calls, since all members of a federation read the same views of a block."""
+
+    def __init__(self) -> None:
+        self._outputs: dict[tuple[Header, bytes, Call], bytes] = {}
+
+    def run(
+        self, backend: ExecutionBackend, header: Header, view: StateView, call: Call, deadline: float
+    ) -> bytes:
+        """Return the output of `call` on `view`, the state after `header`; raises as `run_call`."""
+        # The header fixes the environment and all ancestors. A devnet's state can be edited under it.
+        key = header, view.state_root, call
+        if key in self._outputs:
+            return self._outputs[key]
+        output = run_call(backend, view, call, deadline).output
+        if len(call.data) + len(output) <= KEPT_BYTES and not call.access_list:
+            self._outputs[key] = output
+        if len(self._outputs) > KEPT_CALLS:
+            oldest = next(iter(self._outputs))
+            del self._outputs[oldest]
+        return output
 
 
 def priced(view: StateView, call: Call) -> StateView:

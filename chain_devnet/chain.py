@@ -12,7 +12,7 @@ from chain_devnet.admission import BlockRules
 from chain_devnet.assembly import assemble, genesis_block, next_environment, nothing_on
 from chain_devnet.backend import Environment, Execution, ExecutionBackend, environment_of
 from chain_devnet.block import Block, Header, encode_block
-from chain_devnet.calls import StateView
+from chain_devnet.calls import RecentCalls, StateView
 from chain_devnet.config import ChainConfig
 from chain_devnet.errors import InvalidBlockError, TransactionRejectedError
 from chain_devnet.fees import next_base_fee
@@ -91,6 +91,7 @@ class Chain:
         self._head_root = self.state_root(self._head.header)
         self.watches = Watches(store)
         self.filters = Filters()
+        self.recent_calls = RecentCalls()
         self._mempool = Mempool(store, self._head_root, limits)
 
     def _create(self) -> Block:

@@ -12,6 +12,7 @@ from collections import OrderedDict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -335,17 +336,17 @@ class ChainStore:
     def head(self) -> Block | None:
         """The newest block, without its transactions; None before genesis."""
         row = self._sql.execute("SELECT header, hash FROM block ORDER BY number DESC LIMIT 1").fetchone()
-        return None if row is None else Block(Header.decode(row[0]), row[1])
+        return None if row is None else Block(_decode_header(row[0]), row[1])
 
     def block(self, number: int) -> Block | None:
         """The block `number` without its transactions, or None."""
         row = self._sql.execute("SELECT header, hash FROM block WHERE number = ?", (number,)).fetchone()
-        return None if row is None else Block(Header.decode(row[0]), row[1])
+        return None if row is None else Block(_decode_header(row[0]), row[1])
 
     def block_by_hash(self, block_hash: bytes) -> Block | None:
         """The block with `block_hash` without its transactions, or None."""
         row = self._sql.execute("SELECT header, hash FROM block WHERE hash = ?", (block_hash,)).fetchone()
-        return None if row is None else Block(Header.decode(row[0]), row[1])
+        return None if row is None else Block(_decode_header(row[0]), row[1])
 
     def ancestors(self, number: int) -> Iterator[bytes]:
         """Hashes of the 256 blocks from `number` downwards, newest first."""
@@ -453,6 +454,11 @@ class ChainStore:
                 raise
         except sqlite3.Error as error:
             raise self._failed(error, f"the chain in {self._where} could not be written: {error}") from error
+
+
+@lru_cache(maxsize=256)  # all members ask for the same recent blocks
+def _decode_header(raw: bytes) -> Header:
+    return Header.decode(raw)
 
 
 _SELECT_TX = (

@@ -40,7 +40,12 @@ def rlp_encode(item: Item) -> bytes:
         if len(item) == 1 and item[0] < 0x80:
             return item
         return _header(0x80, len(item)) + item
-    payload = b"".join([rlp_encode(part) for part in item])
+    return rlp_list([rlp_encode(part) for part in item])
+
+
+def rlp_list(encoded: list[bytes]) -> bytes:
+    """RLP of a list whose items are RLP already."""
+    payload = b"".join(encoded)
     return _header(0xC0, len(payload)) + payload
 
 

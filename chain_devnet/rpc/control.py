@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import cache
 from importlib.metadata import version
 
 from eth_hash.auto import keccak
@@ -48,6 +49,11 @@ def eth_syncing(_chain: Chain, params: Sequence[object]) -> bool:
 def web3_client_version(_chain: Chain, params: Sequence[object]) -> str:
     """Name and version of this program and of its EVM."""
     read.arguments(params, 0, 0)
+    return _client_version()
+
+
+@cache  # reading the packages' metadata takes milliseconds, and every node asks
+def _client_version() -> str:
     return f"chain_devnet/{version('ledgerfed')}/py-evm-{version('py-evm')}/prague"
 
 

@@ -74,7 +74,11 @@ def eth_call(chain: Chain, params: Sequence[object]) -> str:
     fields, block, accounts, changes = read.arguments(params, 1, 4)
     view = override(state_view(chain, block), accounts, changes)
     call = call_of(read.mapping(fields, "transaction"), chain.config.gas_limit)
-    return views.hex_data(run_call(chain.backend, view, call, deadline()).output)
+    header = read.state_header(chain, block)
+    is_overridden = accounts is not None or changes is not None
+    if header is None or is_overridden:
+        return views.hex_data(run_call(chain.backend, view, call, deadline()).output)
+    return views.hex_data(chain.recent_calls.run(chain.backend, header, view, call, deadline()))
 
 
 def eth_estimate_gas(chain: Chain, params: Sequence[object]) -> str:

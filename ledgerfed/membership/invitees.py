@@ -73,8 +73,7 @@ class Invitees:
     def read(self) -> dict[str, Invitee]:
         """Return the invitees by name, in the order of their invitations."""
         try:
-            document = json.loads(self._path.read_text("utf-8"))
-            return {name: _checked(json.dumps(row)) for name, row in document.items()}
+            return dict(_parse(self._path.read_text("utf-8")))
         except FileNotFoundError:
             return {}
         except (OSError, ValueError, KeyError, TypeError) as error:
@@ -168,3 +167,8 @@ def invited(
 
 
 keep_released(__name__)
+
+
+@lru_cache(maxsize=1)  # each request of each invitee reads the list several times
+def _parse(text: str) -> dict[str, Invitee]:
+    return {name: _checked(json.dumps(row)) for name, row in json.loads(text).items()}

@@ -177,6 +177,8 @@ class ZenohTransport(NodeTransport):
     @property
     def has_released_member(self) -> bool:
         """Whether a member was last heard with a node of an earlier release."""
+        if EARLIER not in self._versions.values():  # as usual; this is asked for each peer and greeting
+            return False
         return any(self._versions.get(peer.address) == EARLIER for peer in self._peers.peers)
 
     @property
