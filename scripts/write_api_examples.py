@@ -29,7 +29,7 @@ from support.network.reported_metrics import report
 from support.statistics import shown_studies
 
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.protocol.network_basis import Tensor
+from ledgerfed.protocol.network.basis import Tensor
 from ledgerfed.protocol.transition import Fault
 from ledgerfed.store import open_store
 from ledgerfed.store.indexer import Finality, observe

@@ -59,14 +59,15 @@ from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Conduct, Drift, Manifest, Outcome, Reason, Scorer, Verdict
 from ledgerfed.protocol.messages import MessagePlan
 from ledgerfed.protocol.model import GlobalModel, encode_model, genesis_model
-from ledgerfed.protocol.network_basis import NetworkBasis, Tensor, Training
-from ledgerfed.protocol.newton import NewtonUpdate, RiskBin, Summary, Validation, encode_newton
+from ledgerfed.protocol.network.basis import NetworkBasis, Tensor, Training
+from ledgerfed.protocol.network.vector import VectorUpdate, encode_vector
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.payload import INFORMATION, Update, encode_update, family_tag
 from ledgerfed.protocol.predictions import PredictionsUpdate, encode_predictions
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.reputation import NEWCOMER, Evidence, Reputation, reputation_tree, result_hash
-from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
+from ledgerfed.protocol.risk.newton import NewtonUpdate, RiskBin, Summary, Validation, encode_newton
 from ledgerfed.protocol.rule import NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, ScoreVector, lower_median
 from ledgerfed.protocol.signature import address_of, sign_digest
@@ -84,7 +85,6 @@ from ledgerfed.protocol.transition import (
     tail_of,
 )
 from ledgerfed.protocol.update import Exchange
-from ledgerfed.protocol.vector import VectorUpdate, encode_vector
 from ledgerfed.tasks.linked.exchange.keys import ServiceKeys
 from ledgerfed.tasks.linked.exchange.matching import answer_ids, blind_ids, read_answers
 from ledgerfed.tasks.linked.exchange.reply import make_reply

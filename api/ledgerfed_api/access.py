@@ -30,7 +30,7 @@ from ledgerfed_api.person import Credential, Person
 from ledgerfed_api.problems import ForbiddenError, OutOfScopeError
 from ledgerfed_api.readers import KeyHolder, holder_of
 from ledgerfed_api.rights import RIGHTS, Content, Holder, who_gets
-from ledgerfed_api.sign_ins import OPERATOR, session_holder
+from ledgerfed_api.site.sign_ins import OPERATOR, session_holder
 
 STUDY_PREFIX: Final = "/studies/"
 OUT_OF_SCOPE: Final = "this key is for other studies; /v1/studies lists them, with their links"

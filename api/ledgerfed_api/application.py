@@ -60,8 +60,8 @@ from ledgerfed_api.routes import (
     ways_on,
 )
 from ledgerfed_api.settings import Settings
-from ledgerfed_api.study_apps import StudyApps, StudyDispatch
-from ledgerfed_api.study_directory import StudyDirectory
+from ledgerfed_api.site.study_apps import StudyApps, StudyDispatch
+from ledgerfed_api.site.study_directory import StudyDirectory
 from ledgerfed_api.view import Desk
 
 DESCRIPTION = (

@@ -5,7 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ledgerfed.audit.networks import Design
-from ledgerfed.audit.results.network_checks import (
+from ledgerfed.consensus.finish import Finish, finish_of
+from ledgerfed.errors import NotFoundError, StoreError
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.network.basis import NetworkBasis
+from ledgerfed.protocol.replay.words import Names
+from ledgerfed.results.network.checks import (
     WATCHED_ROUNDS,
     Exemption,
     exempted_by_owner,
@@ -13,12 +18,7 @@ from ledgerfed.audit.results.network_checks import (
     gaps_in_checks,
     warnings_of,
 )
-from ledgerfed.audit.results.network_harm import HarmWarning
-from ledgerfed.consensus.finish import Finish, finish_of
-from ledgerfed.errors import NotFoundError, StoreError
-from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import NetworkBasis
-from ledgerfed.protocol.replay.words import Names
+from ledgerfed.results.network.harm import HarmWarning
 from ledgerfed_api.risk_figures import certified_rounds
 from ledgerfed_api.view import View
 

@@ -9,13 +9,13 @@ from typing import Any
 from fastapi import FastAPI
 from fastapi.openapi.utils import get_openapi
 
-from ledgerfed_api.draft_schemas import DRAFT_EXAMPLES
 from ledgerfed_api.problems import MEDIA_TYPE, Problem
 from ledgerfed_api.query import REPEATABLE
 from ledgerfed_api.rate_limit import MOST_BYTES, MOST_REQUESTS
 from ledgerfed_api.result_schemas import OUTPUT_EXAMPLES
 from ledgerfed_api.route_contents import is_open
-from ledgerfed_api.site_schemas import EXAMPLES
+from ledgerfed_api.site.draft_schemas import DRAFT_EXAMPLES
+from ledgerfed_api.site.site_schemas import EXAMPLES
 
 TAGS = [
     {"name": "studies", "description": "The studies of a consortium: proposals, answers, and links to each"},

@@ -24,7 +24,7 @@ from ledgerfed.display.labels import Labels
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError, NotFoundError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed_api.problems import TooLargeError
 from ledgerfed_api.risk_schemas import (
     MOST_CASES,

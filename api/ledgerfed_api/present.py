@@ -26,10 +26,7 @@ from datetime import UTC, datetime
 from math import ldexp
 from typing import Any, Final
 
-from ledgerfed.audit.conduct import conduct_of
 from ledgerfed.audit.networks import layout_of
-from ledgerfed.audit.updates import UpdateRow
-from ledgerfed.audit.updates import verdict_of as verdict_of
 from ledgerfed.consensus import scheme_of
 from ledgerfed.membership.message_plan import MESSAGES
 from ledgerfed.protocol.configuration import FederationConfig
@@ -37,17 +34,20 @@ from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Verdict
 from ledgerfed.protocol.model import GlobalModel, decode_model
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.quorum import quorum_among
 from ledgerfed.protocol.replay.events import Genesis
 from ledgerfed.protocol.replay.rounds import CertifiedRound
 from ledgerfed.protocol.reputation import Evidence
-from ledgerfed.protocol.risk_basis import read_risk_basis
+from ledgerfed.protocol.risk.basis import read_risk_basis
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.protocol.task import CONSORTIUM, FORECAST, LINKED, NETWORK, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.update import Exchange
+from ledgerfed.results.conduct import conduct_of
+from ledgerfed.results.updates import UpdateRow
+from ledgerfed.results.updates import verdict_of as verdict_of
 from ledgerfed.store.records import ReputationRecord, RoundRecord, TrailRecord
 from ledgerfed_api import present_epochs as epochs
 from ledgerfed_api import schemas

@@ -9,7 +9,7 @@ from typing import Final, Literal
 
 from pydantic import Field
 
-from ledgerfed.audit.study import State
+from ledgerfed.results.study import State
 from ledgerfed_api.schemas import Hash, Meta, Page, Paged, Schema
 
 

@@ -6,20 +6,20 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Final
 
-from ledgerfed.audit.results.defence_notes import notes_on
-from ledgerfed.audit.results.defences import Defences
-from ledgerfed.audit.results.descent_progress import FitProgress
-from ledgerfed.audit.results.figures import ROUNDS, RiskFigures, RiskRound, risk_round
 from ledgerfed.consensus.newton.totals import basis_in_force, is_totals
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, decode_model
-from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.noise_budget import budget_of
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.task import CONSORTIUM, FORECAST, LINKED, NETWORK, STATISTICS, TRANSFORMER
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.results.risk.defence_notes import notes_on
+from ledgerfed.results.risk.defences import Defences
+from ledgerfed.results.risk.descent_progress import FitProgress
+from ledgerfed.results.risk.figures import ROUNDS, RiskFigures, RiskRound, risk_round
 from ledgerfed.store import BlobStore
 from ledgerfed.store.reading import read_rounds
 from ledgerfed.store.records import RoundRecord

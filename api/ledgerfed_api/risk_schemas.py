@@ -6,7 +6,7 @@ from typing import Annotated, Any, Final
 
 from pydantic import AfterValidator, Field, StrictBool, StrictInt
 
-from ledgerfed.audit.results.figures import NO_DEVICE, SELF_REPORTED
+from ledgerfed.results.risk.figures import NO_DEVICE, SELF_REPORTED
 from ledgerfed_api.schemas import Hash, Meta, Name, Page, Schema, replaced_by
 
 MOST_CASES: Final = 1000

@@ -10,10 +10,10 @@ from typing import Annotated, Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from ledgerfed.audit.conduct import Conduct
-from ledgerfed.audit.results.descent_progress import SumKind
-from ledgerfed.audit.sums import FaultKind
-from ledgerfed.audit.updates import MemberVerdict, RowVerdict
+from ledgerfed.results.conduct import Conduct
+from ledgerfed.results.risk.descent_progress import SumKind
+from ledgerfed.results.sums import FaultKind
+from ledgerfed.results.updates import MemberVerdict, RowVerdict
 
 Hash = Annotated[str, Field(pattern="^0x[0-9a-f]{64}$", examples=["0x" + "5e" * 32])]
 Address = Annotated[str, Field(pattern="^0x[0-9a-f]{40}$", examples=["0x" + "5f" * 20])]

@@ -9,11 +9,6 @@ from contextlib import suppress
 
 from fastapi import Request
 
-from ledgerfed.audit.results.figures import ROUNDS
-from ledgerfed.audit.results.network_checks import WATCHED_ROUNDS
-from ledgerfed.audit.results.value import Results
-from ledgerfed.audit.scheme_results import model_results
-from ledgerfed.audit.study import Study
 from ledgerfed.errors import NotFoundError, StoreError
 from ledgerfed.node.runtime.health.standing import STOPPED_SECONDS
 from ledgerfed.node.runtime.results import proposal_in, with_local_results
@@ -21,6 +16,11 @@ from ledgerfed.protocol.model import decode_model
 from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.report.scheme_results import model_results
+from ledgerfed.results.network.checks import WATCHED_ROUNDS
+from ledgerfed.results.risk.figures import ROUNDS
+from ledgerfed.results.study import Study
+from ledgerfed.results.value import Results
 from ledgerfed.store.records import RoundRecord
 from ledgerfed.store.study_folders import is_study, study_name
 from ledgerfed.transport.peers_note import read_note

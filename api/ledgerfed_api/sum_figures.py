@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 
-from ledgerfed.audit.sums import SumFigures, SumSummary, sum_summary
 from ledgerfed.errors import NotFoundError, StoreError
+from ledgerfed.results.sums import SumFigures, SumSummary, sum_summary
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.view import View
 

@@ -1,4 +1,4 @@
-"""Reads the table of updates (`ledgerfed.audit.updates`) from the index, a round at a time.
+"""Reads the table of updates (`ledgerfed.results.updates`) from the index, a round at a time.
 
 Internal: it may change in any release.
 """
@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
-from ledgerfed.audit.updates import Documents, RowVerdict, UpdateRow, round_updates, verdict_of
 from ledgerfed.errors import NotFoundError, StoreError
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.results.updates import Documents, RowVerdict, UpdateRow, round_updates, verdict_of
 from ledgerfed.store.chain_log import canonical_events
 from ledgerfed.store.reading import read_reputations, read_round, read_rounds
 from ledgerfed.store.records import RoundRecord

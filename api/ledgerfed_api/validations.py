@@ -14,10 +14,10 @@ from pathlib import Path
 from fastapi import Request
 
 from ledgerfed.audit.model_validations import ModelValidations
-from ledgerfed.audit.study import Study
 from ledgerfed.node.runtime.results import read_validation
 from ledgerfed.node.runtime.studies.validations import Audience, site_validations
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.results.study import Study
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.access import may_read, person_of
 from ledgerfed_api.downloads import mark_shown

@@ -18,11 +18,11 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest, Verdict
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
 from ledgerfed.protocol.replay import FederationState
 from ledgerfed.protocol.replay.epochs import Epoch
 from ledgerfed.protocol.replay.events import Genesis
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.task import RISK, TaskId
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store import BlobStore, Store

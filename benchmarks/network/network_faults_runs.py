@@ -23,8 +23,8 @@ from network_faults_members import HONEST, Case, Federation
 from threadpoolctl import threadpool_limits
 
 import ledgerfed as lf
-from ledgerfed.audit.results.network_harm import harm_warnings
 from ledgerfed.protocol.versions import RULES_9, RULES_10
+from ledgerfed.results.network.harm import harm_warnings
 from ledgerfed.tasks.network.simulation import round_options
 
 FEDAVG, OLD_RULES, PLAIN, REFITTED = "fedavg", "rules-9", "plain", "refitted"

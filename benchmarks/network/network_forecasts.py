@@ -34,7 +34,7 @@ from ledgerfed.data.regression.design import back
 from ledgerfed.data.series import Panel
 from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.membership.vector_plan import NetworkPlan
-from ledgerfed.protocol.network_basis import PLAIN, REFITTED
+from ledgerfed.protocol.network.basis import PLAIN, REFITTED
 from ledgerfed.sdk.simulate import ROUNDS as LINEAR_ROUNDS
 from ledgerfed.tasks.forecast.log_transform import suits_logarithm
 from ledgerfed.tasks.forecast.model.forecaster import Forecaster, OwnModels

@@ -20,8 +20,8 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.node.training.bounded_update import Whitening, integers
 from ledgerfed.node.training.spent import Span
 from ledgerfed.node.training.sum_task import Summand, SumStart
-from ledgerfed.protocol.descent import Descent, Stage
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.descent import Descent, Stage
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.descent_task import DescentSums

@@ -38,7 +38,7 @@ from ledgerfed.node.runtime.storage.audit_export import read_history
 from ledgerfed.node.simulation.federation import SimulatedFederation, TaskMember, simulated_tasks
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.privacy import SecureSum
-from ledgerfed.protocol.risk_basis import Column, Encoding, RiskBasis
+from ledgerfed.protocol.risk.basis import Column, Encoding, RiskBasis
 from ledgerfed.tasks.risk.defaults import risk_configuration
 
 

@@ -29,7 +29,7 @@ from ledgerfed.node.training.task import RoundStart
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.noise import CLIP, Noise
 from ledgerfed.protocol.noise_budget import honest_members
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.model.cohort import Cohort, cohort_of

@@ -22,7 +22,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.training.spent import Span
 from ledgerfed.node.training.sum_task import Summand, SumStart
-from ledgerfed.protocol.descent import Descent, Stage
+from ledgerfed.protocol.risk.descent import Descent, Stage
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model import gradients
 

@@ -38,8 +38,8 @@ from ledgerfed.consensus.newton.whitening import BITS, Whitening
 from ledgerfed.data.metrics import auroc
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.descent import Stage
 from ledgerfed.protocol.noise import Noise
+from ledgerfed.protocol.risk.descent import Stage
 from ledgerfed.tasks.risk.model.founding import Survey
 from ledgerfed.tasks.risk.model.sketch import NOISE, factors_of, in_whitened, sketched_columns
 

@@ -11,7 +11,6 @@ from itertools import product
 
 import numpy as np
 
-from ledgerfed.audit.results.step_scores import LIMITS_11, Sizes, shares
 from ledgerfed.consensus import RoundInput
 from ledgerfed.consensus.newton.descent import standing
 from ledgerfed.consensus.newton.sizes import GROWTH
@@ -21,10 +20,11 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.node.training.spent import Span
 from ledgerfed.node.training.sum_task import Summand, SumStart, SumTask
 from ledgerfed.node.training.task import RoundStart, Task
-from ledgerfed.protocol.descent import Stage
-from ledgerfed.protocol.newton import NewtonUpdate
 from ledgerfed.protocol.payload import Update
+from ledgerfed.protocol.risk.descent import Stage
+from ledgerfed.protocol.risk.newton import NewtonUpdate
 from ledgerfed.protocol.score import ONE
+from ledgerfed.results.risk.step_scores import LIMITS_11, Sizes, shares
 from ledgerfed.tasks.risk.model.newton import square_root
 from ledgerfed.tasks.risk.model.shared_model import Step, in_floats, penalty_matrix, total
 from ledgerfed.tasks.risk.model.task import RiskTask

@@ -24,12 +24,12 @@ import numpy as np
 import pandas as pd
 
 import ledgerfed as lf
-from ledgerfed.audit.results.newton_steps import Step, penalty_matrix
-from ledgerfed.audit.results.step_scores import step_scores
 from ledgerfed.audit.risk_scores import TOLERANCE, disturb_steps
 from ledgerfed.data.metrics import expit
+from ledgerfed.protocol.risk.score_inputs import ScoreInputs
 from ledgerfed.protocol.score import ONE
-from ledgerfed.protocol.score_inputs import ScoreInputs
+from ledgerfed.results.risk.newton_steps import Step, penalty_matrix
+from ledgerfed.results.risk.step_scores import step_scores
 
 KERNELS = ("Prescott", "Nehalem", "Sandybridge", "Haswell")
 MEMBERS, RIDGES = (5, 12), ("auto", 0)

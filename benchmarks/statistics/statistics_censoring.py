@@ -13,10 +13,10 @@ import numpy as np
 from scipy.special import expit
 
 from ledgerfed.consensus.totals.statistics.validation.strata import Stratum
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.rows import Rows
-from ledgerfed.tasks.statistics.site_performance import site_performance
-from ledgerfed.tasks.statistics.validation_cases import StratumRows, ValidationCases
+from ledgerfed.tasks.statistics.site_sums.site_performance import site_performance
+from ledgerfed.tasks.statistics.site_sums.validation_cases import StratumRows, ValidationCases
 
 PLAN = make_plan(
     [{"kind": "validate", "outcome": "dead", "risk": "risk", "time": "time", "horizon": 1}],

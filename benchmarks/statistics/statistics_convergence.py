@@ -25,8 +25,8 @@ from scipy.special import expit
 
 from benchmarks.statistics.statistics_runs import run_plan
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 
 FAMILIES = {
     "binomial": sm.families.Binomial,

@@ -43,7 +43,7 @@ from ledgerfed.consensus.secagg import (
 from ledgerfed.consensus.totals import plan
 from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.training.sum_task import own_blocks
-from ledgerfed.protocol.analysis_plan import read_plan
+from ledgerfed.protocol.statistics.analysis_plan import read_plan
 from ledgerfed.tasks.statistics.rows import rows_of
 
 MEMBERS, COLUMNS = 10, [f"x{k}" for k in range(20)]

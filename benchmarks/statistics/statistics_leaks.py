@@ -22,7 +22,7 @@ from benchmarks.statistics.statistics_leaks_members import FIT, Trial, membershi
 from benchmarks.statistics.statistics_leaks_paper import PaperTrial
 from benchmarks.statistics.statistics_runs import Run, run_plan
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 
 FEDERATIONS = {20: 2, 7: 2, 4: 1}
 """The members, and how many of them may conspire."""

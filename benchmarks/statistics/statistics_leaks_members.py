@@ -21,8 +21,8 @@ from benchmarks.risk.risk_data import icu_tables
 from benchmarks.statistics.statistics_runs import Opened, Run, run_plan
 from ledgerfed.data.metrics import auroc
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.analysis_plan import HISTOGRAM_BINS, AnalysisPlan
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.protocol.statistics.analysis_plan import HISTOGRAM_BINS, AnalysisPlan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 
 LABS = ["BUN", "Creatinine", "Glucose", "HCO3", "HCT", "K", "Mg", "Na", "Platelets", "WBC"]
 COLUMNS = ["Age", "HR", "NIMAP", "Temp", *LABS, "GCS", "Urine"]

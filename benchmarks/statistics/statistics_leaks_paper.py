@@ -24,7 +24,7 @@ from benchmarks.statistics.statistics_leaks_members import (
 from ledgerfed.consensus.totals.statistics.figures import pieces
 from ledgerfed.consensus.totals.statistics.quartile_search import Cell
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.analysis_plan import MILLION
+from ledgerfed.protocol.statistics.analysis_plan import MILLION
 
 ADJUSTED = ["Age", "BUN", "GCS", "HR"]
 SUBGROUPS = [f"{column} {sign} 0" for column in COLUMNS[:13] for sign in ("<", ">=")]

@@ -18,8 +18,8 @@ from support.statistics.conformance import Result, analyse
 from support.statistics.conformance_cases import ANALYSES, rows_of
 
 import ledgerfed as lf
-from ledgerfed.audit.results.study_release import release_analysis
-from ledgerfed.audit.results.study_release_counts import Rule, cells_of, release_group
+from ledgerfed.results.statistics.disclosure.counts import Rule, cells_of, release_group
+from ledgerfed.results.statistics.disclosure.release import release_analysis
 
 RULE = Rule(5, 5)
 DRAWS = 20

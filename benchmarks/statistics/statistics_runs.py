@@ -16,13 +16,13 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.membership.sum_plan import sum_configuration
 from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.training.answers import AnsweringTask
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import REAL, Ask, DeclaredSize, Progress, progress_of
-from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.rows import rows_of
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 
 @dataclass(frozen=True)

@@ -27,8 +27,8 @@ from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.protocol.risk_rule import Rule
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.rule import Rule
 from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
 
 _BASIS_KEY: Final = {STATISTICS: "plan", RISK: "basis", NETWORK: "basis", TRANSFORMER: "basis"}

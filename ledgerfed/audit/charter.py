@@ -33,6 +33,7 @@ from ledgerfed.protocol.charter import Answer, Charter, SignedAnswer, Stance, St
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import plain
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.network.sizes import founding_sizes
 from ledgerfed.protocol.replay import FederationState
 from ledgerfed.protocol.replay.events import (
     EpochProposed,
@@ -42,7 +43,6 @@ from ledgerfed.protocol.replay.events import (
     OwnershipTransferred,
     QuorumSigned,
 )
-from ledgerfed.protocol.sizes import founding_sizes
 from ledgerfed.protocol.versions import rules_of
 
 _PAST_TENSE: Final = {

@@ -28,12 +28,12 @@ from ledgerfed.audit.checkpoint import Checkpoint
 from ledgerfed.audit.message_findings import MessageFindings
 from ledgerfed.audit.risk_scores import TOLERANCE, RoundScores
 from ledgerfed.consensus.intersection.layout import PROTOCOL
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.messages import MessagePlan
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.small_federation import caveats
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.task import CONSORTIUM, RISK
 
 # The numbers of steps in `audit.verify` that other modules need by name.

@@ -29,10 +29,10 @@ from ledgerfed.errors import RoundAbortedError, VerificationError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import TOTALS, GlobalModel
+from ledgerfed.protocol.network.vector import ReadShard, no_shards
 from ledgerfed.protocol.replay.rounds import RoundTrace
 from ledgerfed.protocol.reputation import NEWCOMER, Reputation
 from ledgerfed.protocol.totals import progress_of
-from ledgerfed.protocol.vector import ReadShard, no_shards
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 
 CHUNK = 50

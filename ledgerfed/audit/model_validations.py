@@ -18,19 +18,19 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from ledgerfed.audit.checkpoint import Checkpoint
-from ledgerfed.audit.results.study import AnalysisResult
-from ledgerfed.audit.results.study_tables import table_of
-from ledgerfed.audit.results.study_validation import headline
-from ledgerfed.audit.results.value import Results, Table
-from ledgerfed.audit.study import Study
 from ledgerfed.display.wording import compose, join
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
-from ledgerfed.protocol.certified_model import CertifiedModel
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.replay.words import namer
-from ledgerfed.protocol.validation import Validation
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.statistics.certified_model import CertifiedModel
+from ledgerfed.protocol.statistics.validation import Validation
+from ledgerfed.results.statistics.analysis import AnalysisResult
+from ledgerfed.results.statistics.tables import table_of
+from ledgerfed.results.statistics.validation.headline import headline
+from ledgerfed.results.study import Study
+from ledgerfed.results.value import Results, Table
 
 _FROM_BUNDLES: Final = (
     "A validation is a study of its own, and no bundle shows whether one is missing here. Ask a member, and "

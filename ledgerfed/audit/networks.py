@@ -15,8 +15,6 @@ from dataclasses import asdict, dataclass
 from itertools import groupby
 from typing import Any, Final
 
-from ledgerfed.audit.network_members import NetworkMemberFigures
-from ledgerfed.audit.results.network_checks import Exemption, scoring_loss_in_words
 from ledgerfed.audit.round_checks import RoundDocuments
 from ledgerfed.consensus import needed_shards
 from ledgerfed.consensus.history import held_openings
@@ -26,8 +24,10 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import plain
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import NetworkBasis, Training, read_network_basis
+from ledgerfed.protocol.network.basis import NetworkBasis, Training, read_network_basis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.results.network.checks import Exemption, scoring_loss_in_words
+from ledgerfed.results.network.members import NetworkMemberFigures
 
 COVERED: Final = (
     "The audit replays each certified round's gates, weights and aggregation, and computes every shard of "

@@ -12,12 +12,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from ledgerfed.audit.results.privacy_loss import false_epsilon
 from ledgerfed.audit.task_words import words_of
 from ledgerfed.consensus.intersection.layout import PROTOCOL
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.task import CONSORTIUM
+from ledgerfed.results.risk.privacy_loss import false_epsilon
 
 _CARE: Final = "Give it only to those who may see such data."
 _OF_MESSAGES: Final = (

@@ -28,22 +28,9 @@ from ledgerfed.audit.history import ChainHead
 from ledgerfed.audit.message_findings import MessageFindings
 from ledgerfed.audit.networks import NetworkFigures
 from ledgerfed.audit.personal_data import PersonalData, personal_data
-from ledgerfed.audit.results.defence_notes import by_index, notes_on
-from ledgerfed.audit.results.figures import NO_DEVICE, NOISY, RiskFigures, modality_use
-from ledgerfed.audit.results.lighter_updates import ON_NODES, lighter_updates
-from ledgerfed.audit.results.network_checks import (
-    exempted_by_owner,
-    gaps_in_checks,
-    warning_document,
-    warnings_of,
-)
-from ledgerfed.audit.results.network_harm import HarmWarning
 from ledgerfed.audit.risk_scores import RoundScores
 from ledgerfed.audit.statements import StatementSummary
-from ledgerfed.audit.study import Study
-from ledgerfed.audit.sums import NOT_PROVED, UNREVIEWED, SumFigures, SumSummary
 from ledgerfed.audit.task_words import words_of
-from ledgerfed.audit.updates import UpdateRow
 from ledgerfed.audit.weights import CertifiedWeights
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.configuration import FederationConfig
@@ -51,9 +38,22 @@ from ledgerfed.protocol.document import Record, plain
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Drift, Manifest, Reason
-from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.replay.words import Names, namer
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.task import CONSORTIUM
+from ledgerfed.results.lighter_updates import ON_NODES, lighter_updates
+from ledgerfed.results.network.checks import (
+    exempted_by_owner,
+    gaps_in_checks,
+    warning_document,
+    warnings_of,
+)
+from ledgerfed.results.network.harm import HarmWarning
+from ledgerfed.results.risk.defence_notes import by_index, notes_on
+from ledgerfed.results.risk.figures import NO_DEVICE, NOISY, RiskFigures, modality_use
+from ledgerfed.results.study import Study
+from ledgerfed.results.sums import NOT_PROVED, UNREVIEWED, SumFigures, SumSummary
+from ledgerfed.results.updates import UpdateRow
 
 # The limits that `AuditReport.notes` can list.
 BY_HASHES = (

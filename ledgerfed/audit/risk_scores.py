@@ -30,8 +30,6 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.audit.results.newton_steps import Step
-from ledgerfed.audit.results.step_scores import step_scores
 from ledgerfed.consensus.authenticate import effective_leaves
 from ledgerfed.consensus.gates import pass_gates
 from ledgerfed.consensus.newton.scoring import score_inputs
@@ -41,9 +39,11 @@ from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.quorum import one_honest
+from ledgerfed.protocol.risk.score_inputs import ScoreInputs
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, lower_median
-from ledgerfed.protocol.score_inputs import ScoreInputs
 from ledgerfed.protocol.transition import Force
+from ledgerfed.results.risk.newton_steps import Step
+from ledgerfed.results.risk.step_scores import step_scores
 
 TOLERANCE: Final = ONE >> 12
 """16 units of 1/65536. Another BLAS may round to the next unit; see `benchmarks/risk/score_tolerance.py`."""

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from ledgerfed.errors import NotFoundError, VerificationError
 from ledgerfed.protocol.hashing import keccak, to_hex
-from ledgerfed.protocol.vector import ReadShard
+from ledgerfed.protocol.network.vector import ReadShard
 
 
 class Shards(Mapping[bytes, bytes]):

@@ -46,8 +46,6 @@ from ledgerfed.audit.inclusion_proofs import check_places
 from ledgerfed.audit.message_checks import check_messages, check_parts
 from ledgerfed.audit.message_findings import LackingParts, MessageFindings
 from ledgerfed.audit.replay import Replay, replay_events
-from ledgerfed.audit.results.descent_progress import agreement_of
-from ledgerfed.audit.results.privacy_loss import false_epsilon, given_epsilon
 from ledgerfed.audit.risk_scores import TOLERANCE, RoundScores, check_scores
 from ledgerfed.audit.round_checks import (
     RoundDocuments,
@@ -87,6 +85,8 @@ from ledgerfed.protocol.replay.rounds import RoundTrace
 from ledgerfed.protocol.reputation import Reputation, reputation_tree
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.versions import Contract, rules_of
+from ledgerfed.results.risk.descent_progress import agreement_of
+from ledgerfed.results.risk.privacy_loss import false_epsilon, given_epsilon
 
 _REPLAY_STEP = 11
 """It reports all that the replay of decisions finds wrong, but for the errors below."""

@@ -47,9 +47,7 @@ from pathlib import Path
 from ledgerfed.audit import steps
 from ledgerfed.audit.checkpoint import Checkpoint
 from ledgerfed.audit.claims import CHARTER, EPSILON, MESSAGES, RISK_SCORES
-from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.decisions import Progress
-from ledgerfed.audit.network_members import member_figures
 from ledgerfed.audit.networks import AdmittedUpdate, Design, NetworkFigures, admitted_updates
 from ledgerfed.audit.replay import Replay
 from ledgerfed.audit.report import (
@@ -61,14 +59,8 @@ from ledgerfed.audit.report import (
     Status,
     StepResult,
 )
-from ledgerfed.audit.results.defences import Defences
-from ledgerfed.audit.results.figures import ROUNDS, RiskFigures, risk_round
-from ledgerfed.audit.results.network_checks import exemptions
 from ledgerfed.audit.steps import Case
-from ledgerfed.audit.study import Study
-from ledgerfed.audit.sums import SumFigures, sum_summary
 from ledgerfed.audit.trust import TrustInputs
-from ledgerfed.audit.updates import UpdateRow, history_updates
 from ledgerfed.consensus import scheme_of
 from ledgerfed.consensus.newton.totals import basis_in_force
 from ledgerfed.errors import InvalidValueError, NewerVersionError, UnprovableError, VerificationError
@@ -80,6 +72,14 @@ from ledgerfed.protocol.replay.rounds import DisputeTrace
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.task import RISK
 from ledgerfed.protocol.transition import Fault
+from ledgerfed.results.conduct import is_refusal
+from ledgerfed.results.network.checks import exemptions
+from ledgerfed.results.network.members import member_figures
+from ledgerfed.results.risk.defences import Defences
+from ledgerfed.results.risk.figures import ROUNDS, RiskFigures, risk_round
+from ledgerfed.results.study import Study
+from ledgerfed.results.sums import SumFigures, sum_summary
+from ledgerfed.results.updates import UpdateRow, history_updates
 
 
 @dataclass(frozen=True, slots=True)

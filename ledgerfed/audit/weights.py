@@ -17,8 +17,8 @@ from ledgerfed.audit.decisions import Decision, Progress
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import NetworkBasis
-from ledgerfed.protocol.vector import ReadShard
+from ledgerfed.protocol.network.basis import NetworkBasis
+from ledgerfed.protocol.network.vector import ReadShard
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,8 +20,8 @@ from ledgerfed.cli.help_layout import lay_out, name_of
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.process import INTERRUPTED, INTERRUPTION
 from ledgerfed.cli.progress import plain_warnings
-from ledgerfed.cli.simulate_line import UnsettledTableError
-from ledgerfed.cli.study_option import add_study_option
+from ledgerfed.cli.simulations.line import UnsettledTableError
+from ledgerfed.cli.studies.option import add_study_option
 from ledgerfed.errors import ConfigurationError, LedgerFedError, lack_of_memory, without_secrets
 from ledgerfed.files import disk_full
 
@@ -36,8 +36,8 @@ _MODULES: Final = {
     **{"status": "status", "peers": "peers", "relay": "relay"},
     **{"backup": "backup", "restore": "backup", "upgrade": "upgrade"},
     **{"forecast": "forecast", "accuracy": "forecast", "models": "models"},
-    **{"predict": "predict", "model": "predict", "results": "results", "validate": "validate"},
-    **{"withdraw": "withdraw", "pretrained": "pretrained", "serve": "serve"},
+    **{"predict": "predict", "model": "predict", "results": "results", "validate": "studies.validate"},
+    **{"withdraw": "studies.withdraw", "pretrained": "pretrained", "serve": "serve"},
     **{"simulate": "simulate", "compare": "simulate", "demo": "demo"},
 }
 """The commands that need no other, each with its module in this package; one of them is loaded alone."""
@@ -148,14 +148,14 @@ def _whole_program() -> typer.Typer:
     from ledgerfed.cli.flags import FoundingCommand
     from ledgerfed.cli.init import init
     from ledgerfed.cli.key import key_app
-    from ledgerfed.cli.policy import policy_app
-    from ledgerfed.cli.site import site_app
     from ledgerfed.cli.statement import statement_app
-    from ledgerfed.cli.study import study_app
-    from ledgerfed.cli.study_cross_site import study_cross_site
-    from ledgerfed.cli.study_release import study_release
+    from ledgerfed.cli.studies.cross_site import study_cross_site
+    from ledgerfed.cli.studies.policy import policy_app
+    from ledgerfed.cli.studies.release import study_release
+    from ledgerfed.cli.studies.site import site_app
+    from ledgerfed.cli.studies.study import study_app
+    from ledgerfed.cli.studies.validate import study_validate
     from ledgerfed.cli.terms import terms_app
-    from ledgerfed.cli.validate import study_validate
     from ledgerfed.compat.commands import add_released_spellings
 
     program = _with_commands(_MODULES)

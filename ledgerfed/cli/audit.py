@@ -76,11 +76,11 @@ if TYPE_CHECKING:
     from ledgerfed.audit.history import FederationHistory
     from ledgerfed.audit.model_validations import ModelValidations, ValidationStudy
     from ledgerfed.audit.report import AuditReport
-    from ledgerfed.audit.study import Study
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.node.runtime.studies.validations import Audience
     from ledgerfed.protocol.anchor import Anchor
-    from ledgerfed.protocol.certified_model import CertifiedModel
+    from ledgerfed.protocol.statistics.certified_model import CertifiedModel
+    from ledgerfed.results.study import Study
     from ledgerfed.store import Store
 
 
@@ -164,11 +164,11 @@ def audit_verify(
     """
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # read when it is loaded: processes share the work
     from ledgerfed.audit.bundle import open_archive
-    from ledgerfed.audit.summary import summary_lines
     from ledgerfed.audit.trust import TrustInputs
-    from ledgerfed.audit.validation_bundles import validations_in
     from ledgerfed.audit.verify import verify_bundle
     from ledgerfed.protocol.replay.words import namer
+    from ledgerfed.report.summary import summary_lines
+    from ledgerfed.report.validation_bundles import validations_in
 
     # Refuse wrong options before any work, and any output that would overwrite an input.
     inputs = [
@@ -398,10 +398,10 @@ def _write_report(
 
     A page names its author and the command that checks it: `byline`. A table has `updates`, or else events.
     """
-    from ledgerfed.audit.provenance import lineage, model_provenance
-    from ledgerfed.audit.updates import update_columns
     from ledgerfed.data.tables.write import write_table
     from ledgerfed.protocol.replay.words import event_columns, namer
+    from ledgerfed.report.provenance import lineage, model_provenance
+    from ledgerfed.results.updates import update_columns
 
     if output.name.endswith(_LINEAGE):
         output.write_bytes(lineage(report, names))
@@ -446,8 +446,8 @@ def _render_report(
     validations: ModelValidations | None,
 ) -> bytes:
     """Return the report as a PDF if the `ending` is `.pdf`, else as a page."""
-    from ledgerfed.audit.page import Authorship, report_page
-    from ledgerfed.audit.pdf import pdf_of
+    from ledgerfed.report.page import Authorship, report_page
+    from ledgerfed.report.pdf.document import pdf_of
 
     author, verify_command = byline
     page = report_page(
@@ -539,9 +539,9 @@ def audit_report(
 
     Example: ledgerfed audit report --dir ledgerfed-node -o report.pdf
     """
-    from ledgerfed.audit.findings import headline
     from ledgerfed.node.runtime.storage.audit_export import read_held
     from ledgerfed.protocol.replay.words import namer
+    from ledgerfed.report.findings import headline
     from ledgerfed.store.names import read_names
 
     bundle = Path(f"{output}.zip")
@@ -563,7 +563,7 @@ def audit_report(
     byline = _read_own_name(directory, names), _format_verify_command(report, bundle.name, validations)
     _write_report(report, lambda: history, output, names, byline, validations, updates=updates)
     if public_key is not None:
-        from ledgerfed.audit.provenance import signed
+        from ledgerfed.report.provenance import signed
         from ledgerfed.transport.tls import TlsKey
 
         key = TlsKey(own_signer(directory))
@@ -722,9 +722,9 @@ def _audit_own_validations(
     and is erased with it.
     """
     from ledgerfed.audit.model_validations import last_fit
-    from ledgerfed.audit.validation_bundles import tie_validation
     from ledgerfed.node.runtime.storage.audit_export import read_held
     from ledgerfed.node.runtime.studies.validations import MEMBER, site_validations
+    from ledgerfed.report.validation_bundles import tie_validation
 
     def audit_study(folder: Path, _: CertifiedModel) -> ValidationStudy:
         history = read_held(folder, rpc)[0]

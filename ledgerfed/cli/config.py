@@ -341,7 +341,7 @@ def _lines(config: FederationConfig) -> list[str]:
 def _of_study(config: FederationConfig) -> Iterator[str]:
     if config.task_name != STATISTICS:
         return
-    from ledgerfed.protocol.analysis_plan import read_plan
+    from ledgerfed.protocol.statistics.analysis_plan import read_plan
     from ledgerfed.tasks.statistics.settings import analysis_in_words, disclosure_in_words, variable_in_words
 
     plan = read_plan(config.basis)

@@ -2,9 +2,9 @@
 
 Each one runs its members in this process, on a local development chain, and is told as it happens:
 
-1. `demo_forecast`: eight members train a forecast model, and two of them are Byzantine;
-2. `demo_risk`: six clinics fit a risk model, and one of them flips its labels;
-3. `demo_statistics`: four clinics fit a Cox model under secure aggregation.
+1. `demos.forecast`: eight members train a forecast model, and two of them are Byzantine;
+2. `demos.risk`: six clinics fit a risk model, and one of them flips its labels;
+3. `demos.statistics`: four clinics fit a Cox model under secure aggregation.
 
 They leave their files in one folder, the workspace, on which `serve`, `audit` and other commands then work.
 The command ends with the next steps, and with the exit code of a failed verification if a check did not hold.
@@ -29,8 +29,8 @@ from typing import Annotated, Any
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.demo_text import STEPS, next_steps
-from ledgerfed.cli.demo_workspace import OWN, PICTURE, RISK, STATISTICS, claim
+from ledgerfed.cli.demos.text import STEPS, next_steps
+from ledgerfed.cli.demos.workspace import OWN, PICTURE, RISK, STATISTICS, claim
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.serve import PORT
 from ledgerfed.errors import ConfigurationError, VerificationError
@@ -103,7 +103,7 @@ def demo(
     """
     _tune_process()
     if consortium:
-        from ledgerfed.cli.demo_consortium import run_consortium
+        from ledgerfed.cli.demos.consortium import run_consortium
 
         has_other_options = rounds or rpc or scenario or seed or fresh or serve or task not in (None, "all")
         if has_other_options:
@@ -128,7 +128,7 @@ def demo(
         # The forecasts' keys are at the top of the JSON object, and each other federation has one key.
         document: dict[str, Any] = {}
         if "forecast" in tasks:
-            from ledgerfed.cli.demo_forecast import ForecastDemo
+            from ledgerfed.cli.demos.forecast import ForecastDemo
 
             forecast_demo = ForecastDemo(
                 directory=directory,
@@ -140,13 +140,13 @@ def demo(
             document = forecast_demo.run(rounds or ROUNDS, rpc)
             tell([""])
         if "risk" in tasks:
-            from ledgerfed.cli import demo_risk
+            from ledgerfed.cli.demos import risk as demo_risk
 
             tell([demo_risk.HEADING])
             document["risk"], lines = demo_risk.risk_part(directory / RISK, seed, details=details)
             tell([*lines, ""])
         if "statistics" in tasks:
-            from ledgerfed.cli.demo_statistics import HEADING, statistics_part
+            from ledgerfed.cli.demos.statistics import HEADING, statistics_part
 
             tell([HEADING])
             document["statistics"], lines = statistics_part(directory / STATISTICS, seed, details=details)
@@ -189,7 +189,7 @@ def _finish_demo(
     parts = (document, document.get("risk", {}), document.get("statistics", {}))
     document["verified"] = all(part.get("verified", True) for part in parts)  # one that did not run is empty
     if listener is not None and document["verified"]:
-        from ledgerfed.cli.demo_serving import serve_demo
+        from ledgerfed.cli.demos.serving import serve_demo
 
         _print_story(next_steps(workspaces, is_served=True), as_json=as_json)
         serve_demo(workspaces, listener, document, as_json=as_json)

@@ -227,7 +227,7 @@ def link(
 
     Example: ledgerfed key link --url https://node.example:8443  # Behind a proxy
     """
-    from ledgerfed_api.sign_ins import LINK_SECONDS, PATH, SESSION_SECONDS, issue_link, revoke_all
+    from ledgerfed_api.site.sign_ins import LINK_SECONDS, PATH, SESSION_SECONDS, issue_link, revoke_all
 
     from ledgerfed.store.site_setup import read_setup
 
@@ -274,7 +274,7 @@ def sessions(
 
     Example: ledgerfed key sessions --revoke data-office
     """
-    from ledgerfed_api.sign_ins import account_of, count_sessions, revoke_person
+    from ledgerfed_api.site.sign_ins import account_of, count_sessions, revoke_person
 
     from ledgerfed.display.text import in_columns, visible
 

@@ -12,13 +12,13 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.jobs import default_jobs, pool
-from ledgerfed.cli.linked import export_linked_model
 from ledgerfed.cli.network_history import show_history
 from ledgerfed.cli.network_models import is_network, show_network
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.risk_export import export_risk_model
-from ledgerfed.cli.simulation_input import Asked, Country, Ignored, Jobs, Members, countries, trained
+from ledgerfed.cli.simulations.inputs import Asked, Country, Ignored, Jobs, Members, countries, trained
+from ledgerfed.cli.studies.linked import export_linked_model
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
 from ledgerfed.limits import checked_horizon, some_of
 from ledgerfed.protocol.task import LINKED

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from ledgerfed.cli import options, risk_text
-from ledgerfed.cli.linked import predict_linked
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import TerminalReporter
+from ledgerfed.cli.studies.linked import predict_linked
 from ledgerfed.display.printed_notes import printed_notes
 from ledgerfed.errors import ConfigurationError, LedgerFedError
 from ledgerfed.files import require_spared

@@ -19,8 +19,8 @@ from ledgerfed.files import require_spared, write_whole
 from ledgerfed.protocol.task import CONSORTIUM
 
 if TYPE_CHECKING:
-    from ledgerfed.audit.results.value import Results, Table
     from ledgerfed.protocol.configuration import FederationConfig
+    from ledgerfed.results.value import Results, Table
 
 
 def results(
@@ -114,7 +114,7 @@ def _require_unset(given: Mapping[str, Any], why: str) -> None:
 
 
 def _require_results(config: FederationConfig, source: Path, *, release: bool) -> None:
-    from ledgerfed.protocol.analysis_plan import AnalysisPlan
+    from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 
     if config.task_name == CONSORTIUM:
         raise NotFoundError(f"{source} has a consortium, and only its studies have results")
@@ -149,12 +149,12 @@ def _of_bundle(
     bundle: Path, genesis: str | None, names: str | None, validations: Sequence[Path], *, release: bool
 ) -> tuple[Results, str]:
     """Return the results that a verification gives, and its verdict; VerificationError: a step failed."""
-    from ledgerfed.audit.scheme_results import audited_results
     from ledgerfed.audit.trust import TrustInputs
-    from ledgerfed.audit.validation_bundles import validations_in
     from ledgerfed.audit.verify import verify_bundle
     from ledgerfed.protocol.hashing import from_hex
     from ledgerfed.protocol.replay.words import namer
+    from ledgerfed.report.scheme_results import audited_results
+    from ledgerfed.report.validation_bundles import validations_in
 
     report = verify_bundle(bundle, TrustInputs(None if genesis is None else from_hex("--genesis", genesis)))
     report.require_passed()
@@ -172,7 +172,7 @@ def write_tables(
     tables: Mapping[str, Table], folder: Path, spared: Sequence[Path]
 ) -> tuple[list[str], list[str]]:
     """Write each table that has rows, and its parts; return the files, and a line for every table."""
-    from ledgerfed.audit.results.study_csv import csv_of
+    from ledgerfed.results.csv_tables import csv_of
 
     files = {folder / f"{stem}.csv": shown for stem, shown in tables.items() if shown.rows}
     markings = {table.marking for table in files.values()}

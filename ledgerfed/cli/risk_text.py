@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from ledgerfed.protocol.encoding import Encoding
     from ledgerfed.protocol.privacy import SecureSum
-    from ledgerfed.protocol.risk_basis import RiskBasis
+    from ledgerfed.protocol.risk.basis import RiskBasis
 
 SHOWN: Final = 20
 """So many cases or terms are printed, unless --top says otherwise."""
@@ -204,7 +204,7 @@ def basis_lines(basis: RiskBasis, *, hidden: bool = False) -> Iterator[str]:
 
     Updates that are `hidden` need no least number of events.
     """
-    from ledgerfed.protocol.risk_basis import regime_in_words
+    from ledgerfed.protocol.risk.basis import regime_in_words
 
     intercepts = "one for each member" if basis.site_intercepts else "shared"
     yield f"task         the risk of {outcome_in_words(basis)}; ridge {basis.ridge}; intercept {intercepts}"

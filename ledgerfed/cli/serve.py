@@ -30,11 +30,11 @@ if TYPE_CHECKING:
     from ledgerfed_api import Settings
     from uvicorn import Server
 
-    from ledgerfed.audit.study import Study
     from ledgerfed.ledger.transactions import ObservedTransaction
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.node.runtime.storage.indexing import Indexing
     from ledgerfed.node.runtime.studies.validations import Audience
+    from ledgerfed.results.study import Study
     from ledgerfed.store import Store
     from ledgerfed.store.site_setup import SiteSetup
 

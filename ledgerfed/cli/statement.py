@@ -134,7 +134,7 @@ def _members(directory: Path, given: str | None) -> tuple[Federation | None, lis
 
 def _check_provenance(file: Path, names: Mapping[bytes, str], *, as_json: bool) -> None:
     """Say which member has signed where a shared model comes from."""
-    from ledgerfed.audit.provenance import opened
+    from ledgerfed.report.provenance import opened
 
     address, statement = opened(_bytes_of(file))
     if address not in names:

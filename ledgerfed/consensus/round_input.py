@@ -24,13 +24,13 @@ from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Drift, Manifest, Reason, Verdict
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.network.vector import ReadShard, no_shards
 from ledgerfed.protocol.payload import update_hash
 from ledgerfed.protocol.quorum import PAIR, Threshold, at_least
 from ledgerfed.protocol.reputation import Reputation
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.update import AnyUpdate
-from ledgerfed.protocol.vector import ReadShard, no_shards
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract, Rules, rules_of
 
 MEASURE_MAX = (1 << 53) - 1

@@ -8,7 +8,7 @@ from __future__ import annotations
 from ledgerfed.consensus.draw import has_draws, share_among
 from ledgerfed.consensus.finish import Finish
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.network.basis import Training
 from ledgerfed.protocol.quorum import PAIR
 
 

@@ -2,7 +2,8 @@
 
 Rules:
 - a founding member states its declared size when it asks to join, and the founder copies it into the roster;
-  In a network it may state none; `protocol.sizes` says which sizes are agreed, and the file keeps the stated;
+  In a network it may state none; `protocol.network.sizes` says which sizes are agreed, and the file keeps
+  the stated;
 - a later member has size 0, since a sum with one more member would show that member by difference. In a
   network a quorum can then vote for any size, and the owner alone for none (`membership.network_sizes`);
 - from rules 10, a network's later member has the size that it states, which is part of its admission;
@@ -26,7 +27,7 @@ from ledgerfed.membership.naming_consent import WHAT_NAMING_OPENS
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
-from ledgerfed.protocol.sizes import founding_sizes, listed
+from ledgerfed.protocol.network.sizes import founding_sizes, listed
 from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.protocol.versions import rules_of
 from ledgerfed.transport import Peer

@@ -10,11 +10,11 @@ from dataclasses import dataclass, fields
 from typing import Final
 
 from ledgerfed.display.wording import Wording, compose, setting_key
-from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan, release_in_words
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.network_basis import read_network_basis
-from ledgerfed.protocol.plan_words import further_sums_in_words
-from ledgerfed.protocol.risk_basis import read_risk_basis
+from ledgerfed.protocol.network.basis import read_network_basis
+from ledgerfed.protocol.risk.basis import read_risk_basis
+from ledgerfed.protocol.statistics.analysis_plan import ROUND_TO, AnalysisPlan, release_in_words
+from ledgerfed.protocol.statistics.plan_words import further_sums_in_words
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.versions import rules_of
 

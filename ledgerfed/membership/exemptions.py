@@ -19,7 +19,7 @@ from typing import Final
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.network_basis import PLAIN, REFITTED
+from ledgerfed.protocol.network.basis import PLAIN, REFITTED
 from ledgerfed.protocol.rule import Rule
 
 _EFFECTS: Final = {

@@ -14,7 +14,7 @@ from typing import Any, Final
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.protocol.encoding import BOUNDS, Encoding
-from ledgerfed.protocol.risk_basis import Column
+from ledgerfed.protocol.risk.basis import Column
 
 Places = Mapping[str, str]
 """Maps the name of a modality to a member's own file, or database URL."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 
 NAMED: Final = "named"
 WHAT_NAMING_OPENS: Final = (

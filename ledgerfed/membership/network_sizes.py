@@ -24,7 +24,7 @@ from ledgerfed.membership.size_notes import (
     vote_for,
 )
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.sizes import founding_sizes, require_size
+from ledgerfed.protocol.network.sizes import founding_sizes, require_size
 from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.protocol.versions import rules_of
 

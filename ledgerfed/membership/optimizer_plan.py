@@ -10,8 +10,8 @@ from decimal import Decimal
 from typing import Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.network_basis import Training
-from ledgerfed.protocol.optimizer import (
+from ledgerfed.protocol.network.basis import Training
+from ledgerfed.protocol.network.optimizer import (
     FEDAVG,
     NUMBERS,
     PROXIMAL_MU,

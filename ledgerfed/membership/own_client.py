@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.tracking_uri import OFF, checked_tracking_uri, resolved_tracking_uri
-from ledgerfed.protocol.sizes import require_size
+from ledgerfed.protocol.network.sizes import require_size
 
 TRANSFORMER: Final = "transformer"
 """What `--client` calls the built-in model."""

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.display.notes import kind_of
-from ledgerfed.protocol.certified_model import PredictorsRead, RiskKind
+from ledgerfed.protocol.statistics.certified_model import PredictorsRead, RiskKind
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -19,7 +19,7 @@ from ledgerfed.protocol.configuration import FederationConfig, Windows
 from ledgerfed.protocol.document import Record, field_names, plain, without_unset
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.quorum import FEWEST_TOLERANT
-from ledgerfed.protocol.risk_rule import Rule
+from ledgerfed.protocol.risk.rule import Rule
 from ledgerfed.protocol.task import IMPLIED, TaskId, task_in_settings
 from ledgerfed.protocol.versions import RULES_7
 from ledgerfed.released import keep_released
@@ -78,7 +78,7 @@ class Settings(Record):
 
     @property
     def agrees_on_sizes(self) -> bool:
-        """Whether founding members may state sizes as those of a network do (`protocol.sizes`)."""
+        """Whether founding members may state sizes as those of a network do (`protocol.network.sizes`)."""
         return False
 
     def task_name(self, inputs: Settings | None = None) -> str:

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.display.notes import Note
+from ledgerfed.protocol.network.sizes import GIANT
 from ledgerfed.protocol.score import lower_median
-from ledgerfed.protocol.sizes import GIANT
 
 BACKDOOR: Final = "so it could plant a backdoor, which no gate and no audit finds"
 MOST_WEIGHT: Final = 1 / 3

@@ -13,7 +13,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.optimizer_plan import DECIMAL_FIELDS, OPTIMIZERS, chosen_optimizer, decimal_text
 from ledgerfed.protocol.configuration import MAX_STALE_ROUNDS, FederationConfig
 from ledgerfed.protocol.document import Record, field_names, unset, without_unset
-from ledgerfed.protocol.network_basis import (
+from ledgerfed.protocol.network.basis import (
     MAX_ROUNDS,
     PLAIN,
     REFITTED,
@@ -21,7 +21,7 @@ from ledgerfed.protocol.network_basis import (
     read_network_basis,
     require_scoring_loss,
 )
-from ledgerfed.protocol.optimizer import FEDAVG, NUMBERS, PROXIMAL_MU, require_number
+from ledgerfed.protocol.network.optimizer import FEDAVG, NUMBERS, PROXIMAL_MU, require_number
 from ledgerfed.protocol.rule import NETWORK_RULES, Rule
 from ledgerfed.protocol.score import ONE
 

@@ -23,7 +23,7 @@ from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.protocol.document import Document, Sparse, in_words
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Address, Hash, Signature, require_range, to_hex
-from ledgerfed.protocol.risk_rule import Rule, share_of
+from ledgerfed.protocol.risk.rule import Rule, share_of
 from ledgerfed.protocol.signature import recover_address, require_signer
 from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.protocol.typed_data import typed_digest

@@ -11,9 +11,9 @@ from dataclasses import dataclass
 
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.leaf import Opening
+from ledgerfed.protocol.network.vector import VectorUpdate
 from ledgerfed.protocol.payload import Update, update_hash
 from ledgerfed.protocol.update import write_payload
-from ledgerfed.protocol.vector import VectorUpdate
 
 
 @dataclass(frozen=True, slots=True)

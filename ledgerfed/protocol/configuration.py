@@ -26,10 +26,8 @@ from itertools import pairwise
 from typing import Annotated, Any, ClassVar
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.analysis_plan import MAX_LEVELS_7, MAX_TERMS_7, AnalysisPlan, read_plan
 from ledgerfed.protocol.anchor import AnchorPlace
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
-from ledgerfed.protocol.descent import DEEPEST, FINEST_SCALE
 from ledgerfed.protocol.document import Document, Readers, Record, read_value
 from ledgerfed.protocol.hashing import Hash, keccak, require_range
 from ledgerfed.protocol.leaf import MAX_SAMPLES
@@ -43,8 +41,9 @@ from ledgerfed.protocol.model import (
     genesis_model,
     vector_model,
 )
-from ledgerfed.protocol.model_parts import require_optimizable, require_same_method
-from ledgerfed.protocol.network_basis import MAX_VALUES, REFITTED, NetworkBasis, Training, read_network_basis
+from ledgerfed.protocol.network.basis import MAX_VALUES, REFITTED, NetworkBasis, Training, read_network_basis
+from ledgerfed.protocol.network.model_parts import require_optimizable, require_same_method
+from ledgerfed.protocol.network.vector import VECTOR
 from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH
 from ledgerfed.protocol.predecessor import Predecessor
 from ledgerfed.protocol.predictions import PREDICTIONS
@@ -59,9 +58,11 @@ from ledgerfed.protocol.quorum import (
     quorum_among,
 )
 from ledgerfed.protocol.reputation import Reputation
-from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
+from ledgerfed.protocol.risk.basis import RiskBasis, read_risk_basis
+from ledgerfed.protocol.risk.descent import DEEPEST, FINEST_SCALE
 from ledgerfed.protocol.rule import BY_COORDINATE, NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.statistics.analysis_plan import MAX_LEVELS_7, MAX_TERMS_7, AnalysisPlan, read_plan
 from ledgerfed.protocol.task import CONSORTIUM, STATISTICS, TaskId, implied_task
 from ledgerfed.protocol.totals import (
     MAX_SIZE,
@@ -73,7 +74,6 @@ from ledgerfed.protocol.totals import (
     totals_model,
 )
 from ledgerfed.protocol.update import Exchange
-from ledgerfed.protocol.vector import VECTOR
 from ledgerfed.protocol.versions import (
     NEWEST_CONTRACT,
     RULES,

@@ -26,8 +26,8 @@ from ledgerfed.protocol.document import Document, Record, field_names, unset, wi
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import MAX_NUMBER, Hash, MemberIndex, RoundNumber, require_range
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.reputation import Reputation, reputation_tree, result_hash
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.sums import Sums

@@ -24,7 +24,7 @@ from typing import ClassVar, Final
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.hashing import keccak, require_range
-from ledgerfed.protocol.risk_basis import is_positive, require_decimal
+from ledgerfed.protocol.risk.basis import is_positive, require_decimal
 
 PROPOSER: Final = 0
 """The registry index of a study's proposer, or of a federation's founder."""

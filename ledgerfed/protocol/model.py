@@ -21,9 +21,9 @@ from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.hashing import keccak, require_hash, require_range
+from ledgerfed.protocol.network.vector import VECTOR, require_shards, split_hashes
 from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH, row_start
 from ledgerfed.protocol.predictions import PREDICTIONS
-from ledgerfed.protocol.vector import VECTOR, require_shards, split_hashes
 
 TOTALS: Final = 4
 """The number of the kind TOTALS; the other kinds are numbered beside their updates."""

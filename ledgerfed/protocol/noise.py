@@ -15,7 +15,7 @@ from typing import Annotated, ClassVar, Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Record
-from ledgerfed.protocol.risk_basis import is_positive, require_decimal
+from ledgerfed.protocol.risk.basis import is_positive, require_decimal
 
 CLIP: Final = 1 << 18
 """The largest norm of a patient's contribution."""

@@ -8,9 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Annotated, Any, Self
 
-from ledgerfed.protocol.descent import Descent
 from ledgerfed.protocol.document import Document, unset, without_unset
 from ledgerfed.protocol.hashing import MAX_NUMBER, MemberIndex
+from ledgerfed.protocol.risk.descent import Descent
 
 Signed = Annotated[int, -MAX_NUMBER, MAX_NUMBER]
 

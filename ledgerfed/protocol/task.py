@@ -15,7 +15,7 @@ from typing import Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Record
-from ledgerfed.protocol.network_basis import NETWORK
+from ledgerfed.protocol.network.basis import NETWORK
 from ledgerfed.protocol.update import Exchange
 
 __all__ = [

@@ -18,10 +18,10 @@ from typing import Final
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.entry import Entry, encode_entry
 from ledgerfed.protocol.leaf import Opening
-from ledgerfed.protocol.newton import NewtonUpdate, decode_newton, encode_newton
+from ledgerfed.protocol.network.vector import VectorUpdate, decode_vector, encode_vector
 from ledgerfed.protocol.payload import Update, decode_update, encode_update
 from ledgerfed.protocol.predictions import PredictionsUpdate, decode_predictions
-from ledgerfed.protocol.vector import VectorUpdate, decode_vector, encode_vector
+from ledgerfed.protocol.risk.newton import NewtonUpdate, decode_newton, encode_newton
 
 AnyUpdate = Update | PredictionsUpdate | VectorUpdate
 """An update that validators judge by itself. A `NewtonUpdate` is an `Update`, too."""

@@ -21,7 +21,7 @@ from ledgerfed.node.runtime.proposal import Proposal, Request, Written, write_pr
 from ledgerfed.node.runtime.task import Task, task_named
 from ledgerfed.options import Scope
 from ledgerfed.protocol.document import field_names
-from ledgerfed.protocol.network_basis import NETWORK
+from ledgerfed.protocol.network.basis import NETWORK
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.task import CONSORTIUM, FORECAST, IMPLIED, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.sdk.keywords import Place

@@ -9,10 +9,10 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Unpack, cast
 
-from ledgerfed.audit.results.study import AnalysisResult
-from ledgerfed.audit.results.study_model import note_case_definition
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.files import read_toml
+from ledgerfed.results.statistics.analysis import AnalysisResult
+from ledgerfed.results.statistics.validation.model import note_case_definition
 from ledgerfed.sdk.keywords import Place
 from ledgerfed.sdk.signature import with_keywords
 from ledgerfed.sdk.validation_keywords import LocalValidationKeywords, chosen_measures

@@ -22,17 +22,17 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Literal
 
-from ledgerfed.audit.results.study import AnalysisResult
-from ledgerfed.audit.results.study_release import WITHHELD, release_analysis
-from ledgerfed.audit.results.study_tables import table_of
-from ledgerfed.audit.results.value import RUNNING, Table
-from ledgerfed.audit.study import Study
 from ledgerfed.errors import ConflictError, LedgerFedError, NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.results import study_in
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.results.statistics.analysis import AnalysisResult
+from ledgerfed.results.statistics.disclosure.release import WITHHELD, release_analysis
+from ledgerfed.results.statistics.tables import table_of
+from ledgerfed.results.study import Study
+from ledgerfed.results.value import RUNNING, Table
 from ledgerfed.store.releases import Decision, keep_decision, read_decisions
 from ledgerfed.store.site_record import HOLD, RELEASE, acting_person, note
 from ledgerfed.store.site_setup import has_setup

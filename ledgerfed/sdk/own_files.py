@@ -19,9 +19,9 @@ from ledgerfed.node.runtime.storage import member_record
 from ledgerfed.node.runtime.storage.directory import remembered
 from ledgerfed.node.runtime.studies.check_hash import settings_path
 from ledgerfed.node.runtime.studies.overview import StudySummary, study_overview
-from ledgerfed.protocol.analysis_plan import read_plan
-from ledgerfed.protocol.certified_model import CertifiedModel
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.statistics.analysis_plan import read_plan
+from ledgerfed.protocol.statistics.certified_model import CertifiedModel
 from ledgerfed.protocol.task import STATISTICS
 
 

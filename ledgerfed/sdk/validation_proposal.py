@@ -20,7 +20,7 @@ from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.studies.choosing import named_directory
 from ledgerfed.node.runtime.studies.model_origin import pack_model
 from ledgerfed.node.runtime.studies.table_check import with_units_of_training
-from ledgerfed.protocol.certified_model import CertifiedModel
+from ledgerfed.protocol.statistics.certified_model import CertifiedModel
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.data_keywords import Mapped, find_data_set, further_tables, keywords_for_study
 from ledgerfed.sdk.keywords import Place
@@ -31,9 +31,9 @@ from ledgerfed.sdk.values import source_of
 from ledgerfed.tasks.statistics.codebook import uses_in
 from ledgerfed.tasks.statistics.data_use import wanted_with_model
 from ledgerfed.tasks.statistics.init import PLAN
-from ledgerfed.tasks.statistics.model_plan import CLUSTER, INPUTS, model_columns, model_validation
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
-from ledgerfed.tasks.statistics.planning import filters_of
+from ledgerfed.tasks.statistics.plans.model_plan import CLUSTER, INPUTS, model_columns, model_validation
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.planning import filters_of
 
 _LONGEST_STEM: Final = 24
 """Of the risk study's name, so that the suffix fits into a study's."""

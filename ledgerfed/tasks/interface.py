@@ -1,6 +1,5 @@
 """The public names that a task in another package is written against (docs/how-to/plug-ins.md)."""
 
-from ledgerfed.audit.results.value import Curve, Estimate, ForestPlot, LineChart, Results, Table
 from ledgerfed.membership.data_use import DataUse, Patients, Read, Role, Roles, WithdrawalEffect
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.message_plan import MessageSettings
@@ -16,6 +15,7 @@ from ledgerfed.node.training.answers import Answers
 from ledgerfed.options import setting
 from ledgerfed.protocol.messages import Content, MessageLog, MessagePlan
 from ledgerfed.protocol.totals import Ask, FixedPlan, Progress, Quantity
+from ledgerfed.results.value import Curve, Estimate, ForestPlot, LineChart, Results, Table
 from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained
 from ledgerfed.tasks.network.founding import Genesis
 from ledgerfed.tasks.network.own_learners import Learners

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ledgerfed.errors import NewerVersionError, NotFoundError
-from ledgerfed.protocol.network_basis import NETWORK, read_network_basis
+from ledgerfed.protocol.network.basis import NETWORK, read_network_basis
 from ledgerfed.protocol.task import FORECAST, LINKED, RISK, STATISTICS, TRANSFORMER
 
 if TYPE_CHECKING:

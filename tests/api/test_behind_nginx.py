@@ -10,7 +10,7 @@ from pathlib import Path
 import httpx
 import pytest
 from ledgerfed_api.readers import admit
-from ledgerfed_api.sign_ins import issue_link
+from ledgerfed_api.site.sign_ins import issue_link
 from support.harness.api_server import online
 from support.harness.ports import reserved_port
 from support.harness.processes import finished, started

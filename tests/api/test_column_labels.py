@@ -8,10 +8,10 @@ from ledgerfed_api.pages.result_sections import page_sections
 from support.harness.crawling import Page
 from support.statistics.shown_studies import COLUMNS, MARKUP, TABLE_ONE, study_of, walk_of
 
-from ledgerfed.audit.page_reader import PageReader
 from ledgerfed.display.labels import Label
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import Column, RiskBasis
+from ledgerfed.protocol.risk.basis import Column, RiskBasis
+from ledgerfed.report.page_reader import PageReader
 from ledgerfed.sdk.codebook.entries import ColumnKind, Entry
 from ledgerfed.tasks.risk.defaults import risk_configuration
 

@@ -24,13 +24,13 @@ from support.histories.second_verifier import verify_bundle
 
 import ledgerfed as lf
 from ledgerfed.audit.bundle import write_bundle
-from ledgerfed.audit.page import report_page
-from ledgerfed.audit.pdf import pdf_of
-from ledgerfed.audit.provenance import lineage
-from ledgerfed.audit.results.descent_progress import FitProgress
-from ledgerfed.audit.results.odds_ratios import NO_INTERVALS, OWN_INTERVALS
 from ledgerfed.cli.progress import PLAIN
 from ledgerfed.errors import NotFoundError
+from ledgerfed.report.page import report_page
+from ledgerfed.report.pdf.document import pdf_of
+from ledgerfed.report.provenance import lineage
+from ledgerfed.results.risk.descent_progress import FitProgress
+from ledgerfed.results.risk.odds_ratios import NO_INTERVALS, OWN_INTERVALS
 from ledgerfed.store import open_store
 from ledgerfed.tasks.risk.record import RiskRecord
 

@@ -13,13 +13,13 @@ from support.histories.harmful_walk import CLASSES, LARGE, HarmfulWalk
 from support.histories.network_walk import NAMES
 
 from ledgerfed.audit.bundle import write_bundle
-from ledgerfed.audit.page import report_page
-from ledgerfed.audit.results.network_harm import PLAIN_LOSS, harm_warnings
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file, write_federation_file
 from ledgerfed.node.runtime.task import Seat
-from ledgerfed.protocol.network_basis import PLAIN
+from ledgerfed.protocol.network.basis import PLAIN
 from ledgerfed.protocol.score import GATED, ONE
+from ledgerfed.report.page import report_page
+from ledgerfed.results.network.harm import PLAIN_LOSS, harm_warnings
 from ledgerfed.tasks.network.files import CERTIFIED
 from ledgerfed.tasks.network.record import NetworkRecord
 from ledgerfed.transport.peers_note import PeersNote

@@ -20,7 +20,7 @@ from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.networks import NO_GOSSIP, NO_TRAINING
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.network.basis import Training
 from ledgerfed.protocol.score import ONE
 from ledgerfed.store import open_store
 from ledgerfed.tasks.network.clients.export import write_safetensors

@@ -9,19 +9,12 @@ from pathlib import Path
 import pytest
 import write_api_examples
 from fastapi import routing
-from ledgerfed_api import (
-    codebook_schemas,
-    draft_schemas,
-    result_schemas,
-    risk_schemas,
-    schemas,
-    site_schemas,
-    study_schemas,
-)
+from ledgerfed_api import result_schemas, risk_schemas, schemas
 from ledgerfed_api.application import bare_app
 from ledgerfed_api.openapi import rendered
 from ledgerfed_api.pages import forecast_schemas
 from ledgerfed_api.routes import history
+from ledgerfed_api.site import codebook_schemas, draft_schemas, site_schemas, study_schemas
 
 API = Path(__file__).parents[2] / "api" / "ledgerfed_api"
 

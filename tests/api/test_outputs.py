@@ -10,10 +10,10 @@ from support.federations.site_with_people import ORIGIN, add_study, client_of, k
 from support.harness.node_processes import called
 from support.statistics.shown_studies import TABLE_ONE, study_of, trial, walk_of
 
-from ledgerfed.audit.results.study_text import NOT_FOR_PUBLICATION
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.studies.erasing import erase_study
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.results.statistics.text import NOT_FOR_PUBLICATION
 from ledgerfed.sdk.outputs import site_outputs
 from ledgerfed.store.site_record import entries
 

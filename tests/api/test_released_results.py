@@ -11,10 +11,10 @@ from ledgerfed_api.readers import admit
 from support.harness.node_processes import called
 from support.statistics.shown_studies import ANALYSES, index, study_of, walk_of
 
-from ledgerfed.audit.results.study_text import NOT_FOR_PUBLICATION, RELEASED
-from ledgerfed.audit.updates import ON_HIDDEN
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.totals import progress_of
+from ledgerfed.results.statistics.text import NOT_FOR_PUBLICATION, RELEASED
+from ledgerfed.results.updates import ON_HIDDEN
 from ledgerfed.store.privacy import keep_private
 
 pytestmark = [pytest.mark.ci, pytest.mark.threat("T6")]

@@ -26,10 +26,10 @@ from support.statistics.shown_studies import (
     walk_of,
 )
 
-from ledgerfed.audit.results.study_csv import csv_of
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.results.csv_tables import csv_of
 from ledgerfed.transport.peers_note import FILE
 
 PAGES = ("/", "/results", "/history", "/rounds", "/rounds/0", "/rounds/1", "/members/1", "/trail")

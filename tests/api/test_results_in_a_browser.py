@@ -8,8 +8,8 @@ from support.harness.browser import browsing
 from support.statistics.shown_studies import HOSTILE_NAMES, NAMES, finished_walk, hostile_walk, index
 
 from ledgerfed.audit.bundle import write_bundle
-from ledgerfed.audit.page import report_page
 from ledgerfed.audit.verify import verify_bundle
+from ledgerfed.report.page import report_page
 
 pytestmark = pytest.mark.slow
 CUT_OFF = """

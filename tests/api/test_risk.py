@@ -23,12 +23,12 @@ from support.federations.simulated_federation import FIRST_BLOCK
 from support.histories.risk_walk import LABS, NAMES, TRUTH, WEIGHTS, RiskWalk, converged_walk, index
 
 import ledgerfed as lf
-from ledgerfed.audit.scheme_results import model_results
 from ledgerfed.data.modalities.window import WindowStatistics
 from ledgerfed.display.notes import alarm
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.node.runtime.storage.member_record import remembered
-from ledgerfed.protocol.newton import MAGIC
+from ledgerfed.protocol.risk.newton import MAGIC
+from ledgerfed.report.scheme_results import model_results
 from ledgerfed.store import open_store
 from ledgerfed.store.indexer import Finality, observe
 from ledgerfed.tasks.risk.member import RiskMember

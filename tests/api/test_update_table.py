@@ -11,11 +11,11 @@ import pytest
 from ledgerfed_api.pages import trail
 from support.federations.simulated_federation import FIRST_BLOCK, SimulatedFederation, write_names
 
-from ledgerfed.audit.updates import COLUMNS
 from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.transition import Fault
+from ledgerfed.results.updates import COLUMNS
 from ledgerfed.store.indexer import Finality, observe
 
 

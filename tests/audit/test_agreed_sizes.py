@@ -8,12 +8,12 @@ import pytest
 from support.histories.chartered import PROPOSAL, StudyWalk, answer, signed_proposal
 from support.histories.network_walk import NAMES, NetworkWalk, genesis_of
 
-from ledgerfed.audit.network_limits import PASSING
-from ledgerfed.audit.page import report_page
 from ledgerfed.membership.declared_sizes import with_sizes
 from ledgerfed.protocol.charter import Charter
-from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.network.basis import Training
 from ledgerfed.protocol.totals import DeclaredSize
+from ledgerfed.report.page import report_page
+from ledgerfed.results.network.limits import PASSING
 from ledgerfed.tasks.network.defaults import network_config
 
 

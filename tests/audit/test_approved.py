@@ -23,7 +23,7 @@ from ledgerfed.protocol.charter import Charter
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.sdk.functions import init
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
 
 APPROVED = make_plan([TABLE_ONE], COLUMNS)

@@ -24,14 +24,14 @@ from support.histories.second_verifier import second_verifier
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.claims import CHARTER, Standing
-from ledgerfed.audit.page import report_page
-from ledgerfed.audit.pdf import pdf_of
 from ledgerfed.protocol.charter import Charter, Stance
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.replay.events import EpochProposed, OwnershipTransferred, QuorumSigned
 from ledgerfed.protocol.signature import sign_digest
 from ledgerfed.protocol.totals import DeclaredSize
+from ledgerfed.report.page import report_page
+from ledgerfed.report.pdf.document import pdf_of
 from ledgerfed.tasks.consortium.task import ConsortiumSettings
 
 NAMES = ("north", "south", "east", "west", "far")

@@ -14,11 +14,11 @@ from support.histories.network_walk import NetworkWalk
 from support.histories.risk_walk import RiskWalk
 from support.histories.sum_walk import SumWalk, of_forecasts, of_risks
 
-from ledgerfed.audit.page import report_page
-from ledgerfed.audit.pdf import pdf_of
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.report.page import report_page
+from ledgerfed.report.pdf.document import pdf_of
 
 WALKS = {
     "forecasts": Walk,

@@ -8,11 +8,11 @@ import pytest
 from support.histories.second_verifier import refusal, second_verifier
 from support.histories.sum_walk import SumWalk, of_risks
 
-from ledgerfed.audit.page import report_page
-from ledgerfed.audit.results.privacy_loss import false_epsilon, given_epsilon
-from ledgerfed.audit.sums import SumFigures
 from ledgerfed.protocol.noise import LEAST_SCALE, Noise
 from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.report.page import report_page
+from ledgerfed.results.risk.privacy_loss import false_epsilon, given_epsilon
+from ledgerfed.results.sums import SumFigures
 from ledgerfed.tasks.risk.model.noise import epsilon_of, noise_terms
 
 FALSE = Noise("0.1", "1e-06", LEAST_SCALE)

@@ -9,7 +9,7 @@ from support.histories.chartered import StudyWalk
 from support.histories.second_verifier import second_verifier, verify_bundle
 
 from ledgerfed.audit.bundle import open_archive, write_bundle
-from ledgerfed.audit.page import report_page
+from ledgerfed.report.page import report_page
 
 SAID = "INCOMPLETE: it lacks 2 certified rounds, from round 2 on"
 

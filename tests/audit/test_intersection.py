@@ -21,13 +21,13 @@ from support.linked_tables import MAKERS, NO_POINT, false_tables, true_table
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.claims import Standing
-from ledgerfed.audit.page import report_page
-from ledgerfed.audit.pdf import pdf_of
 from ledgerfed.audit.report import Status
-from ledgerfed.audit.summary import summary_lines
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.consensus.intersection.layout import ANSWERS, RECEIPTS, REPLIES, SCORES, STEPS, TABLE
 from ledgerfed.protocol.messages import Content
+from ledgerfed.report.page import report_page
+from ledgerfed.report.pdf.document import pdf_of
+from ledgerfed.report.summary import summary_lines
 
 NAMES = ("wearables", "north", "south", "west")
 NO = Content.refusing("no")

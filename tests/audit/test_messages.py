@@ -10,7 +10,6 @@ from support.histories.second_verifier import refusal, second_verifier
 
 from ledgerfed.audit.approved import require_as_approved
 from ledgerfed.audit.claims import Standing
-from ledgerfed.audit.page import report_page
 from ledgerfed.errors import NotFoundError, VerificationError
 from ledgerfed.node.rounds.archive import Archive
 from ledgerfed.node.rounds.chain_view import ChainView
@@ -20,6 +19,7 @@ from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.messages import MAX_PART_BYTES, Content, Message
 from ledgerfed.protocol.replay import FederationState
+from ledgerfed.report.page import report_page
 from ledgerfed.store import BlobStore
 
 PART = b"the second part of an offer"

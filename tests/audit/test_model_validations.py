@@ -11,10 +11,10 @@ from support.histories.risk_walk import CASES, NAMES, RiskWalk
 from support.histories.validation_walk import PATIENTS, model_of, risk_study, validation_of
 
 from ledgerfed.audit.bundle import write_bundle
-from ledgerfed.audit.page import report_page
-from ledgerfed.audit.validation_bundles import tie_validation, validations_in
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.errors import VerificationError
+from ledgerfed.report.page import report_page
+from ledgerfed.report.validation_bundles import tie_validation, validations_in
 
 DIFFERS = "Calibration differs between sites"
 

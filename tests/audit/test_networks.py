@@ -27,10 +27,6 @@ from chain_devnet import DevnetServer
 from ledgerfed.audit import bundle as bundles
 from ledgerfed.audit.bundle import MANIFEST, SHARDS, encode_archive, open_archive, write_bundle
 from ledgerfed.audit.networks import NO_EVALUATION, NO_GOSSIP, NO_STUDENTS, NO_TRAINING
-from ledgerfed.audit.page import report_page
-from ledgerfed.audit.pdf import pdf_of
-from ledgerfed.audit.prose import sentence
-from ledgerfed.audit.provenance import lineage, model_provenance
 from ledgerfed.audit.shards import Shards
 from ledgerfed.audit.verify import verify_bundle as verify_alone
 from ledgerfed.consensus.aggregation.differences import encode_difference
@@ -38,11 +34,15 @@ from ledgerfed.consensus.aggregation.shards import decode_shard, encode_shard
 from ledgerfed.errors import NotFoundError, VerificationError
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.model import decode_model, encode_model
-from ledgerfed.protocol.network_basis import Tensor, Training
+from ledgerfed.protocol.network.basis import Tensor, Training
+from ledgerfed.protocol.network.vector import no_shards
 from ledgerfed.protocol.predecessor import Predecessor
 from ledgerfed.protocol.rule import NETWORK_RULES, Rule
 from ledgerfed.protocol.score import ONE
-from ledgerfed.protocol.vector import no_shards
+from ledgerfed.report.page import report_page
+from ledgerfed.report.pdf.document import pdf_of
+from ledgerfed.report.prose import sentence
+from ledgerfed.report.provenance import lineage, model_provenance
 
 OF_FORECASTS = re.compile(r"forecast|\blags?\b|drift|series", re.IGNORECASE)
 

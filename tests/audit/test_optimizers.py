@@ -12,8 +12,8 @@ from support.histories.second_verifier import refusal, second_verifier
 
 from ledgerfed.consensus.aggregation.shards import decode_shard, encode_shard
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.model_parts import ModelParts
-from ledgerfed.protocol.network_basis import Tensor, Training
+from ledgerfed.protocol.network.basis import Tensor, Training
+from ledgerfed.protocol.network.model_parts import ModelParts
 
 CHOSEN = [optimizer("fedavgm", server_momentum="0.9"), *map(optimizer, ("fedadam", "fedyogi", "fedadagrad"))]
 ADAM = Training(optimizer=CHOSEN[1], proximal_mu="0.1")

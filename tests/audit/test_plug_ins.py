@@ -9,11 +9,11 @@ from support.histories.plug_in_walks import NOT_VERIFIED, OF_BUILT_IN_TASKS, WAL
 from support.histories.second_verifier import second_verifier
 
 from ledgerfed.audit.bundle import write_bundle
-from ledgerfed.audit.page import report_page
-from ledgerfed.audit.pdf import pdf_of
 from ledgerfed.audit.task_words import BY_TASK
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.protocol.task import BUILT_IN
+from ledgerfed.report.page import report_page
+from ledgerfed.report.pdf.document import pdf_of
 
 
 def bundle_of(walk, directory):

@@ -18,12 +18,12 @@ from support.histories.second_verifier import refusal, second_verifier, verify_b
 
 import ledgerfed as lf
 from ledgerfed.audit.bundle import BLOBS, MANIFEST, encode_archive, manifest_bytes, open_archive, write_bundle
-from ledgerfed.audit.page import report_page
-from ledgerfed.audit.pdf import pdf_of
-from ledgerfed.audit.provenance import lineage, model_provenance
 from ledgerfed.audit.report import AuditReport
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.newton import MAGIC
+from ledgerfed.protocol.risk.newton import MAGIC
+from ledgerfed.report.page import report_page
+from ledgerfed.report.pdf.document import pdf_of
+from ledgerfed.report.provenance import lineage, model_provenance
 
 OF_FORECASTS = re.compile(r"forecast|\blags?\b|drift", re.IGNORECASE)
 

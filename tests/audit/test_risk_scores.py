@@ -12,13 +12,13 @@ from support.histories.second_verifier import refusal, second_verifier
 
 from ledgerfed.audit import verify as first
 from ledgerfed.audit.bundle import write_bundle
-from ledgerfed.audit.page import report_page
-from ledgerfed.audit.results import step_scores as rules
-from ledgerfed.audit.results.newton_steps import Step, penalty_matrix
 from ledgerfed.audit.risk_scores import TOLERANCE, RoundScores
 from ledgerfed.consensus import RoundInput
 from ledgerfed.consensus.history import past_updates
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
+from ledgerfed.report.page import report_page
+from ledgerfed.results.risk import step_scores as rules
+from ledgerfed.results.risk.newton_steps import Step, penalty_matrix
 from ledgerfed.tasks.risk.model.trust import score_steps
 
 COMMITTEE, EVERYBODY = (0, 1, 2, 3), frozenset(range(5))

@@ -7,7 +7,7 @@ from support.histories.network_walk import TENSORS, genesis_of, trained_walk
 
 from ledgerfed.consensus.aggregation.shards import encode_shard
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.network_basis import VARIANCE, NetworkBasis, Tensor
+from ledgerfed.protocol.network.basis import VARIANCE, NetworkBasis, Tensor
 from ledgerfed.tasks.network.clients.vectors import read_model
 
 

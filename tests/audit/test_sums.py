@@ -19,9 +19,6 @@ from support.histories.sum_walk import CASES, SumWalk, eventful_sums, of_forecas
 import ledgerfed as lf
 from ledgerfed.audit import decisions, verify
 from ledgerfed.audit.bundle import write_bundle
-from ledgerfed.audit.page import report_page
-from ledgerfed.audit.pdf import pdf_of
-from ledgerfed.audit.provenance import lineage, model_provenance
 from ledgerfed.audit.report import AuditReport, Status
 from ledgerfed.cli import audit as commands
 from ledgerfed.consensus.newton.totals import basis_in_force
@@ -30,6 +27,9 @@ from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.transition import Fault
+from ledgerfed.report.page import report_page
+from ledgerfed.report.pdf.document import pdf_of
+from ledgerfed.report.provenance import lineage, model_provenance
 
 OF_OPEN_UPDATES = re.compile(
     r"\bscor(e|es|ed)\b(?! commitments)|self-reported|members. votes|drift", re.IGNORECASE

@@ -10,11 +10,11 @@ from support.histories.audited_federation import Walk
 from support.histories.second_verifier import runtime_code, second_verifier
 
 from ledgerfed.audit.bundle import write_bundle
-from ledgerfed.audit.page import report_page
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.cli import audit as commands
 from ledgerfed.protocol.anchor import Anchor
 from ledgerfed.protocol.hashing import keccak, to_hex
+from ledgerfed.report.page import report_page
 
 
 @pytest.fixture(scope="module")

@@ -11,8 +11,8 @@ from support.harness.node_processes import called
 
 import ledgerfed as lf
 from ledgerfed.cli.output import aligned
-from ledgerfed.cli.simulate_line import Line
-from ledgerfed.cli.simulate_text import verdict
+from ledgerfed.cli.simulations.line import Line
+from ledgerfed.cli.simulations.text import verdict
 from ledgerfed.data.gain import Gain
 from ledgerfed.data.modalities.likely_roles import LikelyRoles
 from ledgerfed.data.modalities.outcomes import read_outcomes

@@ -12,7 +12,6 @@ from support.statistics.shown_studies import NAMES, finished_walk, hostile_walk,
 from support.statistics.small_study import small_study, small_totals
 
 from ledgerfed.audit.bundle import write_bundle
-from ledgerfed.audit.results.study_csv import csv_of
 from ledgerfed.cli.app import run
 from ledgerfed.display.text import visible
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
@@ -21,6 +20,7 @@ from ledgerfed.node.runtime.summing import MODEL
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.results.csv_tables import csv_of
 from ledgerfed.store import open_store
 from ledgerfed.store.indexer import Finality, observe
 

@@ -29,7 +29,7 @@ from support.harness.waiting import PATIENCE, until
 from chain_devnet import DevnetServer
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.cli import serve
-from ledgerfed.cli.demo_showcase import TITLES
+from ledgerfed.cli.demos.showcase import TITLES
 from ledgerfed.cli.progress import TerminalReporter
 
 Demonstration = tuple[Path, dict[str, Any]]

@@ -10,13 +10,13 @@ import pytest
 from support.federations.founding_settings import DECISIONS
 from support.harness.node_processes import called
 
-from ledgerfed.audit.provenance import signed
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.node.runtime.storage.directory import KEY, own_signer
 from ledgerfed.node.runtime.storage.member_record import signed_statement
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.statement import MemberStatement
+from ledgerfed.report.provenance import signed
 from ledgerfed.transport import Peer
 from ledgerfed.transport.tls import TlsKey
 

@@ -17,11 +17,11 @@ from ledgerfed.consensus.secagg import Terms
 from ledgerfed.consensus.secagg.terms import MAX_RADIUS
 from ledgerfed.consensus.secure.rules import BatchStart, OpenedTotal
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.descent import DEEPEST, FINEST_SCALE, Descent, Stage
 from ledgerfed.protocol.hashing import EMPTY, MAX_NUMBER
 from ledgerfed.protocol.model import encode_model
-from ledgerfed.protocol.newton import MAX_DESIGN_EFFECT
 from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.protocol.risk.descent import DEEPEST, FINEST_SCALE, Descent, Stage
+from ledgerfed.protocol.risk.newton import MAX_DESIGN_EFFECT
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.sums import Sums
 from ledgerfed.tasks.risk.model.descent_task import level_of

@@ -13,7 +13,7 @@ from ledgerfed.errors import RoundAbortedError
 from ledgerfed.node.training.self_check import NOWHERE
 from ledgerfed.protocol.commitment import make_leaf
 from ledgerfed.protocol.manifest import Reason, Verdict
-from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.network.basis import Training
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.network.clients.early_stopping import has_stalled

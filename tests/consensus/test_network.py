@@ -27,7 +27,7 @@ from ledgerfed.node.simulation.dry_run import NOWHERE
 from ledgerfed.protocol.commitment import make_leaf
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Conduct, Manifest, Reason
-from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.network.basis import Training
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.rule import NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE

@@ -9,12 +9,12 @@ import pytest
 from support.network.networks import TinyClient, probabilities, tiny_run
 
 import ledgerfed as lf
-from ledgerfed.audit.results.network_harm import doubt_notes, harm_warnings
 from ledgerfed.consensus.vector.doubts import Doubt
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.protocol.network_basis import REFITTED, Training
+from ledgerfed.protocol.network.basis import REFITTED, Training
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
+from ledgerfed.results.network.harm import doubt_notes, harm_warnings
 from ledgerfed.tasks.network.clients.clients import ClientLearner
 from ledgerfed.tasks.network.clients.harm_scores import Trial, due_trials, harm_score
 from ledgerfed.tasks.network.clients.learner import Evaluated

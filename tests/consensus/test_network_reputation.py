@@ -9,14 +9,14 @@ import numpy as np
 import pytest
 from support.network.networks import tiny_run
 
-from ledgerfed.audit.results.network_credit import INCREDIBLE, why_unearned
 from ledgerfed.consensus.aggregation.samples import directions_gram, sample_of, without_span
 from ledgerfed.consensus.reputation import influence
 from ledgerfed.consensus.vector.novelty import without_news
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.protocol.model_parts import ModelParts
-from ledgerfed.protocol.network_basis import NetworkBasis, Tensor, Training
+from ledgerfed.protocol.network.basis import NetworkBasis, Tensor, Training
+from ledgerfed.protocol.network.model_parts import ModelParts
 from ledgerfed.protocol.score import ONE
+from ledgerfed.results.network.credit import INCREDIBLE, why_unearned
 from ledgerfed.tasks.network.clients.vectors import read_model
 
 FEATURES, HIDDEN, CLASSES = 24, 32, 5

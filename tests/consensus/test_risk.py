@@ -11,7 +11,7 @@ from ledgerfed.data.regression import dequantise, model_to_theta, quantise
 from ledgerfed.errors import RoundAbortedError
 from ledgerfed.node.simulation.dry_run import TaskRun
 from ledgerfed.protocol.manifest import Conduct, Manifest, Reason
-from ledgerfed.protocol.newton import MAX_RIDGE, NewtonUpdate
+from ledgerfed.protocol.risk.newton import MAX_RIDGE, NewtonUpdate
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.model.shared_model import Step, total

@@ -9,13 +9,13 @@ from scipy.special import expit
 from support.histories.second_verifier import second_verifier
 
 import ledgerfed as lf
-from ledgerfed.audit.results import step_scores as rules
-from ledgerfed.audit.results.newton_steps import Step, penalty_matrix
 from ledgerfed.consensus.newton.sizes import GROWTH
 from ledgerfed.data.regression import quantise
 from ledgerfed.node.simulation.dry_run import TaskRun
-from ledgerfed.protocol.newton import NewtonUpdate
+from ledgerfed.protocol.risk.newton import NewtonUpdate
 from ledgerfed.protocol.score import ONE
+from ledgerfed.results.risk import step_scores as rules
+from ledgerfed.results.risk.newton_steps import Step, penalty_matrix
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.model.newton import square_root
 from ledgerfed.tasks.risk.model.shared_model import in_floats

@@ -7,7 +7,7 @@ import warnings
 
 import pytest
 
-from ledgerfed.cli.simulate_text import report
+from ledgerfed.cli.simulations.text import report
 from ledgerfed.display.notes import (
     Note,
     Weight,

@@ -45,8 +45,8 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.totals import REAL, Answered, progress_of, totals_model
 from ledgerfed.store import BlobStore
-from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.site_file import read_rows
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 PAGE = Path(__file__).parents[2] / "docs" / "tutorial" / "statistics.md"
 TRIAL = os.environ.get("LEDGERFED_IST")

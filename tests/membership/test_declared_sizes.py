@@ -17,7 +17,7 @@ from ledgerfed.membership.secure_settings import SecureSettings, promises, requi
 from ledgerfed.membership.terms import MemberTerms, weakened
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.totals import DeclaredSize
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
 from ledgerfed.transport import Peer
 

@@ -26,7 +26,7 @@ from ledgerfed.membership.network_sizes import (
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.node.runtime.storage.directory import JOINED, remember, remembered, startup_of
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.protocol.sizes import founding_sizes
+from ledgerfed.protocol.network.sizes import founding_sizes
 from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.tasks.network.settings import NetworkDecisions

@@ -16,7 +16,7 @@ from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.node.simulation.dry_run import NOWHERE
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import encode_model
-from ledgerfed.protocol.network_basis import Tensor, Training
+from ledgerfed.protocol.network.basis import Tensor, Training
 from ledgerfed.protocol.predecessor import Predecessor
 from ledgerfed.tasks.network.defaults import network_config
 

@@ -26,7 +26,7 @@ from ledgerfed.sdk.drafting.preview import GENERATED, preview_draft
 from ledgerfed.sdk.drafting.questions import CONTROLS, METHODS
 from ledgerfed.sdk.drafts import FieldError, SavedDraft, offered_settings
 from ledgerfed.sdk.toml_text import toml_text
-from ledgerfed.tasks.statistics.planning import _KEYS
+from ledgerfed.tasks.statistics.plans.planning import _KEYS
 
 DEAD, RELAPSE, SMOKES = Event("status", "dead"), Event("status", "relapse"), Event("smoker", "yes")
 AGE, SEX, ARM = Term("age"), Term("sex", reference="female"), Term("arm", reference=ODD)

@@ -15,7 +15,7 @@ from benchmarks.controls import alike, intervals, noise, other_models
 from benchmarks.controls.draws import mean_at_most, share_at_least, share_at_most
 from benchmarks.controls.layouts import early_deaths, machine_runs, one_row
 from benchmarks.limits import FAILS, HOLDS
-from ledgerfed.audit.risk_heading import certified_heading
+from ledgerfed.results.risk.heading import certified_heading
 from ledgerfed.tasks.risk.model.masking import masked_design
 from ledgerfed.tasks.risk.model.personal import own_comparison
 from ledgerfed.tasks.risk.model.validation import validation

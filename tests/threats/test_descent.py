@@ -12,8 +12,8 @@ from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.consensus import RoundInput
 from ledgerfed.consensus.newton import agreement
 from ledgerfed.consensus.summed_round import examined
-from ledgerfed.protocol.descent import Stage
 from ledgerfed.protocol.manifest import Reason, Verdict
+from ledgerfed.protocol.risk.descent import Stage
 from ledgerfed.protocol.score import ONE
 
 LIAR = 4

@@ -18,13 +18,13 @@ from typing import TYPE_CHECKING, Final
 
 from fastapi import Request
 
-from ledgerfed.audit.page_reader import PageReader
-from ledgerfed.audit.results.feature_words import levels_of, parts_of
 from ledgerfed.display.labels import Label, Labels
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
+from ledgerfed.report.page_reader import PageReader
+from ledgerfed.results.risk.feature_words import levels_of, parts_of
 from ledgerfed.store.study_folders import consortium_home, is_study, study_name
 from ledgerfed_api.access import person_of
 

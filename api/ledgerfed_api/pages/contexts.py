@@ -9,13 +9,7 @@ from urllib.parse import quote
 
 from fastapi import Request
 
-from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.networks import COVERED
-from ledgerfed.audit.page_reader import PageReader
-from ledgerfed.audit.results.figures import RiskRound
-from ledgerfed.audit.results.network_checks import harm_in_words
-from ledgerfed.audit.risk_sections import network_sections, questions, risk_sections, sum_sections
-from ledgerfed.audit.updates import ON_HIDDEN
 from ledgerfed.consensus.vector.gates import has_refitted_scores
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.ledger.transactions import ObservedTransaction
@@ -31,6 +25,12 @@ from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.report.page_reader import PageReader
+from ledgerfed.report.risk_sections import network_sections, questions, risk_sections, sum_sections
+from ledgerfed.results.conduct import is_refusal
+from ledgerfed.results.network.checks import harm_in_words
+from ledgerfed.results.risk.figures import RiskRound
+from ledgerfed.results.updates import ON_HIDDEN
 from ledgerfed.store.chain_log import canonical_block
 from ledgerfed.store.reading import (
     last_reputation_round,

@@ -18,7 +18,7 @@ from ledgerfed.sdk.drafting.plan_writing import merge_plan
 from ledgerfed.sdk.drafting.task_questions import TASK_TITLES
 from ledgerfed.sdk.drafting.task_settings import describe_settings
 from ledgerfed.sdk.drafts import SavedDraft
-from ledgerfed_api.draft_desk import DraftDesk
+from ledgerfed_api.site.draft_desk import DraftDesk
 
 
 def draft_facts(drafts: DraftDesk, draft: SavedDraft) -> dict[str, Any]:

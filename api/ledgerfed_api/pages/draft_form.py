@@ -27,7 +27,7 @@ from ledgerfed.sdk.drafting.plan_writing import columns_in_use, name_analyses
 from ledgerfed.sdk.drafting.questions import METHODS, Ask, Question
 from ledgerfed.sdk.drafting.task_questions import DURATION_UNITS, TASK_QUESTIONS, TASK_TITLES
 from ledgerfed.sdk.drafting.task_settings import further_tables, further_variables, setting_options
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 
 Options = dict[str, str]
 """The words for each value of a list, in its order."""

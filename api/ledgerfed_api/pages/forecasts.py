@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
-from ledgerfed.audit.page_reader import PageReader
 from ledgerfed.display.labels import Label
 from ledgerfed.display.numbers import readable
 from ledgerfed.display.wording import Wording, error_wording
 from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.report.page_reader import PageReader
 from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
 from ledgerfed_api.pages.figures import Axis, Band, Curve, figure
 

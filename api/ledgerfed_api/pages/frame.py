@@ -9,12 +9,12 @@ from typing import Any
 
 from ledgerfed.audit.claims import plug_in_note
 from ledgerfed.audit.networks import Design
-from ledgerfed.audit.results.figures import NO_DEVICE
-from ledgerfed.audit.risk_sections import predicted
-from ledgerfed.audit.sums import given_up_words, reputation_words, verified_words
 from ledgerfed.errors import NewerVersionError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.task import CONSORTIUM, FORECAST, RISK
+from ledgerfed.report.risk_sections import predicted
+from ledgerfed.results.risk.figures import NO_DEVICE
+from ledgerfed.results.sums import given_up_words, reputation_words, verified_words
 from ledgerfed.tasks.products import product_of
 
 

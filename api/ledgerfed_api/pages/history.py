@@ -12,7 +12,6 @@ from typing import Any, Final
 
 from markupsafe import Markup
 
-from ledgerfed.audit.results.figures import risk_round
 from ledgerfed.display.text import without_middle
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -21,6 +20,7 @@ from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.task import FORECAST
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.results.risk.figures import risk_round
 from ledgerfed.store import BlobStore
 from ledgerfed.store.reading import read_reputation_history, read_rounds
 from ledgerfed.store.records import RoundRecord

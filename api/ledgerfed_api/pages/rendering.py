@@ -33,8 +33,8 @@ from ledgerfed_api.pages.showcase import demo_bar, showcase_of
 from ledgerfed_api.pages.site_wording import add_wording, problem_title, problem_wording
 from ledgerfed_api.person import Credential
 from ledgerfed_api.problems import CATALOGUE, KeyRequiredError, problem
+from ledgerfed_api.site.study_directory import page_of
 from ledgerfed_api.studies import held_in_words
-from ledgerfed_api.study_directory import page_of
 from ledgerfed_api.view import Desk
 
 HEADERS: Final = {

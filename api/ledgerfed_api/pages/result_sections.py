@@ -12,11 +12,19 @@ from functools import cache
 from jinja2 import Environment, PackageLoader
 from markupsafe import Markup
 
-from ledgerfed.audit.figures import svg_of
-from ledgerfed.audit.message_progress import MESSAGES
-from ledgerfed.audit.page_reader import PageReader
-from ledgerfed.audit.results.study_tables import AnalysisTable, table_of
-from ledgerfed.audit.results.value import (
+from ledgerfed.display.labels import Label, Labels
+from ledgerfed.display.notes import Weight, weight_of
+from ledgerfed.display.wording import is_for_it
+from ledgerfed.protocol.statistics.analysis_plan import LONGEST_LABEL, Regression, Variable
+from ledgerfed.protocol.statistics.plan_words import OF_A_MODEL
+from ledgerfed.report.figures import svg_of
+from ledgerfed.report.page_reader import PageReader
+from ledgerfed.report.risk_sections import templates
+from ledgerfed.report.scheme_results import ROUNDS_TABLE
+from ledgerfed.results.message_progress import MESSAGES
+from ledgerfed.results.statistics.tables import AnalysisTable, table_of
+from ledgerfed.results.study import SIZES
+from ledgerfed.results.value import (
     MOST_ROWS,
     NOT_FINISHED,
     Figure,
@@ -25,14 +33,6 @@ from ledgerfed.audit.results.value import (
     Results,
     Table,
 )
-from ledgerfed.audit.risk_sections import templates
-from ledgerfed.audit.scheme_results import ROUNDS_TABLE
-from ledgerfed.audit.study import SIZES
-from ledgerfed.display.labels import Label, Labels
-from ledgerfed.display.notes import Weight, weight_of
-from ledgerfed.display.wording import is_for_it
-from ledgerfed.protocol.analysis_plan import LONGEST_LABEL, Regression, Variable
-from ledgerfed.protocol.plan_words import OF_A_MODEL
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -30,7 +30,7 @@ from ledgerfed.sdk.drafts import APPROVED_IN_A_BROWSER, TASKS, SavedDraft
 from ledgerfed.store.site_record import entries
 from ledgerfed_api.pages.mapping_form import MappingRow, describe_entry, mapping_rows
 from ledgerfed_api.query import single_values
-from ledgerfed_api.site_desk import SiteDesk
+from ledgerfed_api.site.site_desk import SiteDesk
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -6,9 +6,9 @@ import re
 from typing import Any, Final
 from urllib.parse import urlencode
 
-from ledgerfed.audit.page_reader import PageReader
 from ledgerfed.display.wording import error_wording
 from ledgerfed.errors import LedgerFedError
+from ledgerfed.report.page_reader import PageReader
 from ledgerfed_api.own_risks import OwnRisks
 
 ROWS: Final = 50

@@ -48,10 +48,10 @@ from ledgerfed_api.pages.progress import progress_of
 from ledgerfed_api.pages.rendering import banner_concerns, rendered
 from ledgerfed_api.pages.validation import validation_context
 from ledgerfed_api.plain_review import in_page_order
-from ledgerfed_api.present_studies import study_events, study_item, study_warnings
 from ledgerfed_api.problems import KeyRequiredError
-from ledgerfed_api.study_directory import BROKEN, STUDIES_ARE_PRIVATE, ListedStudy, StudyDirectory
-from ledgerfed_api.study_schemas import StudyEvent
+from ledgerfed_api.site.present_studies import study_events, study_item, study_warnings
+from ledgerfed_api.site.study_directory import BROKEN, STUDIES_ARE_PRIVATE, ListedStudy, StudyDirectory
+from ledgerfed_api.site.study_schemas import StudyEvent
 from ledgerfed_api.view import Desk, View
 
 _USUAL_DIRECTORY: Final = "ledgerfed-node"

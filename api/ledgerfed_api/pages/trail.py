@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Final
 
-from ledgerfed.audit.updates import UpdateRow
+from ledgerfed.results.updates import UpdateRow
 from ledgerfed.store.reading import read_round, read_trail
 from ledgerfed.store.records import TrailRecord
 from ledgerfed_api.event_names import EventPlace

@@ -20,7 +20,7 @@ from ledgerfed.protocol.task import RISK
 from ledgerfed.store.study_folders import consortium_home
 from ledgerfed_api.access import person_of
 from ledgerfed_api.pages.answering import may_answer
-from ledgerfed_api.study_directory import ListedStudy
+from ledgerfed_api.site.study_directory import ListedStudy
 from ledgerfed_api.validations import validations_for
 
 

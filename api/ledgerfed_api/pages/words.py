@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from ledgerfed.audit.conduct import conduct_of
-from ledgerfed.audit.results.network_checks import harm_in_words
-from ledgerfed.audit.results.network_credit import why_unearned
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.results.conduct import conduct_of
+from ledgerfed.results.network.checks import harm_in_words
+from ledgerfed.results.network.credit import why_unearned
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.present import is_idle
 

@@ -16,9 +16,9 @@ from fastapi import Query, Request
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed_api.access import person_of
 from ledgerfed_api.below_path import top_of
-from ledgerfed_api.codebook_schemas import NewCodebook, OwnCodebook, OwnEntry
 from ledgerfed_api.readers import Role
 from ledgerfed_api.routes.site import Name, Site, router_for
+from ledgerfed_api.site.codebook_schemas import NewCodebook, OwnCodebook, OwnEntry
 
 if TYPE_CHECKING:
     from ledgerfed.sdk.codebook.entries import Codebook, Entry

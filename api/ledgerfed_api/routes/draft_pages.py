@@ -15,7 +15,6 @@ from fastapi import APIRouter, Query, Request
 from fastapi.responses import HTMLResponse, Response
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed_api import draft_schemas as schemas
 from ledgerfed_api.access import person_of
 from ledgerfed_api.guarded_route import GuardedRoute
 from ledgerfed_api.pages.rendering import PageRoute
@@ -26,10 +25,11 @@ from ledgerfed_api.routes.drafts import draft_desk
 from ledgerfed_api.routes.parameters import MAPPING_PARAMETERS
 from ledgerfed_api.routes.site import Name, require_role, site_desk
 from ledgerfed_api.routes.site_pages import Chosen, site_page
+from ledgerfed_api.site import draft_schemas as schemas
 
 if TYPE_CHECKING:
-    from ledgerfed.audit.results.value import Results
-    from ledgerfed_api.form_desk import FormDesk
+    from ledgerfed.results.value import Results
+    from ledgerfed_api.site.form_desk import FormDesk
 
 
 def _require_researcher(request: Request) -> None:
@@ -139,13 +139,13 @@ def show_preview(request: Request, name: Name) -> Response:
 
 
 def _form_desk(request: Request) -> FormDesk:
-    from ledgerfed_api.form_desk import FormDesk  # the SDK is loaded by the first such request
+    from ledgerfed_api.site.form_desk import FormDesk  # the SDK is loaded by the first such request
 
     return FormDesk(request)
 
 
 def _preview_page(request: Request, results: Results, name: str) -> Response:
-    from ledgerfed.audit.page_reader import PageReader
+    from ledgerfed.report.page_reader import PageReader
     from ledgerfed.sdk.drafting.preview import labels_of
     from ledgerfed_api.pages.result_sections import page_sections
 

@@ -9,21 +9,21 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 from fastapi import Depends, Request
 
-from ledgerfed_api import draft_schemas as schemas
 from ledgerfed_api.paging import WholeAsked, cut_list
 from ledgerfed_api.readers import Role
 from ledgerfed_api.routes.parameters import DeskOf
 from ledgerfed_api.routes.site import Name, router_for
+from ledgerfed_api.site import draft_schemas as schemas
 
 if TYPE_CHECKING:
-    from ledgerfed_api.draft_desk import DraftDesk
+    from ledgerfed_api.site.draft_desk import DraftDesk
 else:
     DraftDesk = Any  # the SDK is loaded by the first such request
 
 
 def draft_desk(request: Request) -> DraftDesk:
     """Return the site's drafts as the request's person reaches them."""
-    from ledgerfed_api import draft_desk
+    from ledgerfed_api.site import draft_desk
 
     return draft_desk.DraftDesk(request)
 

@@ -28,7 +28,7 @@ from ledgerfed_api.access import may_read
 from ledgerfed_api.client_gauges import ClientGauges
 from ledgerfed_api.condition import OF_STUDIES, concerns_of
 from ledgerfed_api.routes.parameters import DeskOf, StudiesOf
-from ledgerfed_api.study_metrics import StudyMetrics
+from ledgerfed_api.site.study_metrics import StudyMetrics
 from ledgerfed_api.view import Desk, View
 
 router = APIRouter(tags=["operation"])

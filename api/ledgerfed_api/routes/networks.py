@@ -15,11 +15,11 @@ from typing import Final
 from fastapi import APIRouter
 from fastapi.responses import Response, StreamingResponse
 
-from ledgerfed.audit.results.network_checks import warning_document
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import decode_model
 from ledgerfed.protocol.replay.words import namer
+from ledgerfed.results.network.checks import warning_document
 from ledgerfed_api.networks import design_of, harm_check, has_weights, require_network, training_finish
 from ledgerfed_api.replies import reply_live
 from ledgerfed_api.routes.parameters import DeskOf, FederationId, RoundId

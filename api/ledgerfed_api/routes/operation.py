@@ -21,7 +21,7 @@ from ledgerfed_api.problems import CATALOGUE
 from ledgerfed_api.replies import JSON
 from ledgerfed_api.routes.parameters import DeskOf, StudiesOf
 from ledgerfed_api.schemas import Check, Health, NodeHealth, ProblemKind
-from ledgerfed_api.study_directory import ListedStudy, StudyDirectory
+from ledgerfed_api.site.study_directory import ListedStudy, StudyDirectory
 from ledgerfed_api.view import Desk, View
 
 router = APIRouter(tags=["operation"])

@@ -13,9 +13,9 @@ from fastapi import APIRouter, Path, Query, Request
 from fastapi.responses import HTMLResponse, JSONResponse, Response
 from pydantic import Field
 
-from ledgerfed.audit.updates import RowVerdict
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.protocol.task import LINKED
+from ledgerfed.results.updates import RowVerdict
 from ledgerfed_api.access import base_of, may_get_report, may_read, person_of
 from ledgerfed_api.access import is_at_home as is_at_home  # a release had it here
 from ledgerfed_api.access import require_home as require_home  # the same

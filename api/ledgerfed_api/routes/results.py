@@ -16,8 +16,8 @@ from urllib.parse import quote
 from fastapi import APIRouter, Path, Request
 from fastapi.responses import Response
 
-from ledgerfed.audit.results.study_csv import csv_of
 from ledgerfed.errors import NotFoundError
+from ledgerfed.results.csv_tables import csv_of
 from ledgerfed_api.backlog_notice import backlog_concern
 from ledgerfed_api.paging import WholeAsked, cut_in_order
 from ledgerfed_api.replies import reply_live

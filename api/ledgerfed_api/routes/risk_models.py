@@ -20,11 +20,11 @@ from typing import Annotated, Any
 from fastapi import APIRouter, Query
 from fastapi.responses import Response
 
-from ledgerfed.audit.results.defence_notes import member_rows, notes_on
-from ledgerfed.audit.results.figures import NO_DEVICE, NOISY, SELF_REPORTED, UNREPORTED, modality_use
-from ledgerfed.audit.results.odds_ratios import OddsRatio as Term
-from ledgerfed.audit.results.reported import LEVEL
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.results.risk.defence_notes import member_rows, notes_on
+from ledgerfed.results.risk.figures import NO_DEVICE, NOISY, SELF_REPORTED, UNREPORTED, modality_use
+from ledgerfed.results.risk.odds_ratios import OddsRatio as Term
+from ledgerfed.results.risk.reported import LEVEL
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.paging import Key, PageAsked, WholeAsked, cut, cut_in_order
 from ledgerfed_api.replies import reply, reply_live

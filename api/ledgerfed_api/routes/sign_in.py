@@ -29,10 +29,10 @@ from ledgerfed_api.rate_limit import sender_address
 from ledgerfed_api.readers import holder_of
 from ledgerfed_api.routes.parameters import NEXT_PARAMETER, PROVIDER_PARAMETERS, DeskOf
 from ledgerfed_api.schemas import Schema
-from ledgerfed_api.sign_ins import PATH, SESSION_SECONDS, begin_session, begin_session_of, end_session
+from ledgerfed_api.site.sign_ins import PATH, SESSION_SECONDS, begin_session, begin_session_of, end_session
 
 if TYPE_CHECKING:
-    from ledgerfed_api.oidc import SignIns
+    from ledgerfed_api.site.oidc import SignIns
 
 BACK, _PENDING = "/signed-in", "-pending"
 _UNKEPT: Final = HEADERS | {"Cache-Control": "no-store"}
@@ -164,7 +164,7 @@ def _provider(request: Request) -> SignIns:
     if state.setup is None or state.setup.oidc is None:
         raise NotFoundError("this site has no provider; sign in with a key or a link")
     if state.provider is None:
-        from ledgerfed_api.oidc import SignIns
+        from ledgerfed_api.site.oidc import SignIns
 
         try:
             state.provider = SignIns(state.setup.oidc, state.setup.link(BACK))

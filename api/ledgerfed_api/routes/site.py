@@ -17,20 +17,20 @@ from fastapi import APIRouter, Depends, Path, Request
 from ledgerfed.errors import NotFoundError
 from ledgerfed.store.site_record import check_record, entries
 from ledgerfed.store.study_folders import is_study
-from ledgerfed_api import site_schemas as schemas
 from ledgerfed_api.access import person_of, require_own_page
-from ledgerfed_api.codebook_schemas import ListedEntry
 from ledgerfed_api.guarded_route import GuardedRoute
 from ledgerfed_api.paging import PageAsked, WholeAsked, cut_list
 from ledgerfed_api.person import Credential
 from ledgerfed_api.problems import ForbiddenError
 from ledgerfed_api.rate_limit import MOST_BYTES
 from ledgerfed_api.readers import Role
-from ledgerfed_api.record_schemas import KeptHead, RecordIntegrity
 from ledgerfed_api.routes.parameters import DeskOf
+from ledgerfed_api.site import site_schemas as schemas
+from ledgerfed_api.site.codebook_schemas import ListedEntry
+from ledgerfed_api.site.record_schemas import KeptHead, RecordIntegrity
 
 if TYPE_CHECKING:
-    from ledgerfed_api.site_desk import SiteDesk
+    from ledgerfed_api.site.site_desk import SiteDesk
 else:
     SiteDesk = Any  # the SDK is loaded by the first such request
 
@@ -59,7 +59,7 @@ def router_for(role: Role, most_bytes: int = MOST_BYTES) -> APIRouter:
 
 def site_desk(request: Request) -> SiteDesk:
     """Return the site as the request's person reaches it."""
-    from ledgerfed_api import site_desk
+    from ledgerfed_api.site import site_desk
 
     return site_desk.SiteDesk(request)
 

@@ -16,10 +16,10 @@ from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.rendering import PageRoute, rendered
 from ledgerfed_api.paging import PageAsked
 from ledgerfed_api.readers import Role
-from ledgerfed_api.record_schemas import KeptHead
 from ledgerfed_api.routes.codebooks import Then
 from ledgerfed_api.routes.parameters import DeskOf
 from ledgerfed_api.routes.site import Name, data_sets, get_record, require_role, site_desk
+from ledgerfed_api.site.record_schemas import KeptHead
 
 router = APIRouter(route_class=PageRoute, tags=["dashboard"], default_response_class=HTMLResponse)
 Chosen = Annotated[str, Query(max_length=200, description="A name that the page offers", examples=["stroke"])]

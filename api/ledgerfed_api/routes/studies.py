@@ -10,11 +10,11 @@ from fastapi.responses import Response
 
 from ledgerfed.protocol.charter import LAST_TIME
 from ledgerfed_api.paging import Key, PageAsked, cut_list
-from ledgerfed_api.present_studies import study_disclosure, study_events, study_item
 from ledgerfed_api.replies import reply_live
 from ledgerfed_api.routes.parameters import DeskOf, StudiesOf, StudyName
-from ledgerfed_api.study_directory import ListedStudy
-from ledgerfed_api.study_schemas import StudyDetails, StudyList
+from ledgerfed_api.site.present_studies import study_disclosure, study_events, study_item
+from ledgerfed_api.site.study_directory import ListedStudy
+from ledgerfed_api.site.study_schemas import StudyDetails, StudyList
 
 router = APIRouter(prefix="/v1/studies", tags=["studies"])
 

@@ -19,11 +19,11 @@ from typing import Annotated, Any, Literal
 from fastapi import APIRouter, Path
 from fastapi.responses import Response
 
-from ledgerfed.audit.updates import update_columns
 from ledgerfed.data.tables.write import Columns, encode_table
 from ledgerfed.errors import StoreError
 from ledgerfed.protocol.replay.events import LedgerEvent
 from ledgerfed.protocol.replay.words import event_columns, namer
+from ledgerfed.results.updates import update_columns
 from ledgerfed.store.chain_log import canonical_events
 from ledgerfed.store.reading import read_trail
 from ledgerfed.store.records import TrailRecord

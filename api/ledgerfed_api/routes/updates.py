@@ -22,7 +22,7 @@ from fastapi import APIRouter, Depends
 from fastapi.responses import Response
 from pydantic import Field
 
-from ledgerfed.audit.updates import ON_HIDDEN, RowVerdict, UpdateRow
+from ledgerfed.results.updates import ON_HIDDEN, RowVerdict, UpdateRow
 from ledgerfed_api import present
 from ledgerfed_api.paging import Key, PageAsked, cut
 from ledgerfed_api.query import filter_query

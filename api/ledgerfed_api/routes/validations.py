@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from fastapi import APIRouter, Request
 
-from ledgerfed_api import site_schemas as schemas
 from ledgerfed_api.guarded_route import GuardedRoute
 from ledgerfed_api.pages.answering import require_member
 from ledgerfed_api.rate_limit import MOST_BYTES
 from ledgerfed_api.readers import Role
 from ledgerfed_api.routes.site import Name, Site, require_role
+from ledgerfed_api.site import site_schemas as schemas
 
 
 def _require_custodian(request: Request) -> None:

@@ -9,7 +9,7 @@ from pydantic import BaseModel, Field
 
 from ledgerfed_api.readers import Role
 from ledgerfed_api.routes.site import Name, Site, router_for
-from ledgerfed_api.site_schemas import Names, Outcome, strict_like
+from ledgerfed_api.site.site_schemas import Names, Outcome, strict_like
 
 router = router_for(Role.CUSTODIAN)
 

@@ -30,7 +30,7 @@ from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.member_record import MemberData
 from ledgerfed.node.runtime.task import Recorder, Seat, task_for, task_named
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
 from ledgerfed.protocol.task import FORECAST, NETWORK, TRANSFORMER
 from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.network.clients.worker import WorkerClient

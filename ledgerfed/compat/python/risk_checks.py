@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from ledgerfed.data.modalities.encoder import Encoded
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.checks import Variable
 from ledgerfed.tasks.risk.model.other_units import is_suspected, levels, questions
 

@@ -28,9 +28,9 @@ from ledgerfed.consensus.aggregation.sharded import model_values
 from ledgerfed.consensus.aggregation.shards import decode_shard, encode_shard
 from ledgerfed.consensus.aggregation.vectors import saturated
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.model_parts import ModelParts
-from ledgerfed.protocol.network_basis import NetworkBasis, Training
-from ledgerfed.protocol.vector import ReadShard
+from ledgerfed.protocol.network.basis import NetworkBasis, Training
+from ledgerfed.protocol.network.model_parts import ModelParts
+from ledgerfed.protocol.network.vector import ReadShard
 
 
 def optimized(

@@ -26,7 +26,7 @@ import numpy as np
 
 from ledgerfed.consensus.aggregation.binary32 import Floats, from_integers, from_ratio, unpacked
 from ledgerfed.consensus.aggregation.integers import Integers
-from ledgerfed.protocol.optimizer import FEDADAM, FEDAVGM, FEDYOGI, UNIT, ServerOptimizer, units
+from ledgerfed.protocol.network.optimizer import FEDADAM, FEDAVGM, FEDYOGI, UNIT, ServerOptimizer, units
 
 POWER_BITS: Final = 128
 """The fractional bits of the powers of the betas in Adam's bias correction."""

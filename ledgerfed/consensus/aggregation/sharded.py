@@ -21,8 +21,8 @@ from ledgerfed.consensus.aggregation.integers import Integers
 from ledgerfed.consensus.aggregation.shards import MAX_WIDTH, decode_words
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import NetworkBasis
-from ledgerfed.protocol.vector import ReadShard, VectorUpdate
+from ledgerfed.protocol.network.basis import NetworkBasis
+from ledgerfed.protocol.network.vector import ReadShard, VectorUpdate
 
 HEAD_BYTES: Final = 5
 """The head of a shard states its bytes per value: in byte 0 of a model's, and in byte 4 of an update's."""

@@ -24,9 +24,9 @@ import numpy.typing as npt
 from ledgerfed.consensus.aggregation.differences import Mantissas
 from ledgerfed.consensus.aggregation.sharded import model_words, update_blocks
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
+from ledgerfed.protocol.network.vector import ReadShard, VectorUpdate
 from ledgerfed.protocol.score import ONE
-from ledgerfed.protocol.vector import ReadShard, VectorUpdate
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,9 +16,9 @@ from ledgerfed.consensus.aggregation import information, predictions
 from ledgerfed.consensus.aggregation.integers import Integers
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.fixedpoint import FixedVector
+from ledgerfed.protocol.network.vector import VectorUpdate
 from ledgerfed.protocol.predictions import PredictionsUpdate
 from ledgerfed.protocol.update import AnyUpdate, Exchange
-from ledgerfed.protocol.vector import VectorUpdate
 
 Contribution = information.ExactInformation | predictions.ExactPredictions
 """An update whose short mantissas are expanded to integers at one common scale, so that they can be added."""

@@ -35,10 +35,10 @@ from ledgerfed.consensus.aggregation.shards import MODEL_BITS, encode_shard
 from ledgerfed.consensus.aggregation.stack import FACTOR_ONE, Stack, stack
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
+from ledgerfed.protocol.network.vector import ReadShard, VectorUpdate
 from ledgerfed.protocol.rule import Rule
 from ledgerfed.protocol.score import lower_median
-from ledgerfed.protocol.vector import ReadShard, VectorUpdate
 
 FAR_BITS: Final = 10
 """An update may be 2^10 times as long as the median (rule 2), whose square then keeps about 30 bits."""

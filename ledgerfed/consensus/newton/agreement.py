@@ -21,8 +21,8 @@ from collections.abc import Mapping
 from math import isqrt
 from typing import Final
 
-from ledgerfed.protocol.descent import LEVELS_A_UNIT, Descent
 from ledgerfed.protocol.hashing import require_range
+from ledgerfed.protocol.risk.descent import LEVELS_A_UNIT, Descent
 from ledgerfed.protocol.score import ONE
 
 RADIUS: Final = 1 << 18

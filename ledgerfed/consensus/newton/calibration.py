@@ -18,7 +18,7 @@ from collections import Counter
 from collections.abc import Sequence
 from itertools import combinations
 
-from ledgerfed.protocol.newton import OFFSETS, Summary
+from ledgerfed.protocol.risk.newton import OFFSETS, Summary
 from ledgerfed.protocol.score import ONE
 
 

@@ -41,8 +41,8 @@ from ledgerfed.protocol.fixedpoint import FixedVector, dot
 from ledgerfed.protocol.hashing import MAX_NUMBER
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import Fit
-from ledgerfed.protocol.risk_basis import read_risk_basis
+from ledgerfed.protocol.risk.basis import read_risk_basis
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.score import ONE, lower_median, weighted_median
 
 CONVERGED: Final = ONE // 100

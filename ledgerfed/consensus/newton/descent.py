@@ -46,15 +46,15 @@ from ledgerfed.consensus.newton.gradient_steps import (
 from ledgerfed.consensus.newton.sums import usual_in
 from ledgerfed.consensus.newton.whitening import WHOLE, sketch_block, whitened
 from ledgerfed.consensus.secure.rules import BatchResult, BatchStart, OpenedTotal, SumRules
-from ledgerfed.protocol.descent import AGREEMENT, WEIGHT_BITS, Descent, Stage
 from ledgerfed.protocol.entry import Block, Nearness
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.hashing import MAX_NUMBER, require_range
 from ledgerfed.protocol.manifest import Reason, Verdict
-from ledgerfed.protocol.newton import MAX_DESIGN_EFFECT, Fit
 from ledgerfed.protocol.payload import MAX_WIDTH
 from ledgerfed.protocol.quorum import at_least
-from ledgerfed.protocol.risk_basis import AUTO, WIDEST_LIMIT, RiskBasis, read_risk_basis
+from ledgerfed.protocol.risk.basis import AUTO, WIDEST_LIMIT, RiskBasis, read_risk_basis
+from ledgerfed.protocol.risk.descent import AGREEMENT, WEIGHT_BITS, Descent, Stage
+from ledgerfed.protocol.risk.newton import MAX_DESIGN_EFFECT, Fit
 from ledgerfed.protocol.score import ONE, lower_median
 from ledgerfed.protocol.versions import rules_of
 

@@ -27,8 +27,8 @@ from ledgerfed.protocol.configuration import FederationConfig, Gates
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import EARLY_EVENTS, OWN_INTERCEPT, PATIENTS, NewtonUpdate, Summary
-from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
+from ledgerfed.protocol.risk.basis import RiskBasis, read_risk_basis
+from ledgerfed.protocol.risk.newton import EARLY_EVENTS, OWN_INTERCEPT, PATIENTS, NewtonUpdate, Summary
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import AnyUpdate
 from ledgerfed.protocol.versions import rules_of

@@ -28,9 +28,9 @@ from ledgerfed.consensus.aggregation.bounded_step import LARGEST_COEFFICIENT
 from ledgerfed.consensus.aggregation.cholesky import SCALE, UNIT, Exact, clamped, diagonal_matrix, exact, root
 from ledgerfed.consensus.newton.sums import chosen_ridge
 from ledgerfed.consensus.newton.whitening import WHOLE, Whitening
-from ledgerfed.protocol.descent import WEIGHT_BITS, Descent
 from ledgerfed.protocol.entry import Block
-from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
+from ledgerfed.protocol.risk.basis import AUTO, RiskBasis
+from ledgerfed.protocol.risk.descent import WEIGHT_BITS, Descent
 from ledgerfed.protocol.score import ONE
 
 BITS: Final = 8

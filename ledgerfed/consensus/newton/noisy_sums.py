@@ -27,10 +27,10 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.entry import Block
 from ledgerfed.protocol.fixedpoint import FixedVector, dot, shift_half_even
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.noise import CLIP, Noise
 from ledgerfed.protocol.noise_budget import honest_members
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.score import ONE
 from ledgerfed.released import keep_released
 

@@ -9,13 +9,13 @@ from ledgerfed.consensus.newton.decision import votes
 from ledgerfed.consensus.newton.gates import step_of
 from ledgerfed.consensus.newton.sizes import is_tiny, sizes
 from ledgerfed.consensus.round_input import Candidate, RoundInput
-from ledgerfed.protocol.risk_basis import read_risk_basis
+from ledgerfed.protocol.risk.basis import read_risk_basis
+from ledgerfed.protocol.risk.score_inputs import ScoreInputs
 from ledgerfed.protocol.score import GATED, NOT_HELD
-from ledgerfed.protocol.score_inputs import ScoreInputs
 
 
 def score_inputs(given: RoundInput, candidates: Sequence[Candidate]) -> ScoreInputs:
-    """Return the inputs of `audit.results.step_scores` from what `pass_gates` gives a validator."""
+    """Return the inputs of `results.risk.step_scores` from what `pass_gates` gives a validator."""
     config = given.config
     opened = {c.index for c in candidates if c.opening is not None}
     unscored = tuple(GATED if index in opened else NOT_HELD for index in range(config.capacity))

@@ -6,7 +6,7 @@ Rules:
 - before rules 7, that is all that a member can earn;
 - from rules 7 on, its **full** weight brings its cases down to a common limit instead. This is the largest
   one under which all members together count at most GROWTH times as many cases as at their usual weights.
-  The scores say how much of the difference a member keeps (`audit.results.step_scores`);
+  The scores say how much of the difference a member keeps (`results.risk.step_scores`);
 - from rules 9 on, the configuration states the size of an ordinary member, which all have approved. The limit
   is never below the `credible` size, however many members are tiny.
 """

@@ -31,9 +31,9 @@ from ledgerfed.protocol.entry import Block
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.hashing import MAX_NUMBER
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import MAX_DESIGN_EFFECT, MAX_RIDGE, Fit
 from ledgerfed.protocol.quorum import faults_among
-from ledgerfed.protocol.risk_basis import AUTO, RiskBasis, read_risk_basis
+from ledgerfed.protocol.risk.basis import AUTO, RiskBasis, read_risk_basis
+from ledgerfed.protocol.risk.newton import MAX_DESIGN_EFFECT, MAX_RIDGE, Fit
 from ledgerfed.protocol.score import ONE, lower_median
 from ledgerfed.protocol.versions import rules_of
 from ledgerfed.released import keep_released

@@ -24,7 +24,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.entry import Block
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.risk_basis import Column, RiskBasis
+from ledgerfed.protocol.risk.basis import Column, RiskBasis
 from ledgerfed.protocol.score import ONE
 
 MIDDLES: Final = (ONE // 2, 0, 4 * ONE)

@@ -22,9 +22,9 @@ from math import isqrt
 from typing import Final
 
 from ledgerfed.consensus.aggregation.cholesky import SCALE, UNIT, Exact, diagonal_matrix, exact, root
-from ledgerfed.protocol.descent import Descent
 from ledgerfed.protocol.entry import Block
-from ledgerfed.protocol.risk_basis import USUAL_LIMIT, RiskBasis
+from ledgerfed.protocol.risk.basis import USUAL_LIMIT, RiskBasis
+from ledgerfed.protocol.risk.descent import Descent
 from ledgerfed.protocol.score import ONE
 
 BITS: Final = 10

@@ -7,12 +7,12 @@ from dataclasses import dataclass
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.descent import Descent
 from ledgerfed.protocol.entry import Block, Nearness
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.protocol.risk.descent import Descent
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.sums import Sums
 from ledgerfed.released import keep_released
 

@@ -32,9 +32,9 @@ from ledgerfed.consensus.vector.direction import has_bad_name
 from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.consensus.vector.novelty import LONG_UNCONFIRMED, UNCONFIRMED, relations, without_news
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.model_parts import ModelParts
-from ledgerfed.protocol.network_basis import Training, read_network_basis
-from ledgerfed.protocol.vector import ReadShard
+from ledgerfed.protocol.network.basis import Training, read_network_basis
+from ledgerfed.protocol.network.model_parts import ModelParts
+from ledgerfed.protocol.network.vector import ReadShard
 
 
 @dataclass(frozen=True, slots=True)

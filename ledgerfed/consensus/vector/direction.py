@@ -23,7 +23,7 @@ from typing import Final
 from ledgerfed.consensus.aggregation.signs import Tally, tallies
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.consensus.vector.gates import vector_of
-from ledgerfed.protocol.network_basis import read_network_basis
+from ledgerfed.protocol.network.basis import read_network_basis
 from ledgerfed.protocol.score import ONE, weighted_median
 
 PROGRESS_FLOOR: Final = ONE // 8

@@ -31,9 +31,9 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import REFITTED, read_network_basis
+from ledgerfed.protocol.network.basis import REFITTED, read_network_basis
+from ledgerfed.protocol.network.vector import VectorUpdate
 from ledgerfed.protocol.update import AnyUpdate
-from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.protocol.versions import rules_of
 
 

@@ -15,7 +15,7 @@ from ledgerfed.consensus.aggregation.stack import FACTOR_ONE
 from ledgerfed.consensus.aggregation.vectors import combined, steps
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.consensus.vector.gates import vector_of
-from ledgerfed.protocol.network_basis import Training, read_network_basis
+from ledgerfed.protocol.network.basis import Training, read_network_basis
 from ledgerfed.protocol.rule import Aggregation, Rule
 from ledgerfed.protocol.score import ONE
 

@@ -16,7 +16,7 @@ from ledgerfed.consensus.aggregation.information import ratio_cap
 from ledgerfed.consensus.aggregation.samples import statistics_products
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.consensus.vector.gates import vector_of
-from ledgerfed.protocol.network_basis import read_network_basis
+from ledgerfed.protocol.network.basis import read_network_basis
 from ledgerfed.protocol.score import ONE, weighted_median
 
 LONGEST: Final = 4

@@ -38,7 +38,7 @@ from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.consensus.vector.running import Statistics
 from ledgerfed.consensus.vector.sizes import room_for
 from ledgerfed.consensus.weights import discounted
-from ledgerfed.protocol.network_basis import read_network_basis
+from ledgerfed.protocol.network.basis import read_network_basis
 from ledgerfed.protocol.quorum import PAIR, faults_among
 from ledgerfed.protocol.rule import BY_COORDINATE, Aggregation, Rule
 from ledgerfed.protocol.score import ONE, weighted_median

@@ -17,7 +17,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.replay.events import Genesis, LedgerEvent, OwnershipTransferred
 from ledgerfed.protocol.reputation import reputation_tree
-from ledgerfed.protocol.risk_rule import Rule
+from ledgerfed.protocol.risk.rule import Rule
 from ledgerfed.protocol.task import task_in_settings
 from ledgerfed.protocol.transcript import genesis, registry_hash
 from ledgerfed.transport import Peer

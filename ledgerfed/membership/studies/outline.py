@@ -12,13 +12,13 @@ from ledgerfed.membership.disclosure import disclosure_for
 from ledgerfed.membership.message_plan import declares_epsilon
 from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.studies.genesis import planned_configuration
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, unset, without_unset
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
-from ledgerfed.protocol.risk_basis import require_decimal
+from ledgerfed.protocol.risk.basis import require_decimal
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.task import BUILT_IN
 
 EPSILON: Final = "epsilon"

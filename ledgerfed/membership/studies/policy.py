@@ -22,10 +22,10 @@ from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueErro
 from ledgerfed.files import read_toml, write_whole
 from ledgerfed.membership.studies.outline import EPSILON, LEVELS, Outline, decimal_text
 from ledgerfed.membership.task import task_names
-from ledgerfed.protocol.analysis_plan import MAX_MIN_CELL
 from ledgerfed.protocol.charter import FEWEST_IN_STUDY, MOST_INVITED
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.privacy import OPEN
+from ledgerfed.protocol.statistics.analysis_plan import MAX_MIN_CELL
 from ledgerfed.protocol.task import CONSORTIUM, STATISTICS
 from ledgerfed.store.study_folders import consortium_home
 

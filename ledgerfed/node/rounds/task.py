@@ -25,8 +25,8 @@ from ledgerfed.node.training.self_check import unless_refused
 from ledgerfed.node.training.task import RoundStart, Task, is_honest
 from ledgerfed.protocol.entry import Entry
 from ledgerfed.protocol.leaf import Opening
+from ledgerfed.protocol.network.vector import VectorUpdate
 from ledgerfed.protocol.payload import Update
-from ledgerfed.protocol.vector import VectorUpdate
 
 if TYPE_CHECKING:
     from ledgerfed.node.rounds.context import NodeContext

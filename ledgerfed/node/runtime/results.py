@@ -31,12 +31,12 @@ if TYPE_CHECKING:
 
     from ledgerfed.audit.model_validations import ValidationStudy
     from ledgerfed.audit.report import AuditReport
-    from ledgerfed.audit.results.value import Results
-    from ledgerfed.audit.study import Study
-    from ledgerfed.protocol.certified_model import CertifiedModel
     from ledgerfed.protocol.charter import StudyProposal
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.protocol.manifest import Manifest
+    from ledgerfed.protocol.statistics.certified_model import CertifiedModel
+    from ledgerfed.results.study import Study
+    from ledgerfed.results.value import Results
 
 
 def open_member(directory: str | Path) -> Any:
@@ -59,7 +59,7 @@ def open_member(directory: str | Path) -> Any:
 def results_in(home: Path) -> Results:
     """Return the results in a member's directory, which needs no chain, or in a simulation's workspace."""
     from ledgerfed.audit.model_validations import last_fit
-    from ledgerfed.audit.scheme_results import audited_results, model_results
+    from ledgerfed.report.scheme_results import audited_results, model_results
 
     config, name = require_founded(home).config, namer(read_names(home))
     manifests: Sequence[Manifest] = ()
@@ -111,10 +111,10 @@ def with_local_results(home: Path, config: FederationConfig, certified: Results)
 
 def study_in(home: Path, config: FederationConfig) -> Study:
     """Return a plan as far as a node has kept it; of a simulation, as far as its chain has it."""
-    from ledgerfed.audit.study import Study
     from ledgerfed.node.runtime.summing import RosterTask
     from ledgerfed.protocol.model import decode_model
     from ledgerfed.protocol.replay.events import Certified
+    from ledgerfed.results.study import Study
 
     if _is_members(home) and isinstance(task := task_for(config), RosterTask):
         try:

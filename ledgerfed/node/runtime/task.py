@@ -29,7 +29,6 @@ from ledgerfed.options import given_for
 from ledgerfed.protocol.privacy import SECURE_SUM
 
 if TYPE_CHECKING:
-    from ledgerfed.audit.results.value import Results
     from ledgerfed.membership.founder_file import Founder
     from ledgerfed.membership.scored_cases import ScoredCases
     from ledgerfed.membership.settings import Settings
@@ -40,11 +39,12 @@ if TYPE_CHECKING:
     from ledgerfed.node.runtime.progress import Reporter
     from ledgerfed.node.runtime.proposal import Proposal, Request
     from ledgerfed.node.runtime.site import Site
-    from ledgerfed.protocol.certified_model import CertifiedModel
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.protocol.manifest import Manifest
-    from ledgerfed.protocol.risk_rule import Rule
+    from ledgerfed.protocol.risk.rule import Rule
+    from ledgerfed.protocol.statistics.certified_model import CertifiedModel
     from ledgerfed.protocol.totals import DeclaredSize
+    from ledgerfed.results.value import Results
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -24,10 +24,10 @@ from ledgerfed.protocol.evidence import RoundEvidence, SignedScoreCommitment
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.network.vector import VectorUpdate
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector, abstention
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
-from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.released import keep_released
 
 if TYPE_CHECKING:

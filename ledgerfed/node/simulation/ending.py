@@ -13,7 +13,7 @@ from ledgerfed.node.simulation.record import KeptModel, PlayedRound, PlayedRound
 from ledgerfed.node.simulation.shards import MemoryShards
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.vector import ReadShard
+from ledgerfed.protocol.network.vector import ReadShard
 
 
 class Ending:

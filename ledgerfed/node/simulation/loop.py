@@ -23,8 +23,8 @@ from ledgerfed.node.simulation.ending import Ending
 from ledgerfed.node.simulation.record import PlayedRound, PlayedRounds
 from ledgerfed.node.simulation.run import MemoryRun, Run
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.network.vector import ReadShard
 from ledgerfed.protocol.quorum import FEWEST_TOLERANT, PAIR
-from ledgerfed.protocol.vector import ReadShard
 
 NAME: Final = "simulation"
 """The name of every simulated federation."""

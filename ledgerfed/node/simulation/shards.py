@@ -11,7 +11,7 @@ from ledgerfed.consensus import needed_shards
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.vector import ReadShard, no_shards
+from ledgerfed.protocol.network.vector import ReadShard, no_shards
 
 
 class MemoryShards:

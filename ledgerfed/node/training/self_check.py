@@ -26,11 +26,11 @@ from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.network.vector import ReadShard, VectorUpdate, no_shards
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
-from ledgerfed.protocol.vector import ReadShard, VectorUpdate, no_shards
 
 NOWHERE: Final = Federation(1, b"\x01" * 20)
 """The federation of evidence that is never sent."""

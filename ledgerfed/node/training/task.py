@@ -15,8 +15,8 @@ from ledgerfed.consensus import PastUpdate, RoundInput
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.network.vector import VectorUpdate
 from ledgerfed.protocol.payload import Update
-from ledgerfed.protocol.vector import VectorUpdate
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -16,9 +16,9 @@ from ledgerfed.sdk.drafting.answers import number_text, read_number
 from ledgerfed.sdk.drafting.choices import AnalysisChoices, Column, Condition, Derivation, PlanChoices, Term
 from ledgerfed.sdk.drafting.columns import Columns, find_column, offered_columns, plan_label, unused_name
 from ledgerfed.sdk.drafts import FieldError
-from ledgerfed.tasks.statistics.expressions import columns_in
-from ledgerfed.tasks.statistics.formula import spelled_column
 from ledgerfed.tasks.statistics.levels import number_of
+from ledgerfed.tasks.statistics.plans.expressions import columns_in
+from ledgerfed.tasks.statistics.plans.formula import spelled_column
 
 _PLACE: Final = ("plan", "derivation")
 MOST_CUTS: Final = 7

@@ -18,14 +18,14 @@ from ledgerfed.sdk.drafting.answers import number_text, read_number
 from ledgerfed.sdk.drafting.choices import Column, Condition
 from ledgerfed.sdk.drafting.columns import Columns, find_column, require_level
 from ledgerfed.sdk.drafts import FieldError
-from ledgerfed.tasks.statistics.derived_columns import codebook_of
-from ledgerfed.tasks.statistics.expressions import columns_in
-from ledgerfed.tasks.statistics.formula import spelled_column
 from ledgerfed.tasks.statistics.levels import level_of, meanings, number_of
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
-from ledgerfed.tasks.statistics.planning import filters_of
+from ledgerfed.tasks.statistics.plans.derived_columns import codebook_of
+from ledgerfed.tasks.statistics.plans.expressions import columns_in
+from ledgerfed.tasks.statistics.plans.formula import spelled_column
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.planning import filters_of
+from ledgerfed.tasks.statistics.plans.variables import Codebook
 from ledgerfed.tasks.statistics.subsets import narrowed
-from ledgerfed.tasks.statistics.variables import Codebook
 
 IN, NOT_IN, PRESENT, MISSING = "in", "not in", "present", "missing"
 _OF_PRESENCE: Final = {PRESENT: "is known", MISSING: "is missing"}

@@ -31,9 +31,9 @@ from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.risk.model.one_table import own_encoding
 from ledgerfed.tasks.risk.options import ONE_PASS, RiskPlan
 from ledgerfed.tasks.risk.settings import RiskDecisions
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.successor import as_written
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
-from ledgerfed.tasks.statistics.successor import as_written
 
 _TIME: Final = "ds"
 """What a mapping calls the column of times."""

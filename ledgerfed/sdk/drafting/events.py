@@ -22,8 +22,8 @@ from ledgerfed.sdk.drafting.columns import (
 )
 from ledgerfed.sdk.drafting.conditions import IN, read_condition, write_condition
 from ledgerfed.sdk.drafts import FieldError
-from ledgerfed.tasks.statistics.expressions import columns_in
 from ledgerfed.tasks.statistics.levels import no_and_yes
+from ledgerfed.tasks.statistics.plans.expressions import columns_in
 
 
 def chosen_level(event: Event, column: Column, *place: str) -> str:

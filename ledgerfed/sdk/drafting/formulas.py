@@ -14,7 +14,7 @@ from ledgerfed.sdk.drafting.choices import Column, Term
 from ledgerfed.sdk.drafting.columns import Columns, find_column, require_level
 from ledgerfed.sdk.drafting.conditions import find_level, quote_level
 from ledgerfed.sdk.drafts import FieldError
-from ledgerfed.tasks.statistics.formula import (
+from ledgerfed.tasks.statistics.plans.formula import (
     CATEGORY,
     FEWEST_KNOTS,
     MOST_KNOTS,
@@ -23,7 +23,7 @@ from ledgerfed.tasks.statistics.formula import (
     Formula,
     spelled_column,
 )
-from ledgerfed.tasks.statistics.variables import Codebook
+from ledgerfed.tasks.statistics.plans.variables import Codebook
 
 TRANSFORMS: Final = {
     "": "As it is",

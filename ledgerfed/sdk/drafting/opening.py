@@ -17,7 +17,7 @@ from ledgerfed.sdk.drafting.plan_reading import read_plan
 from ledgerfed.sdk.drafting.plan_writing import read_document
 from ledgerfed.sdk.drafting.task_settings import read_settings
 from ledgerfed.sdk.drafts import SavedDraft, about_field
-from ledgerfed.tasks.statistics.plan_file import KEYS, require_known
+from ledgerfed.tasks.statistics.plans.plan_file import KEYS, require_known
 
 
 def choices_of_draft(

@@ -24,8 +24,8 @@ from ledgerfed.sdk.drafting.columns import Columns
 from ledgerfed.sdk.drafting.conditions import narrowed_codebook
 from ledgerfed.sdk.drafting.questions import CONTROLS, METHODS, Ask, Need, Question
 from ledgerfed.sdk.drafts import FieldError
-from ledgerfed.tasks.statistics.formula import SPLINE
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.formula import SPLINE
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 
 _Ranges = Mapping[str, tuple[float, float]]
 _NEED_OF_SHAPE: Final = {"log": Need.POSITIVE, "log1p": Need.ABOVE_MINUS_ONE, "sqrt": Need.FROM_ZERO}

@@ -14,8 +14,8 @@ from dataclasses import replace
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.analysis_plan import POISSON
-from ledgerfed.protocol.fit_methods import ATE, BY_MEMBER
+from ledgerfed.protocol.statistics.analysis_plan import POISSON
+from ledgerfed.protocol.statistics.fit_methods import ATE, BY_MEMBER
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind
 from ledgerfed.sdk.drafting.analysis_writing import AnalysisWriter
 from ledgerfed.sdk.drafting.answers import Mistakes, number_text
@@ -29,12 +29,12 @@ from ledgerfed.sdk.drafting.plan_writing import merge_plan
 from ledgerfed.sdk.drafting.questions import CLUSTERED, CONTROLS, COUNTED, JOINED, METHODS, Ask, method_of
 from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.tasks.statistics.codebook import uses_in
-from ledgerfed.tasks.statistics.derived_columns import codebook_of
-from ledgerfed.tasks.statistics.formula import parse, parse_factor
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
-from ledgerfed.tasks.statistics.planned_validation import DEFAULT_THRESHOLDS
-from ledgerfed.tasks.statistics.planning import filters_of
-from ledgerfed.tasks.statistics.terms import DesignColumn, design_columns
+from ledgerfed.tasks.statistics.plans.derived_columns import codebook_of
+from ledgerfed.tasks.statistics.plans.formula import parse, parse_factor
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.planned_validation import DEFAULT_THRESHOLDS
+from ledgerfed.tasks.statistics.plans.planning import filters_of
+from ledgerfed.tasks.statistics.plans.terms import DesignColumn, design_columns
 
 _DEFAULTS: Final = {"estimand": ATE, "baseline": BY_MEMBER, "thresholds": [*DEFAULT_THRESHOLDS]}
 

@@ -29,12 +29,12 @@ from ledgerfed.sdk.drafting.questions import (
     Ask,
     method_of,
 )
-from ledgerfed.tasks.statistics.entries import written_analysis
-from ledgerfed.tasks.statistics.formula import SPLINE, Factor, parse, parse_factor
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
-from ledgerfed.tasks.statistics.planning import filters_of
-from ledgerfed.tasks.statistics.terms import design_columns, is_category, reference_level
-from ledgerfed.tasks.statistics.variables import Codebook
+from ledgerfed.tasks.statistics.plans.entries import written_analysis
+from ledgerfed.tasks.statistics.plans.formula import SPLINE, Factor, parse, parse_factor
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.planning import filters_of
+from ledgerfed.tasks.statistics.plans.terms import design_columns, is_category, reference_level
+from ledgerfed.tasks.statistics.plans.variables import Codebook
 
 Fact = tuple[str, str]
 """A label, and what holds for it; each line of that text is one item."""

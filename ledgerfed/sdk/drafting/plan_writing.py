@@ -12,7 +12,7 @@ from itertools import count
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.analysis_plan import MAX_MIN_CELL, ROUND_TO
+from ledgerfed.protocol.statistics.analysis_plan import MAX_MIN_CELL, ROUND_TO
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.entries import Codebook
 from ledgerfed.sdk.drafting.analysis_writing import (
@@ -28,9 +28,9 @@ from ledgerfed.sdk.drafting.plan_faults import excluded_references, locate_fault
 from ledgerfed.sdk.drafting.questions import CLUSTERED, CONTROLS, COUNTED, JOINED, METHODS
 from ledgerfed.sdk.drafts import FieldError
 from ledgerfed.tasks.statistics.codebook import uses_in
-from ledgerfed.tasks.statistics.derived_columns import with_sources
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
-from ledgerfed.tasks.statistics.successor import with_changes
+from ledgerfed.tasks.statistics.plans.derived_columns import with_sources
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.successor import with_changes
 
 PLAN: Final = "plan"
 _LEAST_OF_CONTROLS: Final = {"round_to": 1, "min_sites": 2}

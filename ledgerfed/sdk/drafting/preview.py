@@ -20,10 +20,6 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.audit.results.study import build_results
-from ledgerfed.audit.results.study_release import release_analysis
-from ledgerfed.audit.results.study_tables import AnalysisTable, table_of
-from ledgerfed.audit.results.value import RUNNING, Results, Table
 from ledgerfed.display.labels import Label, Labels
 from ledgerfed.display.wording import compose
 from ledgerfed.errors import InvalidValueError
@@ -35,16 +31,20 @@ from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.task import RISK, STATISTICS, TaskId
 from ledgerfed.protocol.totals import DeclaredSize
+from ledgerfed.results.statistics.analysis import build_results
+from ledgerfed.results.statistics.disclosure.release import release_analysis
+from ledgerfed.results.statistics.tables import AnalysisTable, table_of
+from ledgerfed.results.value import RUNNING, Results, Table
 from ledgerfed.sdk.codebook.entries import Codebook
 from ledgerfed.sdk.drafting.columns import Columns, offered_columns
 from ledgerfed.sdk.drafting.earlier_study import EarlierStudy, plan_document
 from ledgerfed.sdk.drafting.plan_writing import merge_plan
 from ledgerfed.sdk.drafting.task_settings import further_variables, read_settings
 from ledgerfed.sdk.drafts import SavedDraft
-from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.generated_rows import generate_rows, without_derived_numbers
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 GENERATED: Final = "Generated rows"
 MOST_SECONDS: Final = 15.0

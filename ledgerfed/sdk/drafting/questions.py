@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum, StrEnum, auto
 from typing import Final
 
-from ledgerfed.protocol.fit_methods import (
+from ledgerfed.protocol.statistics.fit_methods import (
     ATT,
     CLUSTER,
     COMMON,

@@ -5,13 +5,13 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ledgerfed.audit.results.value import Curve, Grid, LineChart, Results, Table
 from ledgerfed.data.series.frequency import Rule
 from ledgerfed.display.numbers import readable
 from ledgerfed.display.wording import Wording
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.results.value import Curve, Grid, LineChart, Results, Table
 from ledgerfed.store import BlobStore
 from ledgerfed.tasks.forecast.member import open_node
 from ledgerfed.tasks.forecast.model.accuracy import LEVELS, kept, newest_forecasts

@@ -8,7 +8,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.audit.results.value import Results
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.tables.profile import require_magnitude
 from ledgerfed.errors import ConfigurationError, InvalidValueError
@@ -28,6 +27,7 @@ from ledgerfed.node.runtime.task import Recorder, Seat, Task
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.update import Exchange
+from ledgerfed.results.value import Results
 from ledgerfed.tasks.forecast import data_use, init, node, successor
 from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files, set_forecasts_aside
 from ledgerfed.tasks.forecast.founding import told_founder, with_encodings

@@ -11,7 +11,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from ledgerfed.audit.results.odds_ratios import MEAN_DEVIATION
 from ledgerfed.data.modalities.source_tables import further_tables
 from ledgerfed.display.notes import Weight, alarm, decisive, distinct, kind_of, weight_of
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
@@ -23,6 +22,7 @@ from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.node.runtime.studies.roles import is_proposer
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.replay.words import Names, namer
+from ledgerfed.results.risk.odds_ratios import MEAN_DEVIATION
 from ledgerfed.store.names import read_names
 from ledgerfed.tasks.linked.folder import HospitalReport, LinkedFolder, ServiceReport
 from ledgerfed.tasks.linked.model.time_kinds import NUMBERS

@@ -10,11 +10,11 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.audit.results.study_csv import OwnId
-from ledgerfed.audit.results.value import Grid, Results, Table
 from ledgerfed.display.notes import Note, decisive, kind_of, reworded, routine
 from ledgerfed.display.wording import Wording, compose
 from ledgerfed.protocol.replay.words import Names
+from ledgerfed.results.csv_tables import OwnId
+from ledgerfed.results.value import Grid, Results, Table
 from ledgerfed.tasks.linked.folder import HospitalReport, LinkedFolder, ServiceReport
 from ledgerfed.tasks.linked.member import (
     EXPERIMENTAL,

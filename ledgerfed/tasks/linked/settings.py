@@ -11,7 +11,7 @@ from ledgerfed.membership.message_plan import MessageSettings
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.messages import MessagePlan
-from ledgerfed.protocol.risk_basis import require_decimal
+from ledgerfed.protocol.risk.basis import require_decimal
 from ledgerfed.protocol.task import LINKED
 from ledgerfed.tasks.linked.model.time_kinds import NO_TIMES, TIME_KINDS
 from ledgerfed.tasks.linked.options import DELTA, EPSILON

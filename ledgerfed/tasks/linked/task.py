@@ -23,10 +23,10 @@ from ledgerfed.tasks.linked.options import GROUPS
 from ledgerfed.tasks.linked.settings import LinkedSettings, plan_of, terms_of
 
 if TYPE_CHECKING:
-    from ledgerfed.audit.results.value import Results
     from ledgerfed.membership.settings import Settings
     from ledgerfed.node.rounds.message_rounds import Correspondent
     from ledgerfed.node.runtime.progress import Reporter
+    from ledgerfed.results.value import Results
 
 
 class LinkedOutcomes(MessageTask):

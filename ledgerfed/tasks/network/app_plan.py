@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.membership.vector_plan import TURNED_OFF, NetworkPlan
-from ledgerfed.protocol.optimizer import PROXIMAL_MU
+from ledgerfed.protocol.network.optimizer import PROXIMAL_MU
 from ledgerfed.tasks.network.clients.flower.hosting import Survey
 
 _UNLIKE_FLOWER: Final = (

@@ -18,12 +18,12 @@ from ledgerfed.membership.defaults import (
     updates_among,
 )
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.network_basis import NetworkBasis, Training
+from ledgerfed.protocol.network.basis import NetworkBasis, Training
+from ledgerfed.protocol.network.vector import MAX_PAYLOAD_BYTES
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.rule import NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import Exchange
-from ledgerfed.protocol.vector import MAX_PAYLOAD_BYTES
 from ledgerfed.protocol.versions import RULES_7
 
 NETWORK_GATES: Final = replace(

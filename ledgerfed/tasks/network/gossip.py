@@ -23,7 +23,7 @@ from ledgerfed.consensus.draw import drawn
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
 from ledgerfed.tasks.network.clients.gossip import Shown, distrusted, gossip
 from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
 

@@ -8,7 +8,6 @@ from math import ceil
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.audit.results.network_harm import PLAIN_LOSS
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.course_notes import draw_notes
 from ledgerfed.membership.founder_file import NO_TABLE, Founder
@@ -17,7 +16,8 @@ from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
 from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
+from ledgerfed.results.network.harm import PLAIN_LOSS
 from ledgerfed.tasks.network.app_plan import plan_with_app
 from ledgerfed.tasks.network.founding import Genesis
 from ledgerfed.tasks.network.settings import MOST_SECONDS, NetworkDecisions, model_in_words

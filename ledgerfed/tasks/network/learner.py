@@ -19,7 +19,7 @@ from ledgerfed.node.rounds.task import NodeTask
 from ledgerfed.node.rounds.work import PendingError
 from ledgerfed.node.training.task import RoundStart
 from ledgerfed.protocol.leaf import Opening
-from ledgerfed.protocol.vector import VectorUpdate
+from ledgerfed.protocol.network.vector import VectorUpdate
 from ledgerfed.released import keep_released
 from ledgerfed.tasks.network.clients.early_stopping import has_stalled
 from ledgerfed.tasks.network.clients.learner import Learner

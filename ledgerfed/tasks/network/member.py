@@ -19,7 +19,7 @@ from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.protocol.hashing import from_hex, to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, adopt_model
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
 from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
 from ledgerfed.store import BlobStore
 from ledgerfed.store.metrics import StoredMetrics, read_metrics

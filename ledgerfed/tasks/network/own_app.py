@@ -12,7 +12,7 @@ from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.node.rounds.context import NodeContext
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
 from ledgerfed.tasks.network.app_plan import about_client, differences_from, proximal_in_force
 from ledgerfed.tasks.network.clients.flower.hosting import AppMember, HostedApp, Survey
 from ledgerfed.tasks.network.clients.flower.learner import NO_DISTILLATION, AppLearner

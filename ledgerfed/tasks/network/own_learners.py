@@ -13,7 +13,7 @@ from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.directory import CLIENT_LOG
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
 from ledgerfed.tasks.network.clients.class_names import ClassNames, class_difference, class_note
 from ledgerfed.tasks.network.clients.clients import NO_VALIDATION, ClientLearner
 from ledgerfed.tasks.network.clients.distillation import DistillingLearner

@@ -7,8 +7,8 @@ from math import isfinite
 from pathlib import Path
 from typing import Any
 
-from ledgerfed.audit.results.value import Curve, LineChart, Results, Table
 from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.results.value import Curve, LineChart, Results, Table
 from ledgerfed.store.round_metrics import member_rows
 from ledgerfed.tasks.network.member import open_network
 

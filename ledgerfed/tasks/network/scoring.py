@@ -10,7 +10,6 @@ from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import Final
 
-from ledgerfed.audit.results.network_harm import REFITTING_CALL
 from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import FitError, NotFoundError
 from ledgerfed.node.rounds.context import NodeContext
@@ -18,6 +17,7 @@ from ledgerfed.node.rounds.pacing import Pace, Stopwatch
 from ledgerfed.node.rounds.reporting import EVER
 from ledgerfed.node.rounds.work import PendingError
 from ledgerfed.protocol.replay.rounds import CertifiedRound
+from ledgerfed.results.network.harm import REFITTING_CALL
 from ledgerfed.tasks.network.clients.harm_scores import FirstModel
 from ledgerfed.tasks.network.clients.learner import Evaluated
 from ledgerfed.tasks.network.clients.task import NetworkTask

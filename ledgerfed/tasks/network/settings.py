@@ -18,7 +18,7 @@ from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, field_names, without_unset
 from ledgerfed.protocol.hashing import require_range
-from ledgerfed.protocol.network_basis import NETWORK, NetworkBasis, Training
+from ledgerfed.protocol.network.basis import NETWORK, NetworkBasis, Training
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.task import TRANSFORMER
 from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8, RULES_10

@@ -6,15 +6,6 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.audit.results.network_credit import (
-    AS_UNLIKE,
-    LOST,
-    REMEDIES,
-    Claim,
-    cautions,
-    was_excused,
-    why_unearned,
-)
 from ledgerfed.display.notes import subject_of
 from ledgerfed.membership.epochs import as_registered
 from ledgerfed.membership.exemptions import exemptions_in_words
@@ -25,6 +16,15 @@ from ledgerfed.node.rounds.chain_view import ChainView
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.task import Seat
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.results.network.credit import (
+    AS_UNLIKE,
+    LOST,
+    REMEDIES,
+    Claim,
+    cautions,
+    was_excused,
+    why_unearned,
+)
 
 GROWTH: Final = 1.25
 """A short claim is told again once it has grown by this factor."""

@@ -19,8 +19,8 @@ from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
-from ledgerfed.protocol.sizes import require_size
+from ledgerfed.protocol.network.basis import NetworkBasis, read_network_basis
+from ledgerfed.protocol.network.sizes import require_size
 from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.tasks.network.founding import Genesis, client_genesis, in_scratch
 from ledgerfed.tasks.network.init import client_founder, measured

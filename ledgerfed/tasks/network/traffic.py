@@ -15,7 +15,7 @@ from ledgerfed.display.wording import Wording, compose
 from ledgerfed.node.rounds.stray_shards import kept_models
 from ledgerfed.node.rounds.update_wait import TRANSFER_EIGHTHS
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.network.basis import Training
 from ledgerfed.protocol.score import ONE
 
 SLOW_MBIT: Final = 5

@@ -21,7 +21,7 @@ from ledgerfed.node.rounds.shards import Shards
 from ledgerfed.node.rounds.work import PendingError
 from ledgerfed.node.training.task import RoundStart
 from ledgerfed.protocol.leaf import Opening
-from ledgerfed.protocol.vector import VectorUpdate, decode_vector
+from ledgerfed.protocol.network.vector import VectorUpdate, decode_vector
 from ledgerfed.tasks.network.clients.task import NetworkTask
 from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.shared_learner import LearnerSession, SharedLearner

@@ -9,7 +9,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import ClassVar
 
-from ledgerfed.audit.results.value import Results
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.course_notes import course_in_words
 from ledgerfed.membership.data_use import DataUse
@@ -29,9 +28,10 @@ from ledgerfed.options import given_for
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.network_basis import REFITTED, NetworkBasis, read_network_basis
+from ledgerfed.protocol.network.basis import REFITTED, NetworkBasis, read_network_basis
 from ledgerfed.protocol.rule import Rule
 from ledgerfed.protocol.totals import DeclaredSize
+from ledgerfed.results.value import Results
 from ledgerfed.store.metrics import METRICS
 from ledgerfed.tasks.network.defaults import network_resized
 from ledgerfed.tasks.network.files import APP_STATE, CERTIFIED, OWN_MODEL, PERSONAL

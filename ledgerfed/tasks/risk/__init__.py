@@ -16,11 +16,11 @@ and step 8. For risk:
 - The cases that may be disclosed become a Newton step, with a vote on the ridge (`model/disclosure.py`,
   `model/holding_back.py`, `model/masking.py`, `model/task.py`).
 - Validators apply the gates, and score each step against the others (`consensus/newton/gates.py`,
-  `consensus/newton/scoring.py`, `audit/results/step_scores.py`).
+  `consensus/newton/scoring.py`, `results/risk/step_scores.py`).
 - Each validator decides weights, penalties, the model and convergence (`consensus/newton/decision.py`,
   `consensus/newton/sizes.py`).
 - What the defences changed is read from the ledger, or in a simulation from all rows, and put into words
-  (`audit/results/defences.py`, `audit/results/defence_notes.py`, `simulation/defences.py`).
+  (`results/risk/defences.py`, `results/risk/defence_notes.py`, `simulation/defences.py`).
 - A member blends the model with its own, and predicts (`model/personal.py`, `model/predict.py`,
   `model/doubtful_values.py`).
 - Risks are measured, with weights under censoring (`model/measuring.py`, `data/censoring.py`); survival at

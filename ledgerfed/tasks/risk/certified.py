@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.risk.newton import Fit
 
 
 @dataclass(frozen=True, slots=True, eq=False)

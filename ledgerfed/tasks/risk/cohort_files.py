@@ -19,7 +19,7 @@ from ledgerfed.membership.modality_tables import Places
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.inputs import file_stamp
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.versions import RULES_10, Rules
 from ledgerfed.tasks.risk.model.cohort import Cohort, EncodedCases, encode_cases
 from ledgerfed.tasks.risk.model.data import RiskData

@@ -12,7 +12,7 @@ from ledgerfed.membership.wanted_columns import A_FLAG, AN_EVENT, NUMBERS_IN, TI
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
+from ledgerfed.protocol.risk.basis import RiskBasis, read_risk_basis
 from ledgerfed.tasks.risk.cohort_files import risk_data
 from ledgerfed.tasks.risk.model.data import labelled, read_tables
 from ledgerfed.tasks.risk.model.fit_patients import MOST_ANSWERS, MOST_FITS

@@ -19,7 +19,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.payload import BITS_MAX, payload_size
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.reputation import Reputation
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import Exchange

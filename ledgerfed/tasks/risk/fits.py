@@ -27,7 +27,7 @@ from ledgerfed.node.rounds.reporting import EVER
 from ledgerfed.node.training.spent import Span
 from ledgerfed.node.training.sum_task import Summand, SumStart
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.protocol.descent import Descent, Stage
+from ledgerfed.protocol.risk.descent import Descent, Stage
 from ledgerfed.tasks.risk.fit_calls import FitCalls
 from ledgerfed.tasks.risk.model.behind import Behind, Case, Present, changes
 from ledgerfed.tasks.risk.model.cohort import Cohort

@@ -22,7 +22,7 @@ from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.directory import BASIS, founded
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.protocol.privacy import SECURE_SUM
-from ledgerfed.protocol.risk_basis import AUTO, RiskBasis, regime_in_words
+from ledgerfed.protocol.risk.basis import AUTO, RiskBasis, regime_in_words
 from ledgerfed.tasks.risk.cohort_files import risk_data
 from ledgerfed.tasks.risk.model.founding import propose_basis
 from ledgerfed.tasks.risk.model.options import RiskOptions

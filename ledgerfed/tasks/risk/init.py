@@ -15,7 +15,7 @@ from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.options import given_for
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.cohort_files import cohort_in_words, own_cohort
 from ledgerfed.tasks.risk.founding import (
     about_units,

@@ -32,7 +32,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.payload import Update
-from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
+from ledgerfed.protocol.risk.basis import RiskBasis, read_risk_basis
 from ledgerfed.tasks.risk.due import FitStatus, fit_status
 from ledgerfed.tasks.risk.kept_cohort import KeptCohort
 from ledgerfed.tasks.risk.model.behind import Behind, Present

@@ -9,8 +9,8 @@ from collections.abc import Mapping, Sequence
 from math import isnan
 from typing import Any, Final
 
-from ledgerfed.audit.results.value import NO_FIGURE, Grid
 from ledgerfed.data.gain import GAIN, HIGH, LOW
+from ledgerfed.results.value import NO_FIGURE, Grid
 from ledgerfed.tasks.risk.model.measuring import AUROC_OF_TIME, CENSORED
 
 _MEASURES: Final = {

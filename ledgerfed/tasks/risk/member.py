@@ -9,7 +9,6 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ledgerfed.audit.results.descent_progress import FitProgress
 from ledgerfed.consensus.newton.totals import basis_in_force, is_totals
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import LedgerFedError, NotFoundError
@@ -22,12 +21,13 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import from_hex, to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import adopt_model
-from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.privacy import SecureSum
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.task import RISK
 from ledgerfed.protocol.versions import rules_of
+from ledgerfed.results.risk.descent_progress import FitProgress
 from ledgerfed.store import BlobStore
 from ledgerfed.tasks.products import is_risk, require_own_data
 from ledgerfed.tasks.risk.certified import Certified as Certified
@@ -37,8 +37,8 @@ from ledgerfed.tasks.risk.withdrawal.methods import Withdrawing
 if TYPE_CHECKING:
     import pandas as pd
 
-    from ledgerfed.audit.results.defences import Defences
     from ledgerfed.data.modalities.source import Data
+    from ledgerfed.results.risk.defences import Defences
     from ledgerfed.tasks.risk.model.cohort import Cohort
     from ledgerfed.tasks.risk.model.predict import Predictions
 
@@ -127,7 +127,7 @@ class RiskMember(Withdrawing):
 
     def model_notes(self, cohort: Cohort | None = None) -> tuple[str, ...]:
         """Return what weights, masks, limits and the ridge did to the model, and to the member's `cohort`."""
-        from ledgerfed.audit.results.defence_notes import notes_on
+        from ledgerfed.results.risk.defence_notes import notes_on
         from ledgerfed.tasks.risk.model.own_defences import notes_on_own
         from ledgerfed.tasks.risk.model.own_information import FEWEST_CASES
 
@@ -380,7 +380,7 @@ class RiskMember(Withdrawing):
         return basis_in_force(self._config, None)
 
     def _defences(self, cohort: Cohort | None = None) -> Defences:
-        from ledgerfed.audit.results.defences import Defences
+        from ledgerfed.results.risk.defences import Defences
         from ledgerfed.tasks.risk.model.own_information import own_covariance
 
         last = self.certified()

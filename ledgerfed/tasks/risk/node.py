@@ -16,7 +16,7 @@ from ledgerfed.node.runtime.storage.member_record import continued
 from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 from ledgerfed.node.runtime.task import Recorder, Seat
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.versions import rules_of
 from ledgerfed.tasks.risk.cohort_files import told_files
 from ledgerfed.tasks.risk.drift.watch import DriftWatch

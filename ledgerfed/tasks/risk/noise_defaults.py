@@ -11,7 +11,7 @@ from ledgerfed.membership.secure_defaults import fewest_summands, with_privacy
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.noise import CLIP, Noise
 from ledgerfed.protocol.privacy import SecureSum
-from ledgerfed.protocol.risk_basis import AUTO
+from ledgerfed.protocol.risk.basis import AUTO
 
 ROWS: Final = 256
 """A member's sum is at most as long as that of so many equal patients. No count of the founder's sets it."""

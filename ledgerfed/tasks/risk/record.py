@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from ledgerfed.audit.results.descent_progress import FitProgress
 from ledgerfed.consensus.newton.totals import is_totals
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.node.rounds import NodeAgent, Progress
@@ -14,8 +13,9 @@ from ledgerfed.node.runtime.progress import round_in_words
 from ledgerfed.node.runtime.storage.member_record import MemberData
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest, Reason
-from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.score import ONE
+from ledgerfed.results.risk.descent_progress import FitProgress
 
 
 @dataclass(eq=False)

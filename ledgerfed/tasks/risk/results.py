@@ -8,13 +8,13 @@ from dataclasses import replace
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
-from ledgerfed.audit.results.odds_ratios import OddsRatio
-from ledgerfed.audit.results.value import Results, Table
-from ledgerfed.audit.scheme_results import odds_ratio_table
 from ledgerfed.display.notes import Weight, reworded, weight_of
 from ledgerfed.display.wording import Wording, compose, error_wording
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.report.scheme_results import odds_ratio_table
+from ledgerfed.results.risk.odds_ratios import OddsRatio
+from ledgerfed.results.value import Results, Table
 from ledgerfed.tasks.risk.drift.watch import measure_drift
 from ledgerfed.tasks.risk.measures_grid import measures_grid
 from ledgerfed.tasks.risk.member import NoOwnCasesWarning, RiskMember

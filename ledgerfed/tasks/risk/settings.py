@@ -16,8 +16,8 @@ from ledgerfed.membership.settings import Settings
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import without_unset
 from ledgerfed.protocol.hashing import require_range
-from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.protocol.risk_rule import Rule
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.rule import Rule
 from ledgerfed.protocol.task import RISK
 from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8, RULES_10, RULES_11, Rules, numbered_rules
 from ledgerfed.released import keep_positions

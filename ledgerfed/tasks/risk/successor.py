@@ -6,7 +6,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from ledgerfed.audit.results.feature_words import column_words
 from ledgerfed.data.modalities.source import plain
 from ledgerfed.display.wording import Wording, compose, join
 from ledgerfed.errors import ConfigurationError
@@ -17,7 +16,8 @@ from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.options import given_for
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import BOUNDS
-from ledgerfed.protocol.risk_basis import AUTO, Column, RiskBasis, Shape, regime_in_words
+from ledgerfed.protocol.risk.basis import AUTO, Column, RiskBasis, Shape, regime_in_words
+from ledgerfed.results.risk.feature_words import column_words
 from ledgerfed.tasks.risk.cohort_files import has_attributes
 from ledgerfed.tasks.risk.init import proposal_of, risk_founder
 from ledgerfed.tasks.risk.model.needed_history import history_in_words

@@ -8,7 +8,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.audit.results.value import Results
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
@@ -26,13 +25,14 @@ from ledgerfed.node.runtime.storage.directory import founded
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.member_record import FILE as MEMBER_FILE
 from ledgerfed.node.runtime.task import Recorder, Seat, Task
-from ledgerfed.protocol.certified_model import CertifiedModel
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
-from ledgerfed.protocol.risk_rule import Rule
+from ledgerfed.protocol.risk.basis import RiskBasis, read_risk_basis
+from ledgerfed.protocol.risk.rule import Rule
+from ledgerfed.protocol.statistics.certified_model import CertifiedModel
 from ledgerfed.protocol.totals import DeclaredSize
+from ledgerfed.results.value import Results
 from ledgerfed.tasks.risk import data_use, init, node, successor
 from ledgerfed.tasks.risk.cohort_files import own_cohort, told_files
 from ledgerfed.tasks.risk.defaults import fewest_steps

@@ -30,13 +30,20 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.answers import answers_of
 from ledgerfed.data.tables.keys import distinct
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, HISTOGRAM_BINS, MAX_LEVELS, MILLION, POISSON
-from ledgerfed.tasks.statistics.expressions import columns_in
-from ledgerfed.tasks.statistics.formula import CATEGORY, parse, parse_factor
+from ledgerfed.protocol.statistics.analysis_plan import (
+    BINOMIAL,
+    COX,
+    HISTOGRAM_BINS,
+    MAX_LEVELS,
+    MILLION,
+    POISSON,
+)
 from ledgerfed.tasks.statistics.levels import no_and_yes
-from ledgerfed.tasks.statistics.planned_fits import WEIGHTS
-from ledgerfed.tasks.statistics.planning import filters_of
-from ledgerfed.tasks.statistics.variables import millionths, texts_of, times_of
+from ledgerfed.tasks.statistics.plans.expressions import columns_in
+from ledgerfed.tasks.statistics.plans.formula import CATEGORY, parse, parse_factor
+from ledgerfed.tasks.statistics.plans.planned_fits import WEIGHTS
+from ledgerfed.tasks.statistics.plans.planning import filters_of
+from ledgerfed.tasks.statistics.plans.variables import millionths, texts_of, times_of
 
 _FINEST: Final = -6
 """The exponent of the finest step of a range: a plan has it in millionths."""

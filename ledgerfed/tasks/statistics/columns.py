@@ -33,10 +33,10 @@ from ledgerfed.data.tables.times import is_time
 from ledgerfed.display.notes import Note
 from ledgerfed.display.text import without_middle
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.analysis_plan import MILLION, Variable
+from ledgerfed.protocol.statistics.analysis_plan import MILLION, Variable
 from ledgerfed.protocol.versions import RULES, plan_rules
 from ledgerfed.tasks.statistics.levels import are_numbers, level_of, meanings, no_and_yes, number_of
-from ledgerfed.tasks.statistics.variables import written_range
+from ledgerfed.tasks.statistics.plans.variables import written_range
 
 if TYPE_CHECKING:
     import pandas as pd

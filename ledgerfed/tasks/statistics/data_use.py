@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ledgerfed.audit.results.study_model import note_epsilon
 from ledgerfed.display.labels import Label
 from ledgerfed.display.wording import Wording, compose, plain_of
 from ledgerfed.membership.data_use import DataUse, Read
 from ledgerfed.membership.naming_consent import NAMED, WHAT_NAMING_OPENS, can_name_sites
 from ledgerfed.membership.wanted_columns import WantedColumn
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
-from ledgerfed.protocol.certified_model import MODEL_RISK, CertifiedModel
-from ledgerfed.tasks.statistics.model_plan import further_names
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.statistics.certified_model import MODEL_RISK, CertifiedModel
+from ledgerfed.results.statistics.validation.model import note_epsilon
 from ledgerfed.tasks.statistics.model_rows import task_of_model
+from ledgerfed.tasks.statistics.plans.model_plan import further_names
 from ledgerfed.tasks.statistics.settings import analysis_in_words
 from ledgerfed.tasks.statistics.wanted import wanted_columns
 

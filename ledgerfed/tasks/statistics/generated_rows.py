@@ -19,13 +19,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.analysis_plan import MILLION, POISSON, Variable
+from ledgerfed.protocol.statistics.analysis_plan import MILLION, POISSON, Variable
 from ledgerfed.tasks.statistics.codebook import Use, uses_in
-from ledgerfed.tasks.statistics.derived_columns import codebook_of
-from ledgerfed.tasks.statistics.entries import written_column
-from ledgerfed.tasks.statistics.expressions import evaluated
-from ledgerfed.tasks.statistics.formula import parse
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.derived_columns import codebook_of
+from ledgerfed.tasks.statistics.plans.entries import written_column
+from ledgerfed.tasks.statistics.plans.expressions import evaluated
+from ledgerfed.tasks.statistics.plans.formula import parse
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.rows import PATIENT, Rows, rows_of
 
 _USUAL_DATES: Final = (16_436, 21_915)

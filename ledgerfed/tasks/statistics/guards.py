@@ -16,10 +16,18 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import product
 
-from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, MILLION, Describe, Term, Variable
-from ledgerfed.tasks.statistics.formula import Factor, Formula
-from ledgerfed.tasks.statistics.terms import DesignColumn, is_category
-from ledgerfed.tasks.statistics.variables import Codebook, written
+from ledgerfed.protocol.statistics.analysis_plan import (
+    BINOMIAL,
+    COX,
+    GAUSSIAN,
+    MILLION,
+    Describe,
+    Term,
+    Variable,
+)
+from ledgerfed.tasks.statistics.plans.formula import Factor, Formula
+from ledgerfed.tasks.statistics.plans.terms import DesignColumn, is_category
+from ledgerfed.tasks.statistics.plans.variables import Codebook, written
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,14 +19,14 @@ from ledgerfed.membership.secure_settings import promises
 from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
 from ledgerfed.node.runtime.summing import SummingTask
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.privacy import SECURE_SUM
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.tasks.statistics.own_rows import require_only_table
-from ledgerfed.tasks.statistics.plan_file import KEYS, WrittenPlan, require_known
+from ledgerfed.tasks.statistics.plans.plan_file import KEYS, WrittenPlan, require_known
+from ledgerfed.tasks.statistics.plans.successor import as_written, with_changes
 from ledgerfed.tasks.statistics.settings import StatisticsSettings, analysis_in_words, disclosure_in_words
 from ledgerfed.tasks.statistics.site_file import SiteSettings, read_rows
-from ledgerfed.tasks.statistics.successor import as_written, with_changes
 
 PLAN: Final = "plan"
 """The `--option` of `init` that names a file with a plan."""

@@ -19,7 +19,7 @@ import numpy as np
 from ledgerfed.data.modalities.labels import label
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.answers import answers_of
-from ledgerfed.protocol.analysis_plan import Variable
+from ledgerfed.protocol.statistics.analysis_plan import Variable
 
 
 def level_of(text: str, levels: Sequence[str], number: float = nan, answer: float = nan) -> int | None:

@@ -6,11 +6,11 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from ledgerfed.audit.results.study import AnalysisResult, build_results
-from ledgerfed.audit.results.value import RUNNING
 from ledgerfed.errors import NotFoundError
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.results.statistics.analysis import AnalysisResult, build_results
+from ledgerfed.results.value import RUNNING
 from ledgerfed.tasks.statistics.pulls import with_own_pulls
 from ledgerfed.tasks.statistics.results import StatisticsResult, result_of
 from ledgerfed.tasks.withdrawal import WithoutWithdrawals

@@ -16,8 +16,10 @@ from ledgerfed.display.notes import subject_of
 from ledgerfed.membership.scored_cases import ScoredCases
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.task import Task, task_named
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
-from ledgerfed.protocol.certified_model import (
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.statistics.certified_model import (
     FOLLOW_UP,
     IN_TRAINING,
     MODEL_RISK,
@@ -27,10 +29,8 @@ from ledgerfed.protocol.certified_model import (
     CertifiedModel,
     RiskKind,
 )
-from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.task import RISK
-from ledgerfed.tasks.statistics.model_plan import further_names, horizon_of
+from ledgerfed.tasks.statistics.plans.model_plan import further_names, horizon_of
 from ledgerfed.tasks.statistics.rows import PATIENT, Rows, rows_of
 from ledgerfed.tasks.statistics.site_file import prepare_cells
 

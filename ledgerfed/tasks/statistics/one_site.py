@@ -13,7 +13,6 @@ from typing import Any
 import narwhals as nw
 import numpy as np
 
-from ledgerfed.audit.results.study import AnalysisResult, build_result
 from ledgerfed.errors import FitError
 from ledgerfed.membership.scored_cases import ScoredCases, input_doubts
 from ledgerfed.membership.sum_plan import sum_configuration
@@ -21,21 +20,22 @@ from ledgerfed.node.runtime.summing import usual_size
 from ledgerfed.node.simulation.loop import NAME
 from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.training.answers import AnsweringTask
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.manifest import Outcome
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import DeclaredSize, progress_of
-from ledgerfed.tasks.statistics.answers import SiteAnswers
+from ledgerfed.results.statistics.analysis import AnalysisResult, build_result
 from ledgerfed.tasks.statistics.codebook import Use, column_of, entry_of, uses_in
 from ledgerfed.tasks.statistics.columns import without_missing_words
-from ledgerfed.tasks.statistics.derived_columns import as_entry, with_sources
-from ledgerfed.tasks.statistics.model_plan import CLUSTER, model_columns, model_validation
 from ledgerfed.tasks.statistics.model_rows import rows_of_cases
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.derived_columns import as_entry, with_sources
+from ledgerfed.tasks.statistics.plans.model_plan import CLUSTER, model_columns, model_validation
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.pooled_plan import expressions_of
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 
 def validate_alone(

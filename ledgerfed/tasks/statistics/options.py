@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.options import setting
-from ledgerfed.protocol.analysis_plan import MIN_SITES, ROUND_TO
+from ledgerfed.protocol.statistics.analysis_plan import MIN_SITES, ROUND_TO
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -21,10 +21,10 @@ from math import isclose
 from operator import attrgetter
 from typing import Final
 
-from ledgerfed.audit.results.study import NEAR, AnalysisResult
-from ledgerfed.audit.results.value import RUNNING
 from ledgerfed.display.wording import Wording, compose
-from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan
+from ledgerfed.protocol.statistics.analysis_plan import ROUND_TO, AnalysisPlan
+from ledgerfed.results.statistics.analysis import NEAR, AnalysisResult
+from ledgerfed.results.value import RUNNING
 from ledgerfed.tasks.statistics.row_sets import Definition, RowSet, conditions_of, row_sets
 
 USUAL_MIN_CELL: Final = 5

@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping
 import numpy as np
 
 from ledgerfed.limits import some_of
-from ledgerfed.protocol.analysis_plan import AnalysisPlan, Variable
-from ledgerfed.protocol.certified_model import PREDICTORS, RISK_KIND
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Variable
+from ledgerfed.protocol.statistics.certified_model import PREDICTORS, RISK_KIND
 from ledgerfed.tasks.statistics.rows import Rows
 
 

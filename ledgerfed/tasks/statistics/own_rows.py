@@ -23,13 +23,13 @@ from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.node.runtime.storage.withdrawal_record import LOCK, read_record
 from ledgerfed.node.runtime.summing import SummingTask
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.store.lock import locked
 from ledgerfed.store.study_folders import consortium_home
 from ledgerfed.tasks.statistics.model_rows import read_model_rows
 from ledgerfed.tasks.statistics.own_levels import single_level_notes
-from ledgerfed.tasks.statistics.plan_file import require_known
+from ledgerfed.tasks.statistics.plans.plan_file import require_known
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_file import read_rows
 

@@ -13,13 +13,18 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.ticker import FuncFormatter, LogLocator, NullFormatter, PercentFormatter
 
-from ledgerfed.audit.results.study import AnalysisResult
-from ledgerfed.audit.results.study_fits import ratio_name
-from ledgerfed.audit.results.study_incidence import estimate_name
-from ledgerfed.audit.results.study_site_plots import site_forests
-from ledgerfed.audit.results.study_survival import AT_TIMES
-from ledgerfed.audit.results.study_tables import curve_of, forest_terms, spline_charts
-from ledgerfed.audit.results.study_text import (
+from ledgerfed.display.fonts import fonts_for
+from ledgerfed.display.numbers import readable
+from ledgerfed.display.text import without_middle
+from ledgerfed.protocol.statistics.analysis_plan import Curves, Regression
+from ledgerfed.protocol.statistics.validation import Validation
+from ledgerfed.results.statistics.analysis import AnalysisResult
+from ledgerfed.results.statistics.fits import ratio_name
+from ledgerfed.results.statistics.incidence import estimate_name
+from ledgerfed.results.statistics.site_plots import site_forests
+from ledgerfed.results.statistics.survival import AT_TIMES
+from ledgerfed.results.statistics.tables import curve_of, forest_terms, spline_charts
+from ledgerfed.results.statistics.text import (
     basis_of,
     by_group,
     count_text,
@@ -29,14 +34,9 @@ from ledgerfed.audit.results.study_text import (
     marking_of,
     with_interval,
 )
-from ledgerfed.audit.results.study_validation import headline
-from ledgerfed.audit.results.validation.charts import validation_charts
-from ledgerfed.audit.results.value import CalibrationPlot, Curve
-from ledgerfed.display.fonts import fonts_for
-from ledgerfed.display.numbers import readable
-from ledgerfed.display.text import without_middle
-from ledgerfed.protocol.analysis_plan import Curves, Regression
-from ledgerfed.protocol.validation import Validation
+from ledgerfed.results.statistics.validation.charts import validation_charts
+from ledgerfed.results.statistics.validation.headline import headline
+from ledgerfed.results.value import CalibrationPlot, Curve
 
 _LONGEST, _LONGEST_TERM, _LONGEST_TITLE = 42, 56, 90
 _TIMES: Final = 12

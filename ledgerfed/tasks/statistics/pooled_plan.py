@@ -11,14 +11,19 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.tasks.statistics.codebook import FEW, Column, Use, column_of, entry_of, reaching, uses_in
-from ledgerfed.tasks.statistics.derived_columns import as_entry, codebook_of, require_earlier, with_sources
-from ledgerfed.tasks.statistics.expressions import columns_in, evaluated
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.derived_columns import (
+    as_entry,
+    codebook_of,
+    require_earlier,
+    with_sources,
+)
+from ledgerfed.tasks.statistics.plans.expressions import columns_in, evaluated
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.variables import texts_of
 from ledgerfed.tasks.statistics.pooled_table import PooledTable
 from ledgerfed.tasks.statistics.rows import Rows, rows_of, values_of
-from ledgerfed.tasks.statistics.variables import texts_of
 
 _NAMED: Final = 12
 _OF_VALUES: Final = {"range", "levels", "date"}

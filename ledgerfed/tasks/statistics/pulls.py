@@ -9,17 +9,17 @@ from pathlib import Path
 
 import numpy as np
 
-from ledgerfed.audit.results.study import AnalysisResult
-from ledgerfed.audit.results.study_fits import large_pulls
-from ledgerfed.audit.results.study_methods import is_overdispersed
-from ledgerfed.audit.results.study_words import Z_95
-from ledgerfed.audit.results.validation.doubts import on_reversed_site
 from ledgerfed.membership.scored_cases import input_doubts
 from ledgerfed.node.runtime.storage.directory import own_signer, require_founded
-from ledgerfed.protocol.validation import Validation
-from ledgerfed.tasks.statistics.answers import SiteAnswers
+from ledgerfed.protocol.statistics.validation import Validation
+from ledgerfed.results.statistics.analysis import AnalysisResult
+from ledgerfed.results.statistics.fits import large_pulls
+from ledgerfed.results.statistics.methods import is_overdispersed
+from ledgerfed.results.statistics.validation.doubts import on_reversed_site
+from ledgerfed.results.statistics.words import Z_95
 from ledgerfed.tasks.statistics.own_rows import SNAPSHOT
 from ledgerfed.tasks.statistics.rows import Rows
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 from ledgerfed.tasks.statistics.unit_check import unit_notes
 
 

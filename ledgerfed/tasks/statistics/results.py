@@ -13,27 +13,27 @@ from typing import IO, TYPE_CHECKING, Any, Final, Self, cast
 import numpy as np
 import pandas as pd
 
-from ledgerfed.audit.results import study_methods
-from ledgerfed.audit.results.study import AnalysisResult
-from ledgerfed.audit.results.study_csv import Tabular, csv_of
-from ledgerfed.audit.results.study_curves import LogRank
-from ledgerfed.audit.results.study_estimable import reasons
-from ledgerfed.audit.results.study_fits import covariance_of
-from ledgerfed.audit.results.study_parts import FLOW, flow_of
-from ledgerfed.audit.results.study_release import release_analysis
-from ledgerfed.audit.results.study_sites import SITE_SUMMARY
-from ledgerfed.audit.results.study_splines import SPLINE_CURVES, SPLINE_TESTS
-from ledgerfed.audit.results.study_survival import AT_TIMES, MEDIANS
-from ledgerfed.audit.results.study_tables import forest_terms, table_of
-from ledgerfed.audit.results.study_validation import headline
-from ledgerfed.audit.results.validation.cells import CALIBRATION, NET_BENEFIT
-from ledgerfed.audit.results.value import RUNNING
 from ledgerfed.consensus.totals.statistics.named_sites import SITES
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
 from ledgerfed.node.simulation.verdicts import round_table, verdict_table
-from ledgerfed.protocol.analysis_plan import INTERCEPT, Regression
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.statistics.analysis_plan import INTERCEPT, Regression
+from ledgerfed.results.csv_tables import Tabular, csv_of
+from ledgerfed.results.statistics import methods as study_methods
+from ledgerfed.results.statistics.analysis import AnalysisResult
+from ledgerfed.results.statistics.curves import LogRank
+from ledgerfed.results.statistics.disclosure.release import release_analysis
+from ledgerfed.results.statistics.estimable import reasons
+from ledgerfed.results.statistics.fits import covariance_of
+from ledgerfed.results.statistics.parts import FLOW, flow_of
+from ledgerfed.results.statistics.sites import SITE_SUMMARY
+from ledgerfed.results.statistics.splines import SPLINE_CURVES, SPLINE_TESTS
+from ledgerfed.results.statistics.survival import AT_TIMES, MEDIANS
+from ledgerfed.results.statistics.tables import forest_terms, table_of
+from ledgerfed.results.statistics.validation.cells import CALIBRATION, NET_BENEFIT
+from ledgerfed.results.statistics.validation.headline import headline
+from ledgerfed.results.value import RUNNING
 
 if TYPE_CHECKING:
     from matplotlib.figure import Figure

@@ -15,10 +15,8 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.audit.results.study import AnalysisResult
-from ledgerfed.audit.results.study_words import Table
 from ledgerfed.consensus.totals.statistics.linear import symmetric
-from ledgerfed.protocol.analysis_plan import (
+from ledgerfed.protocol.statistics.analysis_plan import (
     GAUSSIAN,
     MILLION,
     Analysis,
@@ -27,11 +25,13 @@ from ledgerfed.protocol.analysis_plan import (
     Describe,
     Regression,
 )
-from ledgerfed.protocol.validation import Validation
-from ledgerfed.tasks.statistics.derived_columns import with_sources
-from ledgerfed.tasks.statistics.expressions import columns_in, conditions_in
-from ledgerfed.tasks.statistics.formula import Factor, parse, parse_factor, spelled_column
-from ledgerfed.tasks.statistics.terms import is_category
+from ledgerfed.protocol.statistics.validation import Validation
+from ledgerfed.results.statistics.analysis import AnalysisResult
+from ledgerfed.results.statistics.words import Table
+from ledgerfed.tasks.statistics.plans.derived_columns import with_sources
+from ledgerfed.tasks.statistics.plans.expressions import columns_in, conditions_in
+from ledgerfed.tasks.statistics.plans.formula import Factor, parse, parse_factor, spelled_column
+from ledgerfed.tasks.statistics.plans.terms import is_category
 
 _PIECEWISE: Final = ("min", "max", "abs", "where", "cut", "missing")
 

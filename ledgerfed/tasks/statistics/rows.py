@@ -25,12 +25,12 @@ from ledgerfed.data.modalities.withdrawn import Withdrawn
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.files import write_whole
-from ledgerfed.protocol.analysis_plan import BINOMIAL, AnalysisPlan, Curves, Regression, Variable
+from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, AnalysisPlan, Curves, Regression, Variable
 from ledgerfed.protocol.versions import RULES
 from ledgerfed.tasks.statistics.columns import SiteColumn, read_column
-from ledgerfed.tasks.statistics.expressions import Value, evaluated, undefined
-from ledgerfed.tasks.statistics.formula import parse
-from ledgerfed.tasks.statistics.precedence import unambiguous
+from ledgerfed.tasks.statistics.plans.expressions import Value, evaluated, undefined
+from ledgerfed.tasks.statistics.plans.formula import parse
+from ledgerfed.tasks.statistics.plans.precedence import unambiguous
 
 if TYPE_CHECKING:
     import pandas as pd

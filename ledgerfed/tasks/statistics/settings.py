@@ -11,7 +11,8 @@ from typing import Any, ClassVar, Final, Self
 from ledgerfed.display.wording import Wording, compose, join, plain_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.sum_plan import SumSettings
-from ledgerfed.protocol.analysis_plan import (
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.statistics.analysis_plan import (
     Analysis,
     AnalysisPlan,
     Curves,
@@ -21,18 +22,17 @@ from ledgerfed.protocol.analysis_plan import (
     read_plan,
     release_in_words,
 )
-from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.plan_words import (
+from ledgerfed.protocol.statistics.plan_words import (
     curves_in_words,
     methods_in_words,
     name_column,
     tests_in_words,
     validation_in_words,
 )
+from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.protocol.validation import Validation
 from ledgerfed.protocol.versions import RULES, RULES_8
-from ledgerfed.tasks.statistics.formula import parse
+from ledgerfed.tasks.statistics.plans.formula import parse
 
 _RULES: Final = "rules"
 _OF_ROWS: Final = ("id_col", "visit_col", "visit")

@@ -21,11 +21,11 @@ from itertools import combinations_with_replacement, pairwise, product
 from math import inf, nextafter
 from typing import Final
 
-from ledgerfed.protocol.analysis_plan import MILLION
-from ledgerfed.tasks.statistics.formula import Factor
+from ledgerfed.protocol.statistics.analysis_plan import MILLION
 from ledgerfed.tasks.statistics.guards import Guard, level_cells
-from ledgerfed.tasks.statistics.terms import DesignColumn
-from ledgerfed.tasks.statistics.variables import Codebook
+from ledgerfed.tasks.statistics.plans.formula import Factor
+from ledgerfed.tasks.statistics.plans.terms import DesignColumn
+from ledgerfed.tasks.statistics.plans.variables import Codebook
 
 _COVERED_BY_CROSS_COUNTS: Final = 2
 

@@ -36,7 +36,7 @@ from ledgerfed.data.tables.value_labels import says_unknown
 from ledgerfed.display.notes import subject_of
 from ledgerfed.errors import NotFoundError
 from ledgerfed.files import read_toml
-from ledgerfed.protocol.analysis_plan import AnalysisPlan, Variable
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Variable
 from ledgerfed.tasks.statistics.columns import ROW, read_days, without_missing_words
 from ledgerfed.tasks.statistics.levels import are_numbers, level_of
 from ledgerfed.tasks.statistics.rows import Rows, rows_of

@@ -18,7 +18,6 @@ from typing import Any, Final, cast
 import narwhals as nw
 import numpy as np
 
-from ledgerfed.audit.results.study import build_results, with_neighbours
 from ledgerfed.data.series.arrays import Integers
 from ledgerfed.data.tables.keys import distinct
 from ledgerfed.data.tables.new_study import new_study
@@ -36,20 +35,20 @@ from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.simulation.workspace import require_empty, workspace_of
 from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.options import simulates
-from ledgerfed.protocol.analysis_plan import GAUSSIAN, AnalysisPlan
-from ledgerfed.protocol.fit_methods import FIXED
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.small_federation import caveats
+from ledgerfed.protocol.statistics.analysis_plan import GAUSSIAN, AnalysisPlan
+from ledgerfed.protocol.statistics.fit_methods import FIXED
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import MAX_SIZE, DeclaredSize
-from ledgerfed.tasks.statistics.answers import SiteAnswers
+from ledgerfed.results.statistics.analysis import build_results, with_neighbours
 from ledgerfed.tasks.statistics.codebook import is_missing
-from ledgerfed.tasks.statistics.derived_columns import as_entry
-from ledgerfed.tasks.statistics.formula import spelled_column, without_category
 from ledgerfed.tasks.statistics.options import GROUPS, Controls
 from ledgerfed.tasks.statistics.own_levels import lone_level_notes
-from ledgerfed.tasks.statistics.plan_file import CONTROLS, WrittenPlan
+from ledgerfed.tasks.statistics.plans.derived_columns import as_entry
+from ledgerfed.tasks.statistics.plans.formula import spelled_column, without_category
+from ledgerfed.tasks.statistics.plans.plan_file import CONTROLS, WrittenPlan
 from ledgerfed.tasks.statistics.pooled_plan import PooledPlan, expressions_of, pooled_plan, require_columns_of
 from ledgerfed.tasks.statistics.pooled_table import PooledTable, open_pooled
 from ledgerfed.tasks.statistics.pulls import with_own_checks
@@ -65,6 +64,7 @@ from ledgerfed.tasks.statistics.results import (
 )
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 OPEN: Final = "open"
 _Texts = str | Sequence[str]

@@ -8,11 +8,11 @@ from math import floor
 
 import numpy as np
 
-from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan
+from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan
 from ledgerfed.protocol.versions import plan_rules
-from ledgerfed.tasks.statistics.expressions import columns_in, condition, least_positive
+from ledgerfed.tasks.statistics.plans.expressions import columns_in, condition, least_positive
+from ledgerfed.tasks.statistics.plans.variables import Codebook, find
 from ledgerfed.tasks.statistics.rows import Rows
-from ledgerfed.tasks.statistics.variables import Codebook, find
 
 
 def passing(rows: Rows, subset: Sequence[str], plan: AnalysisPlan) -> tuple[Rows, list[int]]:

@@ -8,8 +8,6 @@ from itertools import compress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from ledgerfed.audit.results.study_tables import AnalysisTable, table_of
-from ledgerfed.audit.results.value import Results
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.data_use import DataUse, Patients
@@ -32,12 +30,13 @@ from ledgerfed.node.runtime.storage.directory import founded, require_founded
 from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 from ledgerfed.node.runtime.summing import SummingTask
 from ledgerfed.node.runtime.task import refuse_options
-from ledgerfed.protocol.analysis_plan import AnalysisPlan, read_plan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, read_plan
 from ledgerfed.protocol.totals import DeclaredSize
+from ledgerfed.results.statistics.tables import AnalysisTable, table_of
+from ledgerfed.results.value import Results
 from ledgerfed.tasks.statistics import init
-from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.data_use import data_use, wanted_with_model
 from ledgerfed.tasks.statistics.model_rows import task_of_model
 from ledgerfed.tasks.statistics.options import GROUPS
@@ -50,8 +49,8 @@ from ledgerfed.tasks.statistics.own_rows import (
     snapshot_rows,
     table_rows,
 )
-from ledgerfed.tasks.statistics.plan_file import KEYS, WrittenPlan, require_known
-from ledgerfed.tasks.statistics.planning import require_derivable
+from ledgerfed.tasks.statistics.plans.plan_file import KEYS, WrittenPlan, require_known
+from ledgerfed.tasks.statistics.plans.planning import require_derivable
 from ledgerfed.tasks.statistics.pulls import with_own_pulls
 from ledgerfed.tasks.statistics.settings import (
     StatisticsSettings,
@@ -61,6 +60,7 @@ from ledgerfed.tasks.statistics.settings import (
     variable_in_words,
 )
 from ledgerfed.tasks.statistics.site_file import id_headings
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 from ledgerfed.tasks.statistics.wanted import column_counts, wanted_columns
 from ledgerfed.tasks.table_patients import table_patients
 

@@ -18,13 +18,13 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from ledgerfed.audit.results.study import AnalysisResult
 from ledgerfed.consensus.totals.statistics.cross_counts import numeric_columns
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.numbers import readable
-from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan, Curves, Describe, Regression
-from ledgerfed.tasks.statistics.answers import SiteAnswers
+from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Curves, Describe, Regression
+from ledgerfed.results.statistics.analysis import AnalysisResult
 from ledgerfed.tasks.statistics.levels import numbers_of
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 FEWEST: Final = 10
 FACTOR, FOLLOW_UP_FACTOR = 2.0, 5.0

@@ -17,7 +17,7 @@ from ledgerfed.data.modalities.labels import labels
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.wanted_columns import IDS, ColumnCount, WantedColumn
-from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan, Variable
+from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Variable
 from ledgerfed.tasks.statistics.columns import OutsideError, SiteColumn, read_column
 from ledgerfed.tasks.statistics.site_file import SECTION, cells_by_variable
 

@@ -9,8 +9,8 @@ from ledgerfed.membership.data_use import DataUse, Patients, Read
 from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.network_basis import read_network_basis
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.network.basis import read_network_basis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.task import RISK
 from ledgerfed.tasks.forecast import data_use as of_forecasts
 from ledgerfed.tasks.products import inputs_of

@@ -14,7 +14,7 @@ from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.node.runtime.proposal import Request
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.tasks.forecast import lines as forecast_lines
 from ledgerfed.tasks.forecast.init import surveyed

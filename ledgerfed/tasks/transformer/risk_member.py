@@ -16,7 +16,7 @@ from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.member_record import MemberData, remembered
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.network.member import NetworkMember, certified_in, open_network
 from ledgerfed.tasks.risk.cohort_files import cohort_in_words, own_cohort, own_settings, risk_data
 from ledgerfed.tasks.risk.model.checks import without

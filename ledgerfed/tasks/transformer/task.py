@@ -11,7 +11,6 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.audit.results.value import Results
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
@@ -29,9 +28,10 @@ from ledgerfed.node.runtime.task import Recorder, Seat
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
+from ledgerfed.protocol.network.basis import NetworkBasis, read_network_basis
 from ledgerfed.protocol.task import RISK
 from ledgerfed.protocol.totals import DeclaredSize
+from ledgerfed.results.value import Results
 from ledgerfed.store import BlobStore
 from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files
 from ledgerfed.tasks.forecast.founding import with_encodings

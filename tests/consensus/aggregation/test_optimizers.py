@@ -18,8 +18,8 @@ from ledgerfed.consensus.aggregation.sharded import model_values
 from ledgerfed.consensus.aggregation.shards import decode_shard
 from ledgerfed.membership.optimizer_plan import proximal_keys
 from ledgerfed.protocol.model import vector_model
-from ledgerfed.protocol.network_basis import Tensor, Training
-from ledgerfed.protocol.optimizer import USUAL_NUMBERS
+from ledgerfed.protocol.network.basis import Tensor, Training
+from ledgerfed.protocol.network.optimizer import USUAL_NUMBERS
 
 TINY, HUGE, NEARLY_ONE = "0." + "0" * 29 + "1", "999999.9", "0." + "9" * 30
 MOMENTUM = optimizer("fedavgm", server_momentum="0.9", server_learning_rate="0.7")

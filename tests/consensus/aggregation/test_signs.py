@@ -9,8 +9,8 @@ from ledgerfed.consensus.aggregation.shards import encode_shard
 from ledgerfed.consensus.aggregation.signs import Tally, tallies
 from ledgerfed.node.simulation.shards import MemoryShards
 from ledgerfed.protocol.model import vector_model
-from ledgerfed.protocol.network_basis import NetworkBasis, Tensor
-from ledgerfed.protocol.vector import VectorUpdate
+from ledgerfed.protocol.network.basis import NetworkBasis, Tensor
+from ledgerfed.protocol.network.vector import VectorUpdate
 
 SIZE, SHARD = 700, 300
 

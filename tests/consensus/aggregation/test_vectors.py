@@ -15,7 +15,7 @@ from ledgerfed.consensus.aggregation.shards import MODEL_BITS
 from ledgerfed.consensus.aggregation.stack import FACTOR_ONE
 from ledgerfed.consensus.aggregation.vectors import combined, gram, rule_weights, squared_norm
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.network_basis import Tensor
+from ledgerfed.protocol.network.basis import Tensor
 from ledgerfed.protocol.rule import Rule
 
 ROBUST = [rule for rule in WEIGHING if rule is not Rule.MEAN]

@@ -14,7 +14,7 @@ from support.federations.study_replies import COLUMNS, METHODS, METHODS_9, outli
 from benchmarks.statistics.statistics_runs import run_plan
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import RULES
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 
 PATH = Path(__file__).with_name("recorded_sums.json")
 compact = partial(json.dumps, separators=(",", ":"))

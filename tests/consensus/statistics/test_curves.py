@@ -13,9 +13,9 @@ from support.federations.study_replies import played
 
 from benchmarks.statistics.statistics_runs import run_plan
 from ledgerfed.consensus.totals.statistics.cells import common_cuts, own_cuts, windows
-from ledgerfed.tasks.statistics.answers import SiteAnswers
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 CODEBOOK = {
     "month": {"range": [0, 16]},

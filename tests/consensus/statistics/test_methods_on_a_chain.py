@@ -14,8 +14,8 @@ from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.totals import progress_of
-from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.rows import rows_of
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 NAMES = ("north", "south", "east", "west")
 SHORT = (

@@ -26,7 +26,9 @@ from benchmarks.statistics.statistics_runs import configuration_of
 from ledgerfed.consensus.totals.plan import replay
 from ledgerfed.consensus.totals.statistics.analyses import most_numbers, require_within_limits
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.analysis_plan import (
+from ledgerfed.protocol.canonical import document_hash
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.statistics.analysis_plan import (
     FAMILIES,
     LARGEST,
     MILLION,
@@ -37,8 +39,6 @@ from ledgerfed.protocol.analysis_plan import (
     Term,
     Variable,
 )
-from ledgerfed.protocol.canonical import document_hash
-from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.totals import MAX_SUMS, Answered
 
 VECTORS = json.loads(Path(__file__).with_name("recorded_sums.json").read_text("utf-8"))

@@ -8,7 +8,7 @@ import pytest
 from statsmodels.duration.survfunc import SurvfuncRight, survdiff
 
 from benchmarks.statistics.statistics_runs import run_plan
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 
 CODEBOOK = {
     "age": {"range": [18, 110]},

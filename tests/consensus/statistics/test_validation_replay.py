@@ -19,12 +19,12 @@ from ledgerfed.consensus.totals.statistics.validation.questions import Step, unp
 from ledgerfed.consensus.totals.steps import NO_CONSENT, Consent
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.canonical import canonical_json
-from ledgerfed.protocol.certified_model import CertifiedModel
 from ledgerfed.protocol.hashing import keccak, to_hex
+from ledgerfed.protocol.statistics.certified_model import CertifiedModel
 from ledgerfed.protocol.totals import COUNT
-from ledgerfed.tasks.statistics.answers import SiteAnswers
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 CODEBOOK = COLUMNS | {"risk": {"range": [0, 1]}, "old": {"range": [0, 1]}, "ward": {"levels": [*range(8)]}}
 ANALYSES = {

@@ -13,7 +13,7 @@ from ledgerfed.membership.studies.genesis import configuration_for, settings_of
 from ledgerfed.membership.studies.outline import Outline
 from ledgerfed.node.runtime.studies.disclosing import disclosure_of
 from ledgerfed.protocol.canonical import canonical_json
-from ledgerfed.protocol.network_basis import NetworkBasis, Tensor
+from ledgerfed.protocol.network.basis import NetworkBasis, Tensor
 from ledgerfed.tasks.network.settings import NetworkDecisions
 from ledgerfed.tasks.transformer.model.risk_inputs import RiskNetwork
 

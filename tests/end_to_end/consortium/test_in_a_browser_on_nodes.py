@@ -27,7 +27,7 @@ from support.harness.processes import finished, started
 from support.harness.review_forms import check, confirm_codebook, describe, look, map_column, sign
 from support.harness.waiting import until
 
-from ledgerfed.cli.demo_consortium import OTHER_NAMES, SITES, prepare, running
+from ledgerfed.cli.demos.consortium import OTHER_NAMES, SITES, prepare, running
 from ledgerfed.data.datasets.transit import load_transit
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.drafts import Drafts

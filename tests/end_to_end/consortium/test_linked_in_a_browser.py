@@ -13,7 +13,7 @@ from support.harness.review_forms import confirm_codebook, describe, look, map_c
 from support.harness.waiting import until
 
 import ledgerfed as lf
-from ledgerfed.cli.demo_consortium import running
+from ledgerfed.cli.demos.consortium import running
 from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.tasks.linked.folder import LinkedFolder
 

@@ -11,11 +11,11 @@ from support.harness.node_processes import called
 from support.risk.trial_tables import BASELINE, trial
 
 import ledgerfed as lf
-from ledgerfed.audit.results.study_release import release_analysis
-from ledgerfed.audit.results.study_validation import headline
 from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.node.runtime.studies.model_origin import require_certified
 from ledgerfed.protocol.canonical import canonical_json
+from ledgerfed.results.statistics.disclosure.release import release_analysis
+from ledgerfed.results.statistics.validation.headline import headline
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow]
 TRAINERS = ("north", "south", "east")

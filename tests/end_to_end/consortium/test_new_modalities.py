@@ -16,7 +16,7 @@ from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, LedgerFedError, VerificationError
 from ledgerfed.membership.studies.genesis import configuration_of, settings_of
 from ledgerfed.protocol.charter import Charter
-from ledgerfed.protocol.risk_basis import Shape
+from ledgerfed.protocol.risk.basis import Shape
 from ledgerfed.sdk.own_files import own_files
 from ledgerfed.tasks.risk.cohort_files import own_tables
 

@@ -9,7 +9,7 @@ from support.harness.ports import reserved_port
 from support.harness.waiting import until
 
 import ledgerfed as lf
-from ledgerfed.cli.demo_consortium import running
+from ledgerfed.cli.demos.consortium import running
 from ledgerfed.sdk.mappings import MappedColumn
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(1500)]

@@ -25,7 +25,7 @@ from support.harness.review_forms import check, confirm_codebook, describe, look
 from support.harness.waiting import until
 
 import ledgerfed as lf
-from ledgerfed.cli.demo_consortium import running
+from ledgerfed.cli.demos.consortium import running
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.toml_text import toml_text
 

@@ -18,9 +18,9 @@ from ledgerfed.node.rounds.secure.sums import NodeSums
 from ledgerfed.node.rounds.task import Summands
 from ledgerfed.node.runtime.health.attendance import Attendance
 from ledgerfed.node.runtime.storage.withdrawal_record import add_to_record
-from ledgerfed.protocol.descent import Stage
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.protocol.risk.descent import Stage
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.fit_calls import PAUSE_DAYS, FitCalls
 from ledgerfed.tasks.risk.fits import NodeFits

@@ -17,9 +17,9 @@ from ledgerfed.node.rounds.work import AtOnce
 from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.network.basis import Training
+from ledgerfed.protocol.network.vector import decode_vector
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.protocol.vector import decode_vector
 from ledgerfed.tasks.network.learner import NodeNetwork
 
 WINDOWS = Windows(commit=24, force=1, score=48, certify=12, challenge=0)

@@ -8,11 +8,11 @@ import pytest
 from support.histories.second_verifier import verify_bundle
 
 from ledgerfed.audit.bundle import BLOBS, MANIFEST, encode_archive, manifest_bytes, open_archive, write_bundle
-from ledgerfed.audit.page import report_page
 from ledgerfed.audit.statements import statements_in
 from ledgerfed.node.runtime.storage.audit_export import read_history
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.statement import ANSWERS, MemberStatement, digest_of
+from ledgerfed.report.page import report_page
 
 
 def says(world, index: int, purpose: str) -> MemberStatement:

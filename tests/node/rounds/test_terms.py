@@ -15,7 +15,7 @@ from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.membership.consent import TermsFile, open_offers
 from ledgerfed.node.runtime.storage import moving
 from ledgerfed.protocol.canonical import canonical_json
-from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.network.basis import Training
 from ledgerfed.protocol.versions import CONTRACT_2
 from ledgerfed.tasks.network.gossip import Gossiping
 

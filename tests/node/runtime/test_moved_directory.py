@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from ledgerfed.cli.demo_consortium import SITES, make_movable
+from ledgerfed.cli.demos.consortium import SITES, make_movable
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.node.runtime.storage import directory, places

@@ -7,7 +7,7 @@ from math import isqrt
 
 import numpy as np
 
-from ledgerfed.protocol.optimizer import USUAL_NUMBERS, ServerOptimizer
+from ledgerfed.protocol.network.optimizer import USUAL_NUMBERS, ServerOptimizer
 
 
 def optimizer(name, **numbers):

@@ -12,9 +12,9 @@ from ledgerfed.consensus.aggregation.stack import FACTOR_ONE
 from ledgerfed.consensus.aggregation.vectors import combined, gram, rule_weights
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.model import vector_model
-from ledgerfed.protocol.network_basis import NetworkBasis, Tensor
+from ledgerfed.protocol.network.basis import NetworkBasis, Tensor
+from ledgerfed.protocol.network.vector import VectorUpdate
 from ledgerfed.protocol.rule import BY_COORDINATE, Rule
-from ledgerfed.protocol.vector import VectorUpdate
 
 NOTHING = bytes(32)
 

@@ -14,16 +14,16 @@ from random import Random
 import numpy as np
 import pandas as pd
 
-from ledgerfed.audit.results.study import build_result
-from ledgerfed.audit.results.study_release import release_analysis
-from ledgerfed.audit.results.study_tables import table_of
 from ledgerfed.consensus.totals.quantities import decode
 from ledgerfed.consensus.totals.statistics.analyses import most_numbers, steps_of
 from ledgerfed.consensus.totals.steps import NO_CONSENT, Consent, Reply
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.canonical import canonical_json
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.totals import COUNT, FLAG, MAX_SUMS, Ask, require_one_sum
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.results.statistics.analysis import build_result
+from ledgerfed.results.statistics.disclosure.release import release_analysis
+from ledgerfed.results.statistics.tables import table_of
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from support.histories.second_verifier import second_verifier
 
 UNIT = 1 << 64

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.network_basis import REFITTED, Training
+from ledgerfed.protocol.network.basis import REFITTED, Training
 from ledgerfed.protocol.score import NOT_HELD, ONE
 from ledgerfed.tasks.network.files import note_certified
 from support.histories.network_walk import FLIPS, NetworkWalk, genesis_of

@@ -17,9 +17,9 @@ from ledgerfed.consensus.aggregation.shards import encode_shard
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.network_basis import NetworkBasis, Tensor
+from ledgerfed.protocol.network.basis import NetworkBasis, Tensor
+from ledgerfed.protocol.network.vector import VectorUpdate
 from ledgerfed.protocol.score import NOT_HELD, ONE
-from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.store.indexer import Finality, observe
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.transport.peer import Peer

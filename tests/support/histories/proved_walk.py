@@ -14,10 +14,10 @@ from ledgerfed.consensus.scheme import sum_rules
 from ledgerfed.consensus.secagg import deal, open_sum, prove_near
 from ledgerfed.consensus.secure.entries import own_terms
 from ledgerfed.consensus.secure.rules import BatchStart
-from ledgerfed.protocol.descent import Stage
 from ledgerfed.protocol.entry import Entry
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.protocol.risk.descent import Stage
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model.descent_task import level_of
 from support.histories.sum_walk import CASES, SumWalk, of_risks

@@ -24,8 +24,8 @@ from ledgerfed.node.runtime.storage.member_record import MemberData
 from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.hashing import keccak, to_hex
-from ledgerfed.protocol.newton import NewtonUpdate, RiskBin, Summary, Validation
-from ledgerfed.protocol.risk_basis import Column, RiskBasis
+from ledgerfed.protocol.risk.basis import Column, RiskBasis
+from ledgerfed.protocol.risk.newton import NewtonUpdate, RiskBin, Summary, Validation
 from ledgerfed.protocol.score import NOT_HELD, ONE, ScoreVector
 from ledgerfed.store import Store
 from ledgerfed.store.indexer import Finality, observe

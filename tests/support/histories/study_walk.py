@@ -6,9 +6,9 @@ import numpy as np
 
 from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.protocol.task import TaskId
-from ledgerfed.tasks.statistics.answers import SiteAnswers
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 from support.histories.plan_walk import STAKES, PlanWalk, plan_config
 
 ARMS = ("0x1f", "größer")

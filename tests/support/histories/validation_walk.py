@@ -6,8 +6,8 @@ from functools import cache
 import numpy as np
 import pandas as pd
 
-from ledgerfed.protocol import certified_model as columns
-from ledgerfed.tasks.statistics.model_plan import CLUSTER, INPUTS, model_columns, model_validation
+from ledgerfed.protocol.statistics import certified_model as columns
+from ledgerfed.tasks.statistics.plans.model_plan import CLUSTER, INPUTS, model_columns, model_validation
 from support.histories.risk_walk import converged_walk
 from support.statistics.shown_studies import walk_of
 

@@ -12,9 +12,9 @@ from math import exp, inf, isnan
 import numpy as np
 import pandas as pd
 
-from ledgerfed.audit.result_sections import result_sections
-from ledgerfed.audit.results.study_tables import AnalysisTable, table_of
-from ledgerfed.audit.results.value import ForestPlot, Results, Table
+from ledgerfed.report.result_sections import result_sections
+from ledgerfed.results.statistics.tables import AnalysisTable, table_of
+from ledgerfed.results.value import ForestPlot, Results, Table
 from support.statistics.conformance import Deviation, Result
 
 _NUMBER = re.compile(r"-?\d[\d,]*(?:\.\d+)?(?:e[-+]\d+)?")

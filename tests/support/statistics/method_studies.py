@@ -12,9 +12,9 @@ from scipy.special import expit
 
 import ledgerfed as lf
 from benchmarks.statistics.statistics_runs import Run, run_plan
-from ledgerfed.audit.results.study import AnalysisResult, build_result
-from ledgerfed.protocol.analysis_plan import read_plan
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.protocol.statistics.analysis_plan import read_plan
+from ledgerfed.results.statistics.analysis import AnalysisResult, build_result
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 
 COLUMNS = {
     "age": {"range": [18, 100]},

@@ -9,17 +9,17 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from ledgerfed.audit.study import Study
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, Peer, write_federation_file
 from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import DeclaredSize
+from ledgerfed.results.study import Study
 from ledgerfed.store import open_store
 from ledgerfed.store.indexer import Finality, observe
-from ledgerfed.tasks.statistics.answers import SiteAnswers
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 from support.federations.simulated_federation import FIRST_BLOCK
 from support.histories.plan_walk import PlanWalk, plan_config
 

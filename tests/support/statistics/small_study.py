@@ -25,9 +25,9 @@ from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.model import GlobalModel, decode_model, encode_model
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import DeclaredSize, FixedPlan, Quantity
-from ledgerfed.tasks.statistics.answers import SiteAnswers
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 from support.harness.shared_fixtures import made_once
 
 NAMES = ("north", "south", "east", "west")

@@ -27,10 +27,10 @@ from support.harness.shared_fixtures import made_once
 from support.linked import linked_data
 
 import ledgerfed as lf
-from ledgerfed.audit.results.study_csv import OwnId, csv_of
-from ledgerfed.audit.results.value import Table
 from ledgerfed.data.metrics import auroc
 from ledgerfed.data.modalities.encoder import Work
+from ledgerfed.results.csv_tables import OwnId, csv_of
+from ledgerfed.results.value import Table
 from ledgerfed.tasks.linked.folder import HospitalReport, LinkedFolder, ServiceReport
 from ledgerfed.tasks.linked.model.linked_model import LinkedModel
 from ledgerfed.tasks.risk.model.data import encode_asked

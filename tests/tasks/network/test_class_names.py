@@ -13,7 +13,7 @@ import ledgerfed as lf
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.task import task_named
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
 from ledgerfed.tasks.network.clients.class_names import read_class_names, require_same_classes
 from ledgerfed.tasks.network.clients.clients import basis_of
 from ledgerfed.tasks.network.clients.flower.hosting import AppMember, HostedApp

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 from ledgerfed.errors import FitError
-from ledgerfed.protocol.network_basis import MAX_VALUES, Tensor
+from ledgerfed.protocol.network.basis import MAX_VALUES, Tensor
 from ledgerfed.tasks.network.clients.clients import ClientLearner, found
 
 VECTOR = np.array([0, 1, 2, 3, 4, 5, 7, 0.5], np.float32)

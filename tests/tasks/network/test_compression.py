@@ -8,7 +8,7 @@ from support.consensus.shards import NOTHING, Shelf
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.model import vector_model
-from ledgerfed.protocol.network_basis import SCALE, Tensor, Training
+from ledgerfed.protocol.network.basis import SCALE, Tensor, Training
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.network.clients.vectors import Compressor, model_shards, read_difference, read_model
 

@@ -11,8 +11,8 @@ from ledgerfed.data.safetensors import read_metadata, read_stored
 from ledgerfed.errors import NotFoundError, StoreError
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.model import vector_model
-from ledgerfed.protocol.network_basis import DTYPES
-from ledgerfed.protocol.vector import no_shards
+from ledgerfed.protocol.network.basis import DTYPES
+from ledgerfed.protocol.network.vector import no_shards
 from ledgerfed.tasks.network.clients.clients import found
 from ledgerfed.tasks.network.clients.export import safetensors_pieces, write_safetensors
 

@@ -13,7 +13,7 @@ from support.network.networks import TinyClient
 import ledgerfed as lf
 from ledgerfed.data.safetensors import read_metadata, read_stored
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.protocol.network_basis import MAX_VALUES, NetworkBasis
+from ledgerfed.protocol.network.basis import MAX_VALUES, NetworkBasis
 from ledgerfed.tasks.network.clients import frozen
 from ledgerfed.tasks.network.clients.clients import ClientLearner, found
 

@@ -9,7 +9,7 @@ import pytest
 from support.harness.waiting import PATIENCE
 from support.network.networks import SignFlipper, tiny_clients, tiny_federation, tiny_run
 
-from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.network.basis import Training
 from ledgerfed.tasks.network import gossip as on_nodes
 from ledgerfed.tasks.network.clients.gossip import gossip, pull
 from ledgerfed.tasks.network.clients.learner import Trained

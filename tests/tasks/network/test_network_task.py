@@ -11,7 +11,7 @@ from support.network.networks import TinyClient, tiny_clients, tiny_run
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.manifest import Reason, Verdict
-from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.network.basis import Training
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.network.clients.learner import Trained
 from ledgerfed.tasks.network.clients.scoring import scores_of_losses

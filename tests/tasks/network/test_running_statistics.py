@@ -13,7 +13,7 @@ from ledgerfed.consensus.aggregation.stack import FACTOR_ONE
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.node.simulation.dry_run import TaskRun
 from ledgerfed.node.simulation.shards import MemoryShards
-from ledgerfed.protocol.network_basis import MEAN, VARIANCE, NetworkBasis, Tensor, Training
+from ledgerfed.protocol.network.basis import MEAN, VARIANCE, NetworkBasis, Tensor, Training
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.network.clients.clients import ClientLearner, basis_of, found
 from ledgerfed.tasks.network.clients.export import safetensors_pieces

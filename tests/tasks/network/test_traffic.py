@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 import ledgerfed as lf
-from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.network.basis import Training
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.network.clients.clients import basis_of
 from ledgerfed.tasks.network.clients.vectors import Compressor

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from ledgerfed.audit.results.newton_steps import Step, along
+from ledgerfed.results.risk.newton_steps import Step, along
 from ledgerfed.tasks.risk.model import ridge
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.local import _Folds

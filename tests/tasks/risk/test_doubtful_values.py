@@ -8,7 +8,7 @@ import pytest
 import ledgerfed as lf
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Scale
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
 from ledgerfed.tasks.risk.model.doubtful_values import checked_values
 from ledgerfed.tasks.risk.model.units import design_of
 

@@ -10,7 +10,7 @@ from support.risk.risk_sites import cohorts, sites
 from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.node.training.spent import Span, Spent
 from ledgerfed.node.training.sum_task import SumStart, in_doubt
-from ledgerfed.protocol.descent import Descent, Stage
+from ledgerfed.protocol.risk.descent import Descent, Stage
 from ledgerfed.protocol.sums import Sums
 from ledgerfed.tasks.risk.model.descent_task import DescentSums
 from ledgerfed.tasks.risk.model.fit_patients import MOST_FITS, FitPatients

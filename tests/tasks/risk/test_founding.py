@@ -4,7 +4,7 @@ import pytest
 from support.risk.risk_sites import sites
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.founding import propose_basis
 from ledgerfed.tasks.risk.model.offers import MOST_COLUMNS

@@ -9,8 +9,8 @@ import pytest
 
 import ledgerfed as lf
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.protocol.risk_rule import Condition, Rule, union
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.rule import Condition, Rule, union
 from ledgerfed.tasks.risk.model.boosted_rules import propose_rules
 from ledgerfed.tasks.risk.model.cohort import read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData

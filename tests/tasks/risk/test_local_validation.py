@@ -12,18 +12,18 @@ from support.risk.risk_sites import sites, trained
 from support.risk.trial_tables import BASELINE, trial
 
 import ledgerfed as lf
-from ledgerfed.audit.results.study_release import release_analysis
-from ledgerfed.audit.results.study_validation import headline
 from ledgerfed.data.metrics import auroc
+from ledgerfed.results.statistics.disclosure.release import release_analysis
+from ledgerfed.results.statistics.validation.headline import headline
 from ledgerfed.tasks.risk.model.cohort import encode_cases, read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.export import exported
 from ledgerfed.tasks.risk.model.predict import Predictor
 from ledgerfed.tasks.risk.scoring.exported import read_exported
 from ledgerfed.tasks.risk.scoring.further_columns import further_columns
-from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.model_rows import rows_of_cases
 from ledgerfed.tasks.statistics.pulls import with_own_checks
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 NEW = trial(400, "E", seed=1)

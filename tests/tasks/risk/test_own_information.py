@@ -7,8 +7,8 @@ import pandas as pd
 import pytest
 from support.risk.risk_sites import sites, trained
 
-from ledgerfed.audit.results.odds_ratios import odds_ratios
 from ledgerfed.data.metrics import auroc, expit, log_loss
+from ledgerfed.results.risk.odds_ratios import odds_ratios
 from ledgerfed.tasks.risk.model.gradients import direction_of
 from ledgerfed.tasks.risk.model.imputation import completed_alone
 from ledgerfed.tasks.risk.model.own_information import FEWEST_CASES, as_member_sees, own_covariance

@@ -13,7 +13,7 @@ import ledgerfed as lf
 from ledgerfed.data.metrics import auroc
 from ledgerfed.data.modalities.encoder import Work
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.founding import ranges_in_words
 from ledgerfed.tasks.risk.model.cohort import read_cohort

@@ -2,7 +2,7 @@ import numpy as np
 import pytest
 from support.risk.risk_sites import cohorts, sites
 
-from ledgerfed.audit.results.odds_ratios import SWITCHED_OFF
+from ledgerfed.results.risk.odds_ratios import SWITCHED_OFF
 from ledgerfed.tasks.risk.model.newton import newton_step
 from ledgerfed.tasks.risk.model.ridge import REACH, TUNED, choose_ridge
 

@@ -8,8 +8,8 @@ from support.histories.sum_walk import of_risks
 
 from ledgerfed.consensus.aggregation.cholesky import exact
 from ledgerfed.consensus.newton.whitening import BITS, WHOLE, Whitening, whitened
-from ledgerfed.protocol.descent import Descent
 from ledgerfed.protocol.hashing import EMPTY
+from ledgerfed.protocol.risk.descent import Descent
 from ledgerfed.tasks.risk.model.sketch import in_whitened, is_correlated, sketch_of, sketched_columns
 
 FIRST = of_risks().risk

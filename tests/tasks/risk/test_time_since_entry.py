@@ -11,7 +11,7 @@ from support.risk.event_logs import CONSTANT, FALLING, HORIZON, RISING, study
 import ledgerfed as lf
 from ledgerfed.data.modalities.encoder import Work
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.baseline import shown_terms
 from ledgerfed.tasks.risk.model.cohort import read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData

@@ -15,7 +15,7 @@ from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.node.training.spent import Span, Spent
 from ledgerfed.node.training.sum_task import SumStart, checked
 from ledgerfed.protocol.privacy import SecureSum
-from ledgerfed.protocol.risk_basis import Column, RiskBasis
+from ledgerfed.protocol.risk.basis import Column, RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.sums import Sums
 from ledgerfed.tasks.risk.defaults import risk_configuration

@@ -11,7 +11,7 @@ import pandas as pd
 import pyarrow as pa
 import pytest
 
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.pooled_plan import pooled_plan
 from ledgerfed.tasks.statistics.pooled_table import open_pooled
 from ledgerfed.tasks.statistics.subsets import passing

@@ -5,8 +5,8 @@ import pyarrow as pa
 import pytest
 
 from ledgerfed.data.tables.source import Source
-from ledgerfed.tasks.statistics.expressions import condition
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.expressions import condition
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.pooled_plan import pooled_plan
 from ledgerfed.tasks.statistics.pooled_table import open_pooled
 from ledgerfed.tasks.statistics.site_file import read_rows

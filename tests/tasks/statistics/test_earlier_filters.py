@@ -5,11 +5,11 @@ import pandas as pd
 import pytest
 
 from ledgerfed.data.tables.source import Source
-from ledgerfed.protocol.analysis_plan import read_plan
-from ledgerfed.tasks.statistics.cases import cases_of
-from ledgerfed.tasks.statistics.planning import make_plan, require_derivable
+from ledgerfed.protocol.statistics.analysis_plan import read_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan, require_derivable
+from ledgerfed.tasks.statistics.plans.successor import as_written
 from ledgerfed.tasks.statistics.site_file import read_rows
-from ledgerfed.tasks.statistics.successor import as_written
+from ledgerfed.tasks.statistics.site_sums.cases import cases_of
 
 TABLE = {
     "y": [0, 1, 2, 3],

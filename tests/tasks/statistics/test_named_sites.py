@@ -24,7 +24,7 @@ from ledgerfed.protocol.totals import (
     require_later_roster,
     require_one_sum,
 )
-from ledgerfed.tasks.statistics.answers import SiteAnswers
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 USUAL, SMALL, SEPARATED = (30, 20, 20, 30), (30, 20, 20, 2), (30, 20, 20, 0)
 

@@ -3,7 +3,7 @@
 import ledgerfed as lf
 from benchmarks.statistics.statistics_reference import generated
 from ledgerfed.tasks.statistics.own_levels import single_level_notes
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of
 
 

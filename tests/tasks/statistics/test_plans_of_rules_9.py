@@ -7,7 +7,7 @@ from support.statistics.method_studies import cohort, study_of
 
 import ledgerfed as lf
 from ledgerfed.data.tables.source import Source
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.settings import analysis_in_words, disclosure_in_words
 from ledgerfed.tasks.statistics.site_file import read_rows
 

@@ -12,7 +12,7 @@ import pytest
 
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.rows import Rows, rows_of
 from ledgerfed.tasks.statistics.site_file import read_rows
 

@@ -11,8 +11,8 @@ from support.statistics.visit_tables import AGE, DIED, WEIGHT, N, export, with_l
 from ledgerfed.data.modalities.withdrawn import Withdrawn
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.protocol.analysis_plan import MILLION
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.protocol.statistics.analysis_plan import MILLION
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.site_file import id_headings, read_rows
 from ledgerfed.tasks.table_patients import table_patients
 

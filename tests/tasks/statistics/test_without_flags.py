@@ -14,10 +14,10 @@ from ledgerfed.protocol import configuration
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.totals import progress_of
 from ledgerfed.protocol.versions import RULES
-from ledgerfed.tasks.statistics.answers import SiteAnswers
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 PLAN = make_plan(ANALYSES, COLUMNS)
 CONFIG = configuration_of(PLAN, [256] * 5)

@@ -12,7 +12,7 @@ from ledgerfed.data.metrics import expit
 from ledgerfed.data.modalities.encoder import Cases, Clock, Work
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import Column, RiskBasis
+from ledgerfed.protocol.risk.basis import Column, RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort, read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.founding import propose_basis

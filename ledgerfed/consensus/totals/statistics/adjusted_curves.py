@@ -2,7 +2,7 @@
 
 The life table counts either kind of event. Each of its blocks, the inside or the end of a cell, is then asked
 how many of its events are the one of interest, and for the sums of the weights and of their squares. These
-give Aalen and Johansen's estimate and its robust variance (`audit.results.study_incidence`).
+give Aalen and Johansen's estimate and its robust variance (`results.statistics.incidence`).
 
 Internal: it may change in any release.
 """
@@ -16,7 +16,7 @@ from ledgerfed.consensus.totals.quantities import UNIT_BITS
 from ledgerfed.consensus.totals.statistics.figures import Table, figure, pieces
 from ledgerfed.consensus.totals.statistics.life_tables import Cell, cells_as_numbers
 from ledgerfed.consensus.totals.steps import Reply
-from ledgerfed.protocol.analysis_plan import MILLION, Curves
+from ledgerfed.protocol.statistics.analysis_plan import MILLION, Curves
 from ledgerfed.protocol.totals import COUNT, REAL, Ask, Quantity
 
 CENSORED, EVENT, COMPETING = range(3)

@@ -27,10 +27,10 @@ from ledgerfed.consensus.totals.statistics.validation.analysis import validation
 from ledgerfed.consensus.totals.statistics.validation.questions import MOST_INTEGERS
 from ledgerfed.consensus.totals.steps import NO_CONSENT, Consent, Reply, Steps, salt_ask
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe, Regression
-from ledgerfed.protocol.fit_methods import COMMON, RANDOM
+from ledgerfed.protocol.statistics.analysis_plan import Analysis, AnalysisPlan, Curves, Describe, Regression
+from ledgerfed.protocol.statistics.fit_methods import COMMON, RANDOM
+from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.protocol.totals import COUNT, MAX_BLOCKS, MAX_NUMBERS, REAL, Ask, Quantity
-from ledgerfed.protocol.validation import Validation
 
 _PLENTY: Final = 1 << 40
 _MOST_TURNS: Final = 4

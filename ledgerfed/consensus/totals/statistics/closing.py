@@ -34,8 +34,8 @@ from ledgerfed.consensus.totals.statistics.named_sites import SITES, may_name, s
 from ledgerfed.consensus.totals.statistics.newton import Found, Search
 from ledgerfed.consensus.totals.statistics.user_units import UserUnits
 from ledgerfed.consensus.totals.steps import NO_CONSENT, Consent, Reply
-from ledgerfed.protocol.analysis_plan import COX, GAUSSIAN, POISSON, Regression
-from ledgerfed.protocol.fit_methods import CLUSTER, COMMON, FIXED, HC1, NONROBUST
+from ledgerfed.protocol.statistics.analysis_plan import COX, GAUSSIAN, POISSON, Regression
+from ledgerfed.protocol.statistics.fit_methods import CLUSTER, COMMON, FIXED, HC1, NONROBUST
 from ledgerfed.protocol.totals import COUNT, REAL, Ask, Quantity
 
 PARTS: Final = ("pearson", "meat", "within", "within_matrix", "ph", "ph_matrix", "moments")

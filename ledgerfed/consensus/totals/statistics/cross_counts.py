@@ -19,7 +19,7 @@ from ledgerfed.consensus.totals.statistics.figures import Table
 from ledgerfed.consensus.totals.statistics.linear import ONE, Vector, triangle_size, widened
 from ledgerfed.consensus.totals.statistics.newton import Search
 from ledgerfed.consensus.totals.steps import Reply
-from ledgerfed.protocol.analysis_plan import COX, GAUSSIAN, POISSON, AnalysisPlan, Regression
+from ledgerfed.protocol.statistics.analysis_plan import COX, GAUSSIAN, POISSON, AnalysisPlan, Regression
 from ledgerfed.protocol.totals import COUNT, REAL, Ask, Quantity
 
 

@@ -28,7 +28,7 @@ from ledgerfed.consensus.totals.statistics.figures import (
 )
 from ledgerfed.consensus.totals.statistics.linear import ONE, applied, inner, inverse_of
 from ledgerfed.consensus.totals.steps import Steps
-from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan, Curves
+from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Curves
 from ledgerfed.protocol.totals import COUNT, FLAG, Ask, Quantity
 
 FATES: Final = 4

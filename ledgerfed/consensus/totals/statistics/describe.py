@@ -36,7 +36,13 @@ from ledgerfed.consensus.totals.statistics.figures import (
 )
 from ledgerfed.consensus.totals.statistics.quartile_search import searched_quartiles
 from ledgerfed.consensus.totals.steps import Steps
-from ledgerfed.protocol.analysis_plan import HISTOGRAM_BINS, MILLION, AnalysisPlan, Describe, Variable
+from ledgerfed.protocol.statistics.analysis_plan import (
+    HISTOGRAM_BINS,
+    MILLION,
+    AnalysisPlan,
+    Describe,
+    Variable,
+)
 from ledgerfed.protocol.totals import COUNT, FLAG, REAL, Ask, Quantity
 
 _WINDOWS: Final = windows(HISTOGRAM_BINS)

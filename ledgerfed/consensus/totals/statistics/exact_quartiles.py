@@ -16,7 +16,7 @@ from typing import Final
 
 from ledgerfed.consensus.totals.statistics.figures import Table, figure, pieces
 from ledgerfed.consensus.totals.steps import Reply
-from ledgerfed.protocol.analysis_plan import MILLION, Variable
+from ledgerfed.protocol.statistics.analysis_plan import MILLION, Variable
 from ledgerfed.protocol.totals import COUNT, Ask, Quantity
 
 GRIDS: Final = (MILLION, MILLION // 2, MILLION // 10)

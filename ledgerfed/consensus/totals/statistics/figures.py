@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from math import gcd
 from typing import Any, Final, TypeVar
 
-from ledgerfed.protocol.analysis_plan import Analysis
 from ledgerfed.protocol.fixedpoint import divide_half_even
+from ledgerfed.protocol.statistics.analysis_plan import Analysis
 
 RUNNING: Final = "running"
 DONE: Final = "done"

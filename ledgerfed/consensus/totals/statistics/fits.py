@@ -67,7 +67,7 @@ from ledgerfed.consensus.totals.statistics.newton import (
 from ledgerfed.consensus.totals.statistics.starts import Finding, from_products, from_zero
 from ledgerfed.consensus.totals.statistics.user_units import UserUnits
 from ledgerfed.consensus.totals.steps import NO_CONSENT, Consent, Reply, Steps
-from ledgerfed.protocol.analysis_plan import (
+from ledgerfed.protocol.statistics.analysis_plan import (
     BINOMIAL,
     COX,
     GAUSSIAN,
@@ -76,7 +76,13 @@ from ledgerfed.protocol.analysis_plan import (
     AnalysisPlan,
     Regression,
 )
-from ledgerfed.protocol.fit_methods import CLUSTER, COMMON, FIXED, LARGEST_PROPENSITY_WEIGHT, RANDOM
+from ledgerfed.protocol.statistics.fit_methods import (
+    CLUSTER,
+    COMMON,
+    FIXED,
+    LARGEST_PROPENSITY_WEIGHT,
+    RANDOM,
+)
 from ledgerfed.protocol.totals import COUNT, FLAG, PULL, REAL, Ask, Quantity
 
 PROPENSITY: Final = "propensity-"

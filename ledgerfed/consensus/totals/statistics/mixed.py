@@ -33,7 +33,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
 from ledgerfed.consensus.totals.statistics.newton import HELD_AT, Search
 from ledgerfed.consensus.totals.statistics.step_sizes import Point, Step
 from ledgerfed.consensus.totals.steps import Reply
-from ledgerfed.protocol.analysis_plan import GAUSSIAN, POISSON, Regression
+from ledgerfed.protocol.statistics.analysis_plan import GAUSSIAN, POISSON, Regression
 from ledgerfed.protocol.totals import COUNT, REAL, Ask, Quantity
 
 _LEAST_SCALE: Final = ONE >> 56

@@ -20,7 +20,7 @@ from ledgerfed.consensus.totals.statistics.figures import pieces
 from ledgerfed.consensus.totals.statistics.linear import Vector
 from ledgerfed.consensus.totals.statistics.newton import Search
 from ledgerfed.consensus.totals.steps import Reply
-from ledgerfed.protocol.analysis_plan import Regression, Term
+from ledgerfed.protocol.statistics.analysis_plan import Regression, Term
 from ledgerfed.protocol.totals import COUNT, Ask, Quantity
 
 BINS: Final = 32

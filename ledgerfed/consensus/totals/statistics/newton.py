@@ -39,8 +39,8 @@ from ledgerfed.consensus.totals.statistics.linear import (
 )
 from ledgerfed.consensus.totals.statistics.step_sizes import Point, Step, Units
 from ledgerfed.consensus.totals.steps import Reply
-from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, Regression
-from ledgerfed.protocol.fit_methods import COMMON
+from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, Regression
+from ledgerfed.protocol.statistics.fit_methods import COMMON
 from ledgerfed.protocol.totals import COUNT, FLAG, REAL, Ask, Quantity
 from ledgerfed.protocol.versions import Rules
 

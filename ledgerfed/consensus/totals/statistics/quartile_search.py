@@ -22,7 +22,7 @@ from typing import Final, NamedTuple
 from ledgerfed.consensus.totals.statistics.exact_quartiles import between_ranks, ranks_of_quartiles
 from ledgerfed.consensus.totals.statistics.figures import Table
 from ledgerfed.consensus.totals.steps import Reply
-from ledgerfed.protocol.analysis_plan import Variable
+from ledgerfed.protocol.statistics.analysis_plan import Variable
 from ledgerfed.protocol.totals import COUNT, Ask, Quantity
 from ledgerfed.protocol.versions import Rules
 

@@ -29,8 +29,8 @@ from ledgerfed.consensus.totals.statistics.mixed import MixedSearch
 from ledgerfed.consensus.totals.statistics.newton import Found, Search, is_plausible
 from ledgerfed.consensus.totals.statistics.step_sizes import Point, Step, Units
 from ledgerfed.consensus.totals.steps import Reply
-from ledgerfed.protocol.analysis_plan import BINOMIAL, GAUSSIAN, MILLION, POISSON
 from ledgerfed.protocol.hashing import MAX_NUMBER
+from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, GAUSSIAN, MILLION, POISSON
 from ledgerfed.protocol.totals import REAL, Ask, Quantity
 
 Finding = Generator[Ask, Reply, Found]

@@ -15,7 +15,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
     root,
     times,
 )
-from ledgerfed.protocol.analysis_plan import Term
+from ledgerfed.protocol.statistics.analysis_plan import Term
 
 
 @dataclass(frozen=True, slots=True)

@@ -27,7 +27,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
     widened,
 )
 from ledgerfed.consensus.totals.steps import Steps
-from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan, Curves
+from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Curves
 from ledgerfed.protocol.totals import COUNT, REAL, Quantity
 
 

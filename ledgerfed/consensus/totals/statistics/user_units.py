@@ -12,8 +12,8 @@ from math import isqrt
 from ledgerfed.consensus.totals.statistics.figures import figure
 from ledgerfed.consensus.totals.statistics.linear import ONE, Matrix, Vector, over
 from ledgerfed.consensus.totals.statistics.newton import Found
-from ledgerfed.protocol.analysis_plan import GAUSSIAN, MILLION, Regression, Term
 from ledgerfed.protocol.fixedpoint import dot
+from ledgerfed.protocol.statistics.analysis_plan import GAUSSIAN, MILLION, Regression, Term
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,9 +33,9 @@ same patients in every sum (ADR 74), and these take the place of steps 1 and 6:
 - The member proves how far its direction agrees with the others', and the test rejects reversed ones
   (`consensus/secagg/nearness.py`, `consensus/newton/agreement.py`).
 - Each total gives a step. The manifest holds the fit's state, and the last step gives the model
-  (`consensus/newton/gradient_steps.py`, `consensus/newton/descent.py`, `protocol/descent.py`).
+  (`consensus/newton/gradient_steps.py`, `consensus/newton/descent.py`, `protocol/risk/descent.py`).
 - Commands, REST and audit read where the fit stands, and whom its test left out
-  (`audit/results/descent_progress.py`).
+  (`results/risk/descent_progress.py`).
 - A member rebuilds intervals and missing modalities from its own cases
   (`tasks/risk/model/own_information.py`, `tasks/risk/model/imputation.py`).
 

@@ -26,9 +26,9 @@ from ledgerfed.node.rounds.reporting import ALL_SPENT, IN_DOUBT, NO_UPDATE, OLD_
 from ledgerfed.node.runtime.health.standing import Attends, RosterSummary, Turnout
 from ledgerfed.node.runtime.task import task_for
 from ledgerfed.node.training.task import Awaited
-from ledgerfed.protocol.descent import Stage
 from ledgerfed.protocol.manifest import Verdict
 from ledgerfed.protocol.quorum import at_least
+from ledgerfed.protocol.risk.descent import Stage
 from ledgerfed.protocol.transcript import Phase
 
 if TYPE_CHECKING:

@@ -246,7 +246,7 @@ def _exempted_by_owner(agent: NodeAgent) -> list[int]:
     training = node.chain.config.training
     if training is None or not training.exempt:
         return []
-    from ledgerfed.audit.results.network_checks import exempted_by_owner, exemptions  # it loads the gates
+    from ledgerfed.results.network.checks import exempted_by_owner, exemptions  # it loads the gates
 
     known = [epoch for epoch in agent.view.epochs if node.ports.blobs.has(epoch.config_hash)]
     return exempted_by_owner(exemptions([(epoch, node.archive.config(epoch.config_hash)) for epoch in known]))

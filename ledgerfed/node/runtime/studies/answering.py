@@ -62,7 +62,7 @@ from ledgerfed.protocol.charter import (
 )
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import from_hex
-from ledgerfed.protocol.risk_rule import Rule, share_of
+from ledgerfed.protocol.risk.rule import Rule, share_of
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.store.chain_place import remembered_chain

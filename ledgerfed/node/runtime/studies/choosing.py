@@ -15,7 +15,7 @@ from pathlib import Path
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.node.runtime.storage.directory import require_founded
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.store.study_folders import consortium_home, is_study, study_folders
 

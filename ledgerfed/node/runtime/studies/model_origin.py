@@ -18,10 +18,10 @@ from ledgerfed.node.runtime.storage.directory import founded, own_signer, requir
 from ledgerfed.node.runtime.storage.patient_record import record_path
 from ledgerfed.node.runtime.storage.workspace import chain_of
 from ledgerfed.node.runtime.task import task_for
-from ledgerfed.protocol.certified_model import CertifiedModel
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.replay import FederationState
+from ledgerfed.protocol.statistics.certified_model import CertifiedModel
 from ledgerfed.store import BlobStore
 from ledgerfed.store.study_folders import consortium_home, is_study
 

@@ -22,7 +22,7 @@ from ledgerfed.node.runtime.studies.answering import Contribution, rules_to_sign
 from ledgerfed.node.runtime.studies.disclosing import may_load
 from ledgerfed.node.runtime.studies.roles import has_proposed
 from ledgerfed.node.runtime.task import task_for, task_named
-from ledgerfed.protocol.certified_model import CertifiedModel
+from ledgerfed.protocol.statistics.certified_model import CertifiedModel
 
 
 @dataclass(frozen=True, slots=True)

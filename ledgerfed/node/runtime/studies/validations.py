@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.audit.model_validations import ModelValidations, ValidationStudy, validated_model
-from ledgerfed.audit.study import Study
 from ledgerfed.display.wording import Wording, compose, error_wording
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.studies.book import StudyBook
@@ -23,10 +22,11 @@ from ledgerfed.node.runtime.storage.directory import KEY, founded
 from ledgerfed.node.runtime.storage.member_record import FILE as MEMBER_FILE
 from ledgerfed.node.runtime.studies.model_origin import model_origin
 from ledgerfed.node.runtime.studies.overview import Part, summary_named
-from ledgerfed.protocol.certified_model import CertifiedModel
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.statistics.certified_model import CertifiedModel
 from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.results.study import Study
 from ledgerfed.store.names import read_names
 from ledgerfed.store.study_folders import STUDIES, consortium_home, is_study, study_name
 

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from ledgerfed.audit.results.lighter_updates import lighter_updates
 from ledgerfed.data.gain import Gain
 from ledgerfed.data.series import Panel
 from ledgerfed.data.series.frequency import Frequency
@@ -31,6 +30,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.protocol.quorum import FEWEST_TOLERANT
 from ledgerfed.released import keep_released
+from ledgerfed.results.lighter_updates import lighter_updates
 from ledgerfed.tasks.forecast.log_transform import in_logarithms, suits_logarithm
 from ledgerfed.tasks.forecast.model.frame import forecast_columns
 from ledgerfed.tasks.forecast.model.notes import condensed

@@ -18,7 +18,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import Weight, decisive, distinct, kind_of, weight_of
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.linked.model.directions import Directions
 from ledgerfed.tasks.linked.model.signals import has_signal, notes_on_absence
 from ledgerfed.tasks.linked.model.tables import ID, TIME, Headings, open_table

@@ -16,7 +16,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.notes import Note, decisive, weight_of_loss
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.linked.model.tables import OUTCOME
 from ledgerfed.tasks.risk.model.code_bounds import with_bounds
 from ledgerfed.tasks.risk.model.data import Tables, encode_all, notes_of

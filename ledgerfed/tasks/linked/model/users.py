@@ -24,7 +24,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import Note, Weight, decisive, distinct, kind_of, weight_of, weight_of_loss
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.linked.model.ids import names_of, read_linkable_cases, time_kind_of
 from ledgerfed.tasks.linked.model.signals import encode_signals
 from ledgerfed.tasks.linked.model.tables import (

@@ -13,7 +13,7 @@ import numpy as np
 
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.network_basis import (
+from ledgerfed.protocol.network.basis import (
     MAX_VALUES,
     SHARD_SIZE,
     VARIANCE,

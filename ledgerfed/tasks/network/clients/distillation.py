@@ -20,7 +20,7 @@ import numpy as np
 from ledgerfed.data.safetensors import read_stored
 from ledgerfed.errors import ConfigurationError, FitError, InvalidValueError, StoreError
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.network_basis import MAX_VALUES, SCALE, SHARD_SIZE, NetworkBasis, Tensor
+from ledgerfed.protocol.network.basis import MAX_VALUES, SCALE, SHARD_SIZE, NetworkBasis, Tensor
 from ledgerfed.tasks.network.clients.class_names import ClassNames, require_same_classes
 from ledgerfed.tasks.network.clients.client_calls import Array, CheckedClient, Config
 from ledgerfed.tasks.network.clients.clients import Client, require_finite

@@ -14,8 +14,8 @@ from ledgerfed.errors import StoreError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import VARIANCE, NetworkBasis
-from ledgerfed.protocol.vector import ReadShard
+from ledgerfed.protocol.network.basis import VARIANCE, NetworkBasis
+from ledgerfed.protocol.network.vector import ReadShard
 from ledgerfed.tasks.network.clients.client_calls import Array
 from ledgerfed.tasks.network.clients.grid import listed
 from ledgerfed.tasks.network.clients.running_statistics import as_members_see

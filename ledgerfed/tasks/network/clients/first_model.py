@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.model import vector_model
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
 from ledgerfed.tasks.network.clients.learner import Vector
 from ledgerfed.tasks.network.clients.vectors import read_model
 

@@ -27,7 +27,7 @@ from ledgerfed.consensus.draw import has_lapsed
 from ledgerfed.consensus.reputation import influence
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.manifest import Manifest, Reason
-from ledgerfed.protocol.network_basis import NetworkBasis, Training
+from ledgerfed.protocol.network.basis import NetworkBasis, Training
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.network.clients.learner import Learner, Trained, Vector
 from ledgerfed.tasks.network.clients.running_statistics import as_members_see

@@ -15,7 +15,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.consensus.aggregation.differences import DIFFERENCE_BITS
-from ledgerfed.protocol.network_basis import SCALE, NetworkBasis, Tensor
+from ledgerfed.protocol.network.basis import SCALE, NetworkBasis, Tensor
 from ledgerfed.tasks.network.clients.client_calls import Array
 
 FINEST_SCALE: Final = 30

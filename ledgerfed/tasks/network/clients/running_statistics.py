@@ -16,7 +16,7 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import Final
 
-from ledgerfed.protocol.network_basis import MEAN, VARIANCE, NetworkBasis, Tensor
+from ledgerfed.protocol.network.basis import MEAN, VARIANCE, NetworkBasis, Tensor
 from ledgerfed.tasks.network.clients.client_calls import Array
 
 _NAMES: Final = {

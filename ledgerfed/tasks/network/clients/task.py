@@ -34,9 +34,9 @@ from ledgerfed.node.training.task import RoundStart
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.leaf import MAX_SAMPLES
 from ledgerfed.protocol.manifest import Reason, Verdict
-from ledgerfed.protocol.network_basis import NetworkBasis, Training
+from ledgerfed.protocol.network.basis import NetworkBasis, Training
+from ledgerfed.protocol.network.vector import VectorUpdate
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
-from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.tasks.network.clients.grid import coarse_variances, small_changes
 from ledgerfed.tasks.network.clients.harm_scores import SCORED, FirstModel, due_trials, harm_score
 from ledgerfed.tasks.network.clients.learner import (

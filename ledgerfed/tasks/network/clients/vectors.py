@@ -14,9 +14,9 @@ from ledgerfed.consensus.aggregation.sharded import model_words, update_blocks
 from ledgerfed.consensus.aggregation.shards import MODEL_BITS, encode_shard
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import NetworkBasis, Training
+from ledgerfed.protocol.network.basis import NetworkBasis, Training
+from ledgerfed.protocol.network.vector import ReadShard, VectorUpdate
 from ledgerfed.protocol.score import ONE
-from ledgerfed.protocol.vector import ReadShard, VectorUpdate
 from ledgerfed.tasks.network.clients.learner import Vector
 from ledgerfed.tasks.network.clients.running_statistics import as_members_see
 

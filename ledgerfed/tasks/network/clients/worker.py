@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any, Final, Self
 
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.protocol.network_basis import MAX_VALUES
+from ledgerfed.protocol.network.basis import MAX_VALUES
 from ledgerfed.tasks.network.clients.client_calls import Array, Config, Metrics, Traits
 from ledgerfed.tasks.network.clients.client_loading import names_folder, split_spec
 from ledgerfed.tasks.network.clients.personal import PersonalFile

@@ -29,7 +29,7 @@ from ledgerfed.ledger.keys import Signer
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.document import Document, Record
 from ledgerfed.protocol.hashing import Address, Hash, Signature, keccak
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
 from ledgerfed.protocol.signature import recover_address
 from ledgerfed.protocol.typed_data import typed_digest
 from ledgerfed.tasks.network.clients.learner import Vector

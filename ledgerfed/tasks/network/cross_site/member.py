@@ -42,7 +42,7 @@ from ledgerfed.node.runtime.studies.site_view import proposers_view, require_all
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.network_basis import NETWORK
+from ledgerfed.protocol.network.basis import NETWORK
 from ledgerfed.protocol.task import TRANSFORMER
 from ledgerfed.store import BlobStore
 from ledgerfed.store.site_record import note

@@ -10,7 +10,7 @@ from typing import Any
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.progress import progress_bar
-from ledgerfed.protocol.network_basis import MAX_VALUES
+from ledgerfed.protocol.network.basis import MAX_VALUES
 from ledgerfed.tasks.network.clients.client_calls import CheckedClient
 from ledgerfed.tasks.network.clients.clients import Client, ClientLearner, check_pinned, found
 from ledgerfed.tasks.network.clients.first_model import first_vector

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.membership.vector_plan import NetworkPlan
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
 from ledgerfed.tasks.network.clients.learner import Learner
 
 ROUNDS: Final = 10

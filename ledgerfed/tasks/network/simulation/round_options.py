@@ -11,7 +11,7 @@ from ledgerfed.limits import some_of
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.node.simulation.loop import NAME
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.network_basis import NetworkBasis, Training
+from ledgerfed.protocol.network.basis import NetworkBasis, Training
 from ledgerfed.protocol.versions import RULES_10
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.tasks.network.simulation.sizes import Sizes, checked_sizes

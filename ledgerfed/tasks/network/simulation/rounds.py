@@ -13,9 +13,9 @@ from ledgerfed.node.simulation.record import PlayedRound, PlayedRounds
 from ledgerfed.node.simulation.shards import MemoryShards, sizes_with_shards
 from ledgerfed.node.training.task import SatOut
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.network.vector import VectorUpdate
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
-from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.tasks.network.clients.early_stopping import has_stalled
 from ledgerfed.tasks.network.clients.gossip import Shown, distrusted, gossip
 from ledgerfed.tasks.network.clients.learner import Learner, evaluate_certified

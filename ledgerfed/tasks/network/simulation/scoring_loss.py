@@ -5,10 +5,10 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from ledgerfed.audit.results.network_harm import PLAIN_LOSS, REFITTING_CALL
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.membership.vector_plan import NetworkPlan
-from ledgerfed.protocol.network_basis import PLAIN, REFITTED
+from ledgerfed.protocol.network.basis import PLAIN, REFITTED
+from ledgerfed.results.network.harm import PLAIN_LOSS, REFITTING_CALL
 from ledgerfed.tasks.network.clients.first_model import first_vector
 from ledgerfed.tasks.network.clients.flower.learner import NO_LOSS
 from ledgerfed.tasks.network.clients.learner import REFITTED_LOSS

@@ -9,9 +9,6 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ledgerfed.audit.results.lighter_updates import lighter_updates
-from ledgerfed.audit.results.network_credit import credit_of
-from ledgerfed.audit.results.network_harm import STATISTICAL, simulation_notes
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.limits import some_of
@@ -30,10 +27,13 @@ from ledgerfed.options import simulates
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import NetworkBasis, Training
+from ledgerfed.protocol.network.basis import NetworkBasis, Training
+from ledgerfed.protocol.network.vector import ReadShard
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.small_federation import caveats
-from ledgerfed.protocol.vector import ReadShard
+from ledgerfed.results.lighter_updates import lighter_updates
+from ledgerfed.results.network.credit import credit_of
+from ledgerfed.results.network.harm import STATISTICAL, simulation_notes
 from ledgerfed.store.round_metrics import RoundMetrics, standing
 from ledgerfed.tasks.network.clients.client_calls import Array
 from ledgerfed.tasks.network.clients.clients import (

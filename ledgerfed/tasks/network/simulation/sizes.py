@@ -11,7 +11,7 @@ from ledgerfed.limits import some_of
 from ledgerfed.membership.declared_sizes import with_sizes
 from ledgerfed.node.simulation.shards import MemoryShards
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.sizes import require_size
+from ledgerfed.protocol.network.sizes import require_size
 from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
 from ledgerfed.tasks.network.clients.vectors import read_model
 

@@ -18,7 +18,7 @@ from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.node.runtime.storage.member_record import FILE as MEMBER_FILE
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.store.drift_note import DriftNote, read_drift_note, write_drift_note
 from ledgerfed.store.lock import locked
 from ledgerfed.tasks.risk.certified import Certified

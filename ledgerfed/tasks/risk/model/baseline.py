@@ -20,7 +20,7 @@ import numpy as np
 from ledgerfed.data.metrics import expit
 from ledgerfed.data.modalities.labels import Codes
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import KNOTS_A_HORIZON, RiskBasis
+from ledgerfed.protocol.risk.basis import KNOTS_A_HORIZON, RiskBasis
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 
 KNOTS: Final = (1, 3, 5, 7, 9, 16, 32, 64, 128, 256, 1024)

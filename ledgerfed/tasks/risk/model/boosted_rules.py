@@ -20,8 +20,8 @@ import numpy as np
 import numpy.typing as npt
 
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
-from ledgerfed.protocol.risk_rule import MOST_CONDITIONS, Condition, Rule
+from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
+from ledgerfed.protocol.risk.rule import MOST_CONDITIONS, Condition, Rule
 from ledgerfed.tasks.risk.model.cohort import Cohort
 
 FEWEST_UNITS: Final = 5

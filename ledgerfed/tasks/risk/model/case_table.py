@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import pandas as pd
 
-from ledgerfed.audit.results.defence_notes import Name
-from ledgerfed.audit.results.defences import Defences
+from ledgerfed.results.risk.defence_notes import Name
+from ledgerfed.results.risk.defences import Defences
 
 
 def member_table(found: Defences, name: Name) -> pd.DataFrame:

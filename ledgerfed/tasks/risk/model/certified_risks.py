@@ -10,8 +10,8 @@ from dataclasses import replace
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import Fit
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.imputation import completed
 from ledgerfed.tasks.risk.model.likelihood import RiskRows

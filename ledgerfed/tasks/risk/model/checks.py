@@ -13,7 +13,7 @@ from ledgerfed.data.modalities.encoder import Encoded, Feature, Scale
 from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.data.series.arrays import Floats, quantiles
 from ledgerfed.display.notes import alarm
-from ledgerfed.protocol.risk_basis import Column
+from ledgerfed.protocol.risk.basis import Column
 from ledgerfed.released import keep_released
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, decimal, standardised
 

@@ -15,7 +15,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Encoded
 from ledgerfed.protocol.encoding import BOUNDS, Encoding
-from ledgerfed.protocol.risk_basis import Column
+from ledgerfed.protocol.risk.basis import Column
 from ledgerfed.tasks.risk.model.checks import leading
 
 _ENCODERS: Final = ("static", "columns", "window", "events")

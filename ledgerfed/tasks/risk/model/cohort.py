@@ -15,7 +15,7 @@ from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.data.modalities.same_ids import merged_note, spellings
 from ledgerfed.data.modalities.source import plain
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.versions import RULES_10, Rules
 from ledgerfed.tasks.risk.model.baseline import intercept_terms
 from ledgerfed.tasks.risk.model.checks import Variable, leaks, without

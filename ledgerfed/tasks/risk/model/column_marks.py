@@ -1,4 +1,4 @@
-"""Marks the columns of some cases: constant, cut at the limit, or separating (`protocol.column_mark`).
+"""Marks the columns of some cases: constant, cut at the limit, or separating (`protocol.risk.column_mark`).
 
 Internal: it may change in any release.
 """
@@ -10,11 +10,11 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.audit.results.estimable import Counts, levels_of
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats, quantiles
-from ledgerfed.protocol.column_mark import BOTH, EVENTS, NON_EVENTS, Values, mark_of
-from ledgerfed.protocol.risk_basis import RiskBasis, Shape
+from ledgerfed.protocol.risk.basis import RiskBasis, Shape
+from ledgerfed.protocol.risk.column_mark import BOTH, EVENTS, NON_EVENTS, Values, mark_of
+from ledgerfed.results.risk.estimable import Counts, levels_of
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.units import Design, modality_of_columns, standardised
 

@@ -14,7 +14,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Encoded
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import Column
+from ledgerfed.protocol.risk.basis import Column
 from ledgerfed.tasks.risk.model.checks import Variable
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, TAIL
 

@@ -30,8 +30,8 @@ from ledgerfed.node.training.spent import Span
 from ledgerfed.node.training.sum_task import Summand, SumStart
 from ledgerfed.node.training.task import Awaited
 from ledgerfed.protocol.canonical import canonical_json
-from ledgerfed.protocol.descent import Descent, Stage
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.descent import Descent, Stage
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.fit_patients import DOUBTS, MOST_ANSWERS, MOST_FITS, FitPatients
 from ledgerfed.tasks.risk.model.gradients import (

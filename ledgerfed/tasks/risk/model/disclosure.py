@@ -27,7 +27,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.modalities.labels import counted
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.behind import Behind, Case, Present, changes
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.holding_back import Groups

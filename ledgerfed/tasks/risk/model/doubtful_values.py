@@ -23,13 +23,13 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.audit.results.feature_words import value_words
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Flags, Scale
 from ledgerfed.data.modalities.static import Indicator
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.labels import Labels
 from ledgerfed.display.wording import column_name, plain_of
-from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
+from ledgerfed.results.risk.feature_words import value_words
 from ledgerfed.tasks.risk.model.checks import FACTOR, LEVELS, Variable, usual
 from ledgerfed.tasks.risk.model.confirmed_units import Confirmed, unconfirmed
 from ledgerfed.tasks.risk.model.units import standardised

@@ -15,12 +15,12 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.audit.results.odds_ratios import MEAN_DEVIATION
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import Fit
-from ledgerfed.protocol.risk_basis import KNOTS_A_HORIZON, Column, Point, RiskBasis
-from ledgerfed.protocol.risk_rule import Condition
+from ledgerfed.protocol.risk.basis import KNOTS_A_HORIZON, Column, Point, RiskBasis
+from ledgerfed.protocol.risk.newton import Fit
+from ledgerfed.protocol.risk.rule import Condition
+from ledgerfed.results.risk.odds_ratios import MEAN_DEVIATION
 from ledgerfed.tasks.risk.model.baseline import middles
 from ledgerfed.tasks.risk.model.likelihood import intercepts
 from ledgerfed.tasks.risk.model.model_kinds import CERTIFIED, KIND

@@ -20,7 +20,7 @@ from ledgerfed.data.modalities.encoder import Encoded
 from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.notes import alarm
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.checks import LEAKAGE
 from ledgerfed.tasks.risk.model.one_table import own_encoding
 

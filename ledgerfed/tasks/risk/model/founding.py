@@ -18,7 +18,7 @@ from ledgerfed.data.modalities.static import INDICATORS, indicator_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.payload import MAX_WIDTH
-from ledgerfed.protocol.risk_basis import AUTO, FLAG_SCALE, MAX_GROUPS, Column, RiskBasis
+from ledgerfed.protocol.risk.basis import AUTO, FLAG_SCALE, MAX_GROUPS, Column, RiskBasis
 from ledgerfed.released import keep_released
 from ledgerfed.tasks.risk.model.baseline import KNOTS
 from ledgerfed.tasks.risk.model.checks import LEVELS, leading, off_by_a_factor

@@ -35,9 +35,9 @@ from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import FitError
 from ledgerfed.node.training.bounded_update import MARGIN
-from ledgerfed.protocol.descent import Descent
-from ledgerfed.protocol.newton import MAX_DESIGN_EFFECT
-from ledgerfed.protocol.risk_basis import RiskBasis, Shape
+from ledgerfed.protocol.risk.basis import RiskBasis, Shape
+from ledgerfed.protocol.risk.descent import Descent
+from ledgerfed.protocol.risk.newton import MAX_DESIGN_EFFECT
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model.baseline import nearness
 from ledgerfed.tasks.risk.model.cohort import Cohort

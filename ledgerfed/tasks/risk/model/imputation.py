@@ -16,10 +16,10 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.audit.results.newton_steps import JITTER
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.results.risk.newton_steps import JITTER
 from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
 
 PRIOR_CASES: Final = 10

@@ -19,7 +19,7 @@ from ledgerfed.data.modalities.encoder import ModalityTable
 from ledgerfed.data.modalities.labels import label
 from ledgerfed.data.modalities.source import find_name
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import AUTO, Column, Point, Shape
+from ledgerfed.protocol.risk.basis import AUTO, Column, Point, Shape
 from ledgerfed.tasks.risk.model.offers import Offer, rank_of
 from ledgerfed.tasks.risk.model.options import NONE, RiskOptions
 from ledgerfed.tasks.risk.model.products import Founding, with_products

@@ -8,7 +8,7 @@ from __future__ import annotations
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags
-from ledgerfed.protocol.risk_basis import RiskBasis, Shape
+from ledgerfed.protocol.risk.basis import RiskBasis, Shape
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.measuring import measured_cases
 from ledgerfed.tasks.risk.model.units import Design, modality_of_columns

@@ -17,8 +17,8 @@ from ledgerfed.data.metrics import all_measures, auroc
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.wording import Wording, compose
-from ledgerfed.protocol.certified_model import is_validated_at_entry
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.tasks.risk.model.cohort import Cohort
 
 CENSORED: Final = "censored"

@@ -17,7 +17,7 @@ from ledgerfed.data.modalities.labels import label
 from ledgerfed.data.modalities.named import names_of
 from ledgerfed.data.modalities.window import RECENT
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 
 _OF_HISTORIES: Final = ("window", "autoregression", "events")
 _OF_NEWEST: Final = frozenset(("last", "age"))

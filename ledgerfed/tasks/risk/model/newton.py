@@ -11,8 +11,8 @@ from scipy.linalg import solve_triangular
 from ledgerfed.data.metrics import expit
 from ledgerfed.data.regression import Information
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.newton import OFFSETS, Calibration
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.newton import OFFSETS, Calibration
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.versions import Rules
 from ledgerfed.tasks.risk.model.likelihood import INTERCEPT_RIDGE, RiskRows

@@ -40,7 +40,7 @@ from ledgerfed.node.training.sum_task import Summand, SumStart
 from ledgerfed.node.training.task import Awaited
 from ledgerfed.protocol.noise import CLIP
 from ledgerfed.protocol.noise_budget import honest_members
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.baseline import nearness
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.noise import clipped, member_noise, shortened

@@ -20,7 +20,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.payload import MAX_WIDTH
-from ledgerfed.protocol.risk_basis import Column, Shape
+from ledgerfed.protocol.risk.basis import Column, Shape
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.units import standardised
 

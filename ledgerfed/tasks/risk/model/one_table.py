@@ -20,7 +20,7 @@ from ledgerfed.data.modalities.patient_table import PatientTable, Roles, open_pa
 from ledgerfed.data.modalities.source import Data, Source
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.role_checks import RoleChecks
 

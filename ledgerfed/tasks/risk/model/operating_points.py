@@ -19,7 +19,7 @@ from ledgerfed.data.modalities.encoder import Encoded, Flags, Scale
 from ledgerfed.data.modalities.static import Indicator
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import Point
+from ledgerfed.protocol.risk.basis import Point
 from ledgerfed.tasks.risk.model.checks import LEVELS
 from ledgerfed.tasks.risk.model.options import MOST_POINTS
 from ledgerfed.tasks.risk.model.units import decimal, weight_at

@@ -11,7 +11,7 @@ from typing import Any, Final
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.hashing import require_range
-from ledgerfed.protocol.risk_basis import AUTO, Column, Point
+from ledgerfed.protocol.risk.basis import AUTO, Column, Point
 from ledgerfed.tasks.risk.options import RiskPlan
 
 NONE: Final = "none"
@@ -21,7 +21,7 @@ _USUAL = RiskPlan()
 
 @dataclass(frozen=True, slots=True)
 class RiskOptions:
-    """The founder's choices; `protocol.risk_basis.RiskBasis` explains those of the same name.
+    """The founder's choices; `protocol.risk.basis.RiskBasis` explains those of the same name.
 
     `nonlinear` offers the size of each variable's deviation from its centre as a further column. `encoders`
     has settings by modality, the encoder's name under "encoder". `units` has a centre and a scale by

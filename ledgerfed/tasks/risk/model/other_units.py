@@ -31,7 +31,7 @@ from ledgerfed.data.modalities.encoder import Encoded, Texts
 from ledgerfed.data.modalities.other_names import toml_key
 from ledgerfed.data.series.arrays import Floats, quantiles
 from ledgerfed.display.notes import decisive
-from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
 from ledgerfed.protocol.versions import Rules
 from ledgerfed.tasks.risk.model.checks import FAR, FEWEST_UNITS, Variable, leading, off_by_a_factor, usual
 from ledgerfed.tasks.risk.model.conversions import TEMPERATURES, Conversion, conversions_of

@@ -20,8 +20,8 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.newton import Fit
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
 

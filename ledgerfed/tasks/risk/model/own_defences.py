@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ledgerfed.audit.results.defence_notes import own_notes
-from ledgerfed.audit.results.defences import Defences
+from ledgerfed.results.risk.defence_notes import own_notes
+from ledgerfed.results.risk.defences import Defences
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.column_marks import at_limit
 from ledgerfed.tasks.risk.model.disclosure import shortage

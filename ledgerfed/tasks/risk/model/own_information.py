@@ -17,15 +17,15 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.audit.results.odds_ratios import OwnCovariance
 from ledgerfed.consensus.newton.gradient_steps import ridge_of
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.modalities.labels import Codes
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import Fit
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.score import ONE
+from ledgerfed.results.risk.odds_ratios import OwnCovariance
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.imputation import completed, own_cross_products
 from ledgerfed.tasks.risk.model.likelihood import INTERCEPT_RIDGE, RiskRows

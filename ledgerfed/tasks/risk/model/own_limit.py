@@ -20,7 +20,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import WIDEST_LIMIT, RiskBasis
+from ledgerfed.protocol.risk.basis import WIDEST_LIMIT, RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.totals import in_units
 from ledgerfed.tasks.risk.model.units import levels_in, standardised

@@ -30,7 +30,7 @@ from ledgerfed.data.modalities.named_events import NamedEvents
 from ledgerfed.data.modalities.source import Changed, Data, Source, plain
 from ledgerfed.data.tables.read import settings_beside
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.tasks.risk.model.data import RiskData, has_rows
 from ledgerfed.tasks.risk.model.event_tables import members_by_unit

@@ -6,10 +6,10 @@ from collections.abc import Iterable
 from typing import Final
 
 from ledgerfed.consensus.newton.gradient_steps import Allowance
-from ledgerfed.protocol.descent import WEIGHT_BITS, Descent
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.protocol.risk.descent import WEIGHT_BITS, Descent
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.score import ONE
 
 IN_SUMS: Final = 0.5

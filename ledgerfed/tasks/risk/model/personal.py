@@ -13,8 +13,8 @@ import numpy as np
 
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import Fit
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.tasks.risk.model.certified_risks import certified_log_odds
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.imputation import completed

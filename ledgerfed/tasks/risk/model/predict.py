@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
-from ledgerfed.audit.results.odds_ratios import normal_quantile
 from ledgerfed.data.metrics import expit
 from ledgerfed.data.modalities.encoder import Cases, Encoded, Work
 from ledgerfed.data.modalities.labels import counted
@@ -21,9 +20,10 @@ from ledgerfed.display.notes import decisive
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import Fit
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.score import ONE
+from ledgerfed.results.risk.odds_ratios import normal_quantile
 from ledgerfed.tasks.risk.model.baseline import intercept_terms
 from ledgerfed.tasks.risk.model.checks import Variable, without
 from ledgerfed.tasks.risk.model.cohort import Cohort

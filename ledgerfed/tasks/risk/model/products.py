@@ -23,7 +23,7 @@ from ledgerfed.data.modalities.encoder import Encoded, Feature, Flags, Scale
 from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import AUTO, FLAG_SCALE, Column, Point, Shape, regime_in_words
+from ledgerfed.protocol.risk.basis import AUTO, FLAG_SCALE, Column, Point, Shape, regime_in_words
 from ledgerfed.protocol.versions import RULES_10
 from ledgerfed.tasks.risk.model.checks import FAR, LEVELS, off_by_a_factor
 from ledgerfed.tasks.risk.model.offers import Offer

@@ -15,7 +15,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.versions import rules_of
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.disclosure import shortage

@@ -8,13 +8,13 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.audit.results.feature_words import column_words, flag_words, value_words
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Scale
 from ledgerfed.data.modalities.static import Indicator
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.labels import Labels
 from ledgerfed.display.wording import column_name, compose, plain_of
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.results.risk.feature_words import column_words, flag_words, value_words
 from ledgerfed.tasks.risk.model.checks import Variable
 from ledgerfed.tasks.risk.model.units import Design
 

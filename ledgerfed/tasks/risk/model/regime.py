@@ -22,7 +22,7 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Flags, Texts
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.risk_basis import Point
+from ledgerfed.protocol.risk.basis import Point
 from ledgerfed.tasks.risk.model.checks import Variable
 from ledgerfed.tasks.risk.model.operating_points import FEWEST_CASES, Candidate
 from ledgerfed.tasks.risk.model.options import MOST_POINTS

@@ -11,8 +11,8 @@ from dataclasses import replace
 import numpy as np
 
 from ledgerfed.display.notes import Note, decisive
-from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.protocol.risk_rule import MOST_RULES, Rule, share_of, union
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.rule import MOST_RULES, Rule, share_of, union
 from ledgerfed.tasks.risk.model.boosted_rules import FEWEST_UNITS, propose_rules
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.units import Design, design_in, rule_values

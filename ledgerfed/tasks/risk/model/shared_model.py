@@ -8,13 +8,13 @@ from functools import cached_property, lru_cache
 
 import numpy as np
 
-from ledgerfed.audit.results.newton_steps import JITTER, Step, along, penalty_matrix
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.regression import model_to_precision, model_to_theta
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.score import ONE
+from ledgerfed.results.risk.newton_steps import JITTER, Step, along, penalty_matrix
 
 __all__ = [
     "JITTER",

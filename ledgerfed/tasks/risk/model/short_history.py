@@ -36,7 +36,7 @@ from ledgerfed.data.modalities.entry import ENTRY
 from ledgerfed.data.modalities.labels import counted
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.notes import decisive
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.data import Tables
 from ledgerfed.tasks.risk.model.event_tables import timelines
 from ledgerfed.tasks.risk.model.needed_history import Need, needs_of

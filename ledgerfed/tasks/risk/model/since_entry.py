@@ -22,7 +22,7 @@ from ledgerfed.data.modalities.source import find_name
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.data import RiskData, Tables
 from ledgerfed.tasks.risk.model.event_tables import timelines
 from ledgerfed.tasks.risk.model.needed_history import needs_of

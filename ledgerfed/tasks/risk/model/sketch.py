@@ -20,7 +20,7 @@ import numpy as np
 from ledgerfed.consensus.newton.whitening import BITS, PASSES, Whitening
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import RiskBasis, Shape
+from ledgerfed.protocol.risk.basis import RiskBasis, Shape
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model.units import levels_in
 

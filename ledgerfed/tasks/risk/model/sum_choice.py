@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.risk_basis import read_risk_basis
+from ledgerfed.protocol.risk.basis import read_risk_basis
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.descent_task import DescentSums
 from ledgerfed.tasks.risk.model.fit_patients import COUNTERS

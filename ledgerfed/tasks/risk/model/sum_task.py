@@ -31,7 +31,7 @@ from ledgerfed.node.training.bounded_update import Whitening, integers
 from ledgerfed.node.training.spent import Span
 from ledgerfed.node.training.sum_task import Summand, SumStart
 from ledgerfed.node.training.task import Awaited
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.versions import rules_of
 from ledgerfed.tasks.risk.model.baseline import first_residuals

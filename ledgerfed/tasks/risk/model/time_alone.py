@@ -13,8 +13,8 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.certified_model import is_validated_at_entry
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.likelihood import RiskRows, risk_of
 

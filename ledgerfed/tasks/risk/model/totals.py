@@ -25,7 +25,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.training.spent import Span
 from ledgerfed.node.training.sum_task import Summand, SumStart
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.row_identity import with_corrections

@@ -1,10 +1,12 @@
-"""A validator's scores of Newton steps; `audit.results.step_scores` has the rules, for auditors too."""
+"""A validator's scores of Newton steps; `results.risk.step_scores` has the rules, for auditors too."""
 
 from __future__ import annotations
 
 from functools import lru_cache
 
-from ledgerfed.audit.results.step_scores import (
+from ledgerfed.consensus import RoundInput, pass_gates
+from ledgerfed.consensus.newton.scoring import score_inputs
+from ledgerfed.results.risk.step_scores import (
     GRADIENT,
     INFORMATION,
     MAD,
@@ -15,8 +17,6 @@ from ledgerfed.audit.results.step_scores import (
     shares,
     step_scores,
 )
-from ledgerfed.consensus import RoundInput, pass_gates
-from ledgerfed.consensus.newton.scoring import score_inputs
 
 __all__ = ["score_steps"]
 __all__ += [

@@ -11,11 +11,11 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.audit.results.odds_ratios import MEAN_DEVIATION
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Flags, Scale
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import FLAG_SCALE, Column, Point, RiskBasis, Shape
-from ledgerfed.protocol.risk_rule import Rule
+from ledgerfed.protocol.risk.basis import FLAG_SCALE, Column, Point, RiskBasis, Shape
+from ledgerfed.protocol.risk.rule import Rule
+from ledgerfed.results.risk.odds_ratios import MEAN_DEVIATION
 
 FEWEST_VALUES: Final = 5
 """Units that are published stand for at least so many values."""

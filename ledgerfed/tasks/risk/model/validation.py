@@ -9,8 +9,8 @@ import numpy as np
 from ledgerfed.data.censoring import concordance
 from ledgerfed.data.metrics import auroc, brier, log_loss
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.newton import MAX_BINS, MAX_DESIGN_EFFECT, RiskBin, Validation
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.newton import MAX_BINS, MAX_DESIGN_EFFECT, RiskBin, Validation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.likelihood import RiskRows, risk_of

@@ -13,8 +13,8 @@ import numpy as np
 from ledgerfed.data.modalities.durations import parse_duration
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.membership.scored_cases import ScoredCases
-from ledgerfed.protocol.certified_model import RiskKind
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.statistics.certified_model import RiskKind
 from ledgerfed.tasks.risk.model.cohort import Cohort, EncodedCases
 from ledgerfed.tasks.risk.model.likelihood import risk_of
 from ledgerfed.tasks.risk.model.measuring import measured_cases, time_since_first_case

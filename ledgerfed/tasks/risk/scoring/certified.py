@@ -20,10 +20,10 @@ from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.member_record import remembered
 from ledgerfed.node.runtime.storage.patient_record import read_patients
 from ledgerfed.node.runtime.studies.model_origin import model_origin
-from ledgerfed.protocol.certified_model import CertifiedModel, RiskKind
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import adopt_model
+from ledgerfed.protocol.statistics.certified_model import CertifiedModel, RiskKind
 from ledgerfed.protocol.versions import rules_of
 from ledgerfed.store.study_folders import is_study
 from ledgerfed.tasks.risk.cohort_files import own_cases, own_cohort

@@ -16,10 +16,10 @@ import numpy as np
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError, NewerVersionError, NotFoundError
 from ledgerfed.membership.scored_cases import ScoredCases
-from ledgerfed.protocol.certified_model import RiskKind
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import KNOTS_A_HORIZON, PARTS, Column, Point, RiskBasis, Shape
-from ledgerfed.protocol.risk_rule import Condition, Rule
+from ledgerfed.protocol.risk.basis import KNOTS_A_HORIZON, PARTS, Column, Point, RiskBasis, Shape
+from ledgerfed.protocol.risk.rule import Condition, Rule
+from ledgerfed.protocol.statistics.certified_model import RiskKind
 from ledgerfed.tasks.risk.model.baseline import middles
 from ledgerfed.tasks.risk.model.cohort import Cohort, EncodedCases
 from ledgerfed.tasks.risk.model.export import FORMAT, VERSION

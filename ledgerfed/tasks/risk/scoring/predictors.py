@@ -17,8 +17,8 @@ from ledgerfed.data.modalities.static import Indicator, recoded_flags
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.scored_cases import CHECK_INPUTS
-from ledgerfed.protocol.certified_model import PredictorsRead
-from ledgerfed.protocol.risk_basis import RiskBasis, Shape
+from ledgerfed.protocol.risk.basis import RiskBasis, Shape
+from ledgerfed.protocol.statistics.certified_model import PredictorsRead
 from ledgerfed.tasks.risk.model.checks import without
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.doubtful_values import checked_values, unread_predictors

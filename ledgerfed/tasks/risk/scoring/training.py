@@ -27,7 +27,7 @@ from ledgerfed.data.modalities.withdrawn import short_hash
 from ledgerfed.membership.data_use import KnownBy
 from ledgerfed.node.runtime.storage.patient_record import PatientRecord
 from ledgerfed.node.training.spent import Span
-from ledgerfed.protocol.certified_model import RiskKind
+from ledgerfed.protocol.statistics.certified_model import RiskKind
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.row_identity import carried_uses, is_row
 from ledgerfed.tasks.risk.scoring.sent_patients import SentPatients, patient_hash

@@ -16,7 +16,7 @@ import numpy as np
 
 from ledgerfed.data.gain import gain_over_units
 from ledgerfed.errors import FitError
-from ledgerfed.protocol.risk_basis import Column, RiskBasis
+from ledgerfed.protocol.risk.basis import Column, RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.totals import in_units
 from ledgerfed.tasks.risk.model.units import Design

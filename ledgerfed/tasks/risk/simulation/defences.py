@@ -8,16 +8,16 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.audit.results import counted_cases as why
-from ledgerfed.audit.results.counted_cases import MemberCases, published_cases
-from ledgerfed.audit.results.defences import Defences
-from ledgerfed.audit.results.estimable import CASES_PER_COLUMN, ColumnFacts, centred
 from ledgerfed.data.metrics import auroc
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.node.simulation.loop import NAME
-from ledgerfed.protocol.certified_model import is_validated_at_entry
-from ledgerfed.protocol.column_mark import EVENTS, NON_EVENTS, Values, read_mark
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.column_mark import EVENTS, NON_EVENTS, Values, read_mark
+from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
+from ledgerfed.results.risk import counted_cases as why
+from ledgerfed.results.risk.counted_cases import MemberCases, published_cases
+from ledgerfed.results.risk.defences import Defences
+from ledgerfed.results.risk.estimable import CASES_PER_COLUMN, ColumnFacts, centred
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.column_marks import at_limit, column_marks

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import pandas as pd
 
-from ledgerfed.audit.risk_heading import risk_heading
 from ledgerfed.data.modalities.labels import coded
 from ledgerfed.data.modalities.source import Source, find_name
 from ledgerfed.data.tables.answers import answers_of
+from ledgerfed.results.risk.heading import risk_heading
 from ledgerfed.tasks.risk.model.measuring import measured_cases
 from ledgerfed.tasks.risk.simulation.sites import Sites
 

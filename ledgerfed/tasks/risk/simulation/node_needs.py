@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from ledgerfed.data.modalities.encoder import Encoded, Flags, Scale
 from ledgerfed.data.modalities.labels import listed
 from ledgerfed.display.notes import routine
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.founding import Survey
 from ledgerfed.tasks.risk.model.units import column_of
 

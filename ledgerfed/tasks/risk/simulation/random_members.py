@@ -24,7 +24,7 @@ from ledgerfed.display.notes import routine
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import checked_count
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_MEMBERS
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.units import design_in
 

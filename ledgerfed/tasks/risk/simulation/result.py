@@ -12,17 +12,17 @@ from functools import cached_property
 import numpy as np
 import pandas as pd
 
-from ledgerfed.audit.results.defences import Defences
-from ledgerfed.audit.results.descent_progress import FitProgress, agreement_of
-from ledgerfed.audit.results.odds_ratios import normal_quantile
 from ledgerfed.data.modalities.read import Data
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.verdicts import released_first, round_table, verdict_table
-from ledgerfed.protocol.certified_model import is_validated_at_entry
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
+from ledgerfed.results.risk.defences import Defences
+from ledgerfed.results.risk.descent_progress import FitProgress, agreement_of
+from ledgerfed.results.risk.odds_ratios import normal_quantile
 from ledgerfed.tasks.risk.model.case_table import member_table
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.needed_history import history_in_words

@@ -8,7 +8,7 @@ from dataclasses import replace
 from ledgerfed.data.modalities.labels import listed
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.defaults import MAX_COMMITTEE, updates_among
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.defaults import fewest_steps
 from ledgerfed.tasks.risk.model.cohort import FOLDS, Cohort
 from ledgerfed.tasks.risk.model.disclosure import shortage

@@ -7,7 +7,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
-from ledgerfed.audit.results.defence_notes import is_grave, notes_on
 from ledgerfed.data.modalities.labels import counted
 from ledgerfed.data.modalities.read import Data
 from ledgerfed.data.tables.new_study import new_study
@@ -20,9 +19,10 @@ from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.workspace import workspace_of
 from ledgerfed.options import given_for, simulates
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.released import keep_released
+from ledgerfed.results.risk.defence_notes import is_grave, notes_on
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.model.checks import leaks
 from ledgerfed.tasks.risk.model.cohort import Cohort

@@ -11,9 +11,9 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.audit.results.feature_words import parts_of
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import RiskBasis, Shape
+from ledgerfed.protocol.risk.basis import RiskBasis, Shape
+from ledgerfed.results.risk.feature_words import parts_of
 from ledgerfed.tasks.risk.model.checks import MOST_CHECKED, separation
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.measuring import Measured, measured_cases

@@ -22,7 +22,7 @@ from ledgerfed.limits import require_few_sites
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_MEMBERS
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.progress import progress_bar
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.versions import RULES_10, Rules
 from ledgerfed.tasks.risk.model.cohort import Cohort, cohort_of
 from ledgerfed.tasks.risk.model.confirmed_units import Confirmed

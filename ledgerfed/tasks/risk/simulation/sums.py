@@ -21,7 +21,7 @@ from ledgerfed.node.training.sum_task import SumTask
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.versions import RULES_10
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy

@@ -28,7 +28,7 @@ from ledgerfed.node.runtime.storage.withdrawal_record import Entry
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import EMPTY, from_hex, to_hex
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
+from ledgerfed.protocol.risk.basis import AUTO, RiskBasis
 from ledgerfed.protocol.sums import Sums
 from ledgerfed.store import BlobStore, open_store
 from ledgerfed.tasks.risk.fit_calls import PAUSE_DAYS

@@ -15,8 +15,8 @@ import numpy as np
 
 from ledgerfed.data.modalities.labels import counted
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.certified_model import is_validated_at_entry
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.tasks.network.clients.learner import Vector
 from ledgerfed.tasks.risk.model.checks import Variable
 from ledgerfed.tasks.risk.model.cohort import Cohort

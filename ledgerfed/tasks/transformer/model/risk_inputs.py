@@ -20,7 +20,7 @@ from ledgerfed.data.modalities.raw_windows import PATCHES, Samples, Window, raw_
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Document
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.versions import RULES_8
 from ledgerfed.tasks.network.clients.learner import Vector
 from ledgerfed.tasks.risk.model.cohort import Cohort

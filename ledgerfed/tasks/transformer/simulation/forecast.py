@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ledgerfed.audit.results.network_harm import simulation_notes
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.series import Panel
 from ledgerfed.errors import FitError, InvalidValueError
@@ -20,9 +19,10 @@ from ledgerfed.membership.course_notes import draw_notes, finish_notes
 from ledgerfed.node.simulation.absences import absences
 from ledgerfed.node.simulation.loop import Until, announcing, play_task, seats_among
 from ledgerfed.node.simulation.record import KeptModel, required_best
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
+from ledgerfed.protocol.network.vector import ReadShard
 from ledgerfed.protocol.small_federation import caveats
-from ledgerfed.protocol.vector import ReadShard
+from ledgerfed.results.network.harm import simulation_notes
 from ledgerfed.store.round_metrics import RoundMetrics, standing
 from ledgerfed.tasks.forecast.model.network import Shared, linear_part
 from ledgerfed.tasks.forecast.model.training.update import UpdateMaker

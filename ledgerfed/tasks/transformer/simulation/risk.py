@@ -11,8 +11,6 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 import pandas as pd
 
-from ledgerfed.audit.results.lighter_updates import lighter_updates
-from ledgerfed.audit.results.network_harm import simulation_notes
 from ledgerfed.consensus.finish import Finish
 from ledgerfed.data.modalities.read import Data
 from ledgerfed.data.tables.new_study import new_study
@@ -27,8 +25,10 @@ from ledgerfed.node.simulation.verdicts import released_first, round_table, verd
 from ledgerfed.options import simulates
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.network_basis import NetworkBasis, Training
+from ledgerfed.protocol.network.basis import NetworkBasis, Training
 from ledgerfed.protocol.small_federation import caveats
+from ledgerfed.results.lighter_updates import lighter_updates
+from ledgerfed.results.network.harm import simulation_notes
 from ledgerfed.store.round_metrics import standing
 from ledgerfed.tasks.network.clients.clients import ClientLearner, found
 from ledgerfed.tasks.network.clients.export import write_safetensors

@@ -9,9 +9,9 @@ import pandas as pd
 import pytest
 
 import ledgerfed as lf
-from ledgerfed.audit.results import lighter_updates
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.score import ONE
+from ledgerfed.results import lighter_updates
 
 
 def test_a_forecast_names_the_members_with_little_weight(monkeypatch):

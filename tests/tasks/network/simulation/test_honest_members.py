@@ -11,7 +11,7 @@ from support.network.networks import SignFlipper, TinyClient, tiny_clients, tiny
 import ledgerfed as lf
 from benchmarks.limits import exit_status
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.network.basis import Training
 from ledgerfed.protocol.score import GATED, ONE
 
 sys.path.append(str(Path(__file__).parents[4] / "benchmarks" / "network"))

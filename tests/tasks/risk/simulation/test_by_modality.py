@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from support.risk.risk_sites import sites, trained
 
-from ledgerfed.cli.simulate_risk import Asked, simulate_risk
+from ledgerfed.cli.simulations.risk import Asked, simulate_risk
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 

@@ -7,10 +7,10 @@ import pytest
 from support.risk.event_logs import CONSTANT, HORIZON, study
 
 import ledgerfed as lf
-from ledgerfed.audit.results.figures import RiskFigures, RiskRound
-from ledgerfed.audit.risk_sections import risk_sections
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.newton import Summary, Validation
+from ledgerfed.protocol.risk.newton import Summary, Validation
+from ledgerfed.report.risk_sections import risk_sections
+from ledgerfed.results.risk.figures import RiskFigures, RiskRound
 from ledgerfed.tasks.risk.model.local import fit_alone
 from ledgerfed.tasks.risk.model.personal import own_comparison
 from ledgerfed.tasks.risk.model.validation import validation

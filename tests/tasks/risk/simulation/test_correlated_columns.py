@@ -8,11 +8,11 @@ import pytest
 from support.risk.plants import plants
 
 import ledgerfed as lf
-from ledgerfed.audit.results.defence_notes import notes_on
 from ledgerfed.consensus.newton.descent import standing
 from ledgerfed.consensus.newton.totals import totals_are_due
 from ledgerfed.data.metrics import auroc
-from ledgerfed.protocol.descent import Stage
+from ledgerfed.protocol.risk.descent import Stage
+from ledgerfed.results.risk.defence_notes import notes_on
 from ledgerfed.tasks.risk.model.export import exported
 from ledgerfed.tasks.risk.simulation.defences import defences_of
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation

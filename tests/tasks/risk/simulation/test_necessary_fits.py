@@ -6,7 +6,7 @@ import pytest
 
 import ledgerfed as lf
 from ledgerfed.cli.jobs import pool
-from ledgerfed.cli.simulate_risk_report import Shown, print_report
+from ledgerfed.cli.simulations.risk_report import Shown, print_report
 from ledgerfed.tasks.risk.simulation import splits
 from ledgerfed.tasks.risk.simulation.fold_workers import folds_on
 

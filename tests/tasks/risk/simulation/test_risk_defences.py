@@ -11,16 +11,16 @@ import pytest
 import statsmodels.api as sm
 from support.risk.risk_sites import sites, trained
 
-from ledgerfed.audit.results.defence_notes import notes_on
-from ledgerfed.audit.results.defences import Defences
-from ledgerfed.audit.results.odds_ratios import NO_INTERVALS, OWN_INTERVALS
 from ledgerfed.consensus.gates import decoded
 from ledgerfed.data.metrics import expit
 from ledgerfed.display.notes import Weight, weight_of
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.node.simulation.dry_run import TaskRun
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.protocol.newton import Summary, read_summary
+from ledgerfed.protocol.risk.newton import Summary, read_summary
+from ledgerfed.results.risk.defence_notes import notes_on
+from ledgerfed.results.risk.defences import Defences
+from ledgerfed.results.risk.odds_ratios import NO_INTERVALS, OWN_INTERVALS
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.model.column_marks import column_marks
 from ledgerfed.tasks.risk.model.masking import masked

@@ -11,7 +11,7 @@ from ledgerfed.data.modalities.encoder import Work
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.modality_tables import modality_text
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.cohort_files import CohortFiles, own_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.founding import propose_basis, survey

@@ -14,7 +14,7 @@ import ledgerfed as lf
 from ledgerfed.consensus.newton.calibration import bridging, offset_of
 from ledgerfed.data.metrics import auroc, log_loss
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.newton import OFFSETS, Calibration, Summary
+from ledgerfed.protocol.risk.newton import OFFSETS, Calibration, Summary
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model.shared_model import in_floats
 from ledgerfed.tasks.risk.model.units import modality_of_columns

@@ -7,12 +7,12 @@ import pandas as pd
 import pytest
 
 import ledgerfed as lf
-from ledgerfed.audit.risk_heading import certified_heading
-from ledgerfed.cli.simulate_risk_report import Shown, print_report
+from ledgerfed.cli.simulations.risk_report import Shown, print_report
 from ledgerfed.data.gain import Losses, gain_over_splits, gain_over_units
 from ledgerfed.data.metrics import expit
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.versions import RULES_9
+from ledgerfed.results.risk.heading import certified_heading
 from ledgerfed.tasks.risk.model.local import GRID, own_model
 from ledgerfed.tasks.risk.simulation import splits
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut

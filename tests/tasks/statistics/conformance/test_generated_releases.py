@@ -15,7 +15,9 @@ from support.statistics.conformance_cases import curves, describe, glm, incidenc
 from support.statistics.conformance_release import release_deviations, withheld
 from support.statistics.pooled_answers import pooled_curve, pooled_incidence, pooled_table
 
-from ledgerfed.audit.results import study_release, study_release_curves, study_text
+from ledgerfed.results.statistics import text as study_text
+from ledgerfed.results.statistics.disclosure import curves as study_release_curves
+from ledgerfed.results.statistics.disclosure import release as study_release
 
 RARE = 4
 """The seed of 77 events among 16,997 rows, with tenfold ranges."""

@@ -8,7 +8,7 @@ import pytest
 import ledgerfed as lf
 from benchmarks.statistics.statistics_reference import generated
 from ledgerfed.tasks.statistics import study
-from ledgerfed.tasks.statistics.answers import SiteAnswers
+from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 ROWS = generated([413, 164, 22, 3])
 LIAR, SIZE, EFFECT = "hospital 03", 32, "C(arm)[T.treated]"

@@ -39,8 +39,8 @@ from ledgerfed.consensus.totals.statistics.validation.strata import (
     strata_of,
 )
 from ledgerfed.consensus.totals.steps import Consent, Steps
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
-from ledgerfed.protocol.validation import Validation
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.statistics.validation import Validation
 
 
 def validation_steps(plan: AnalysisPlan, analysis: Validation, index: int, consent: Consent) -> Steps:

@@ -22,8 +22,8 @@ from ledgerfed.consensus.totals.quantities import UNIT_BITS
 from ledgerfed.consensus.totals.statistics.linear import PLACES, Vector, widened
 from ledgerfed.consensus.totals.steps import Reply
 from ledgerfed.errors import LedgerFedError
+from ledgerfed.protocol.statistics.validation import VALIDATE
 from ledgerfed.protocol.totals import COUNT, Ask, Quantity
-from ledgerfed.protocol.validation import VALIDATE
 
 MOST_INTEGERS: Final = 4096
 """A quarter of what a sum holds, so that other analyses advance too."""

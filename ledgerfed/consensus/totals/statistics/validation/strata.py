@@ -19,10 +19,10 @@ from ledgerfed.consensus.totals.statistics.validation.questions import (
     Question,
     Step,
 )
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.replay.epochs import MAX_MEMBERS
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.protocol.totals import COUNT, REAL, Quantity
-from ledgerfed.protocol.validation import Validation
 
 COUNTS: Final = (
     "rows",

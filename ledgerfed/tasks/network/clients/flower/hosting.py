@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from ledgerfed.errors import FitError
-from ledgerfed.protocol.network_basis import MAX_VALUES
+from ledgerfed.protocol.network.basis import MAX_VALUES
 from ledgerfed.tasks.network.clients.class_names import ClassNames
 from ledgerfed.tasks.network.clients.client_calls import Array, Config, Metrics, Traits
 from ledgerfed.tasks.network.clients.flower.refusal import RefusedAppError

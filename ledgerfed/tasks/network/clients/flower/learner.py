@@ -8,7 +8,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import FitError
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NetworkBasis
 from ledgerfed.tasks.network.clients.class_names import ClassNames
 from ledgerfed.tasks.network.clients.client_calls import Array, Config, Metrics, Traits
 from ledgerfed.tasks.network.clients.clients import ClientLearner, basis_of, to_arrays

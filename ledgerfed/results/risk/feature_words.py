@@ -1,0 +1,232 @@
+"""Says a risk model's features in words, such as "Serum bilirubin, newest value".
+
+Each *modality* (a kind of data) has an *encoder*, which turns its variables into features with names such as
+"bilirubin.last" or "pain=typical". The model's *basis* lists these encodings, and the columns that it makes
+of the features: a feature itself, its deviation from the centre, a *rule* (conditions on features, all of
+which hold), or an *operating point* (a value of a variable at which features have slopes of their own) and
+its products with features. A *flag* is a 0/1 column.
+
+Rules:
+- each text is a `Wording(text, *pieces)`. Terminals, files and reports show the `text`, with the feature's
+  own name. A site's pages show the *plain form*, made of the pieces, in which `TitleOf`, `UnitOf` and
+  `LevelOf` stand for what the site's codebook calls a variable, its unit and its levels;
+- a name is taken apart only as its encoder has put it together; that of a plug-in stays whole;
+- a number has its variable's unit only if the statistic is in that unit.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from math import exp
+from typing import Final
+
+from ledgerfed.display.labels import LevelOf, TitleOf, UnitOf
+from ledgerfed.display.wording import Piece, Wording
+from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.risk.basis import Column, Point, RiskBasis, Shape
+from ledgerfed.protocol.risk.rule import Condition
+
+_IN_ITS_UNIT: Final = {
+    "last": "newest value",
+    "first": "oldest value",
+    "recent": "mean of the newest values",
+    "initial": "mean of the oldest values",
+    "change": "change from the oldest to the newest values",
+    "mean": "mean",
+    "min": "minimum",
+    "max": "maximum",
+    "std": "standard deviation",
+    "recent_std": "standard deviation of the newest values",
+}
+"""The words for the statistics of a window of time that are in their variable's unit."""
+_COUNT: Final = "count"
+_OF_WINDOWS: Final = _IN_ITS_UNIT | {
+    "slope": "slope over time",
+    _COUNT: "number of values plus one",
+    "age": "time since the newest value",
+}
+"""The words for all statistics of a window."""
+_WINDOW_ENCODERS: Final = ("window", "events")
+"""The encoders that name a feature "variable.statistic"."""
+_FLAG_ENCODERS: Final = ("static", "columns", *_WINDOW_ENCODERS)
+"""The encoders that name a flag "variable=level" or "variable=missing"."""
+_AGE: Final = "MEDS_BIRTH.age"
+"""In an event log of the MEDS standard, the time since the event of birth."""
+_MISSING: Final = "missing"
+_LARGEST_EXPONENT: Final = 700
+"""`exp` overflows a float a little above 709."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FeatureParts:
+    """What a feature's name is made of.
+
+    Attributes:
+        variable: the column of the member's table that it is computed from; empty if it has none.
+        statistic: in words; empty for the value itself.
+        has_unit: whether it is in the variable's unit.
+        is_count: whether it is the logarithm of a number of values.
+        level: the level of a category that it flags, or "missing" if it flags a missing value; else empty.
+        reference: the category's first level, with which the others are compared; else empty.
+    """
+
+    variable: str = ""
+    statistic: str = ""
+    has_unit: bool = False
+    is_count: bool = False
+    level: str = ""
+    reference: str = ""
+
+    @property
+    def subject(self) -> list[Piece]:
+        """The variable with its statistic, and without a level."""
+        if not self.variable:
+            return [self.statistic]
+        return [TitleOf(self.variable), f", {self.statistic}" if self.statistic else ""]
+
+    @property
+    def unit(self) -> Piece:
+        """What follows one of its numbers: the variable's unit, or nothing."""
+        return UnitOf(self.variable) if self.has_unit else ""
+
+
+def levels_of(encoding: Encoding) -> Mapping[str, Sequence[str]]:
+    """Return the levels of each categorical variable of a modality, the reference level first."""
+    levels = encoding.settings.get("levels")
+    return levels if encoding.encoder in _FLAG_ENCODERS and isinstance(levels, Mapping) else {}
+
+
+def parts_of(basis: RiskBasis, modality: str, feature: str) -> FeatureParts:
+    """Return what a feature of a modality is computed from."""
+    encoding = basis.encodings[basis.modalities.index(modality)]
+
+    # Flags.
+    for variable, levels in levels_of(encoding).items():
+        level = feature.removeprefix(f"{variable}=")
+        if level != feature and level in levels[1:]:
+            return FeatureParts(variable=variable, level=level, reference=levels[0])
+    if encoding.encoder in _FLAG_ENCODERS and feature.endswith(f"={_MISSING}"):
+        return FeatureParts(variable=feature.removesuffix(f"={_MISSING}"), level=_MISSING)
+
+    # Statistics, named "variable.statistic".
+    if encoding.encoder == "events" and feature == _AGE:
+        return FeatureParts(statistic="age in years")
+    variable, _, statistic = feature.rpartition(".")
+    if encoding.encoder in _WINDOW_ENCODERS and variable and statistic in _OF_WINDOWS:
+        return FeatureParts(
+            variable=variable,
+            statistic=_OF_WINDOWS[statistic],
+            has_unit=statistic in _IN_ITS_UNIT,
+            is_count=statistic == _COUNT,
+        )
+    if encoding.encoder == "image":
+        return FeatureParts(statistic=f"{modality}, image feature {statistic}")
+    if encoding.encoder == "autoregression":
+        lag = statistic.removeprefix("ar")  # the coefficients are "ar1", "ar2" and so on
+        words = f"autoregressive coefficient {lag}" if lag[-1:].isdigit() else "log variance"
+        return FeatureParts(variable=variable, statistic=words)
+    if encoding.encoder == "bands":  # the edges of a frequency band may have decimal points themselves
+        variable, _, statistic = feature.partition(".")
+        return FeatureParts(variable=variable, statistic=statistic)
+
+    # A variable as it is, or a plug-in's feature, of which no unit is known.
+    return FeatureParts(variable=feature, has_unit=encoding.encoder in _FLAG_ENCODERS)
+
+
+def column_words(basis: RiskBasis, column: Column) -> Wording:
+    """Return a column's label, such as "Chest pain: typical angina against none"."""
+    pieces: list[Piece] = []
+    if column.rule is not None:
+        for condition in column.rule.conditions:
+            if pieces:
+                pieces.append(" and ")
+            pieces += _describe_condition(basis, column.modality, condition)
+        return Wording(column.label, *pieces)
+    if column.point is not None and column.shape is Shape.POINT:
+        return Wording(column.label, *_describe_point(column.point))
+
+    parts = parts_of(basis, column.modality, column.feature)
+    pieces += parts.subject
+    if parts.reference:
+        level, reference = LevelOf(parts.variable, parts.level), LevelOf(parts.variable, parts.reference)
+        pieces += [": ", level, " against ", reference]
+    elif parts.level:
+        pieces.append(": missing against recorded")
+    elif column.flag:
+        pieces += [": ", _yes_or_no(parts, is_set=True), " against ", _yes_or_no(parts, is_set=False)]
+    if column.shape is Shape.DEVIATION:
+        pieces.append(", either side of the usual")
+    if column.point is not None:  # the feature's product with an operating point
+        pieces += [", ", *_describe_point(column.point)]
+    return Wording(column.label, *pieces)
+
+
+def change_words(basis: RiskBasis, column: Column) -> Wording:
+    """Return the change of a feature that its odds ratio is for: one `scale`, its agreed standard deviation.
+
+    The plain form, such as "per 1.2 mg/dL", is empty where `column_words` says what is compared.
+    """
+    if column.flag or column.shape is Shape.POINT:
+        return Wording("yes against no")
+    parts = parts_of(basis, column.modality, column.feature)
+    scale, centre = float(column.scale), float(column.centre)
+    text, plain = f"+ {scale:g}", Wording("", f"per {scale:g}", parts.unit)
+    if column.log_shift is not None or parts.is_count:
+        # The column is log(value + log_shift), so a step of one scale is a factor.
+        scale = exp(min(scale, _LARGEST_EXPONENT))
+        centre = exp(min(centre, _LARGEST_EXPONENT)) - float(column.log_shift or 0)
+        text, plain = f"× {scale:.3g}", Wording("", f"per factor of {scale:.3g}")
+    if column.shape is not Shape.DEVIATION:
+        return Wording(text, plain)
+    further = f" further from {centre:.4g}"
+    return Wording(text.removeprefix("+ ") + further, plain, further, parts.unit)
+
+
+def term_words(basis: RiskBasis, column: Column) -> Wording:
+    """Return a column's label with the change that its odds ratio is for."""
+    words, change = column_words(basis, column), change_words(basis, column)
+    return Wording(column.label, words, " (", change, ")") if change.plain else words
+
+
+def value_words(basis: RiskBasis, modality: str, feature: str, value: str) -> Wording:
+    """Return a feature with one of its values, such as "Lactate, newest value 4.1 mmol/L"."""
+    parts = parts_of(basis, modality, feature)
+    return Wording(f"{feature} {value}", *parts.subject, f" {value}", parts.unit)
+
+
+def flag_words(basis: RiskBasis, modality: str, feature: str, *, is_set: bool) -> Wording:
+    """Return that a flag is set or is not, such as "Chest pain: not typical angina"."""
+    parts = parts_of(basis, modality, feature)
+    state: list[Piece]
+    if parts.level:
+        state = ["" if is_set else "not ", LevelOf(parts.variable, parts.level)]
+    else:
+        state = [_yes_or_no(parts, is_set=is_set)]
+    return Wording(feature if is_set else f"not {feature}", *parts.subject, ": ", *state)
+
+
+def _yes_or_no(parts: FeatureParts, *, is_set: bool) -> LevelOf:
+    """Return the codebook's word for the value 1 or 0 of a variable, and without one "yes" or "no"."""
+    if is_set:
+        return LevelOf(parts.variable, "1", otherwise="yes")
+    return LevelOf(parts.variable, "0", otherwise="no")
+
+
+def _describe_condition(basis: RiskBasis, modality: str, condition: Condition) -> list[Piece]:
+    """Return one condition of a rule, such as "Lactate, newest value above 2 mmol/L"."""
+    if condition.threshold is None:  # on a flag, which is `above` where it is set
+        return [flag_words(basis, modality, condition.feature, is_set=condition.above)]
+    parts = parts_of(basis, modality, condition.feature)
+    side = "above" if condition.above else "not above"
+    unit = " on the log scale" if parts.is_count else parts.unit
+    return [*parts.subject, f" {side} {condition.threshold}", unit]
+
+
+def _describe_point(point: Point) -> list[Piece]:
+    """Return an operating point, such as "at Mode: idle" for a category or "at Speed 1500 rpm"."""
+    if point.is_level:
+        return ["at ", TitleOf(point.variable), ": ", LevelOf(point.variable, point.value)]
+    return ["at ", TitleOf(point.variable), f" {point.value}", UnitOf(point.variable)]

@@ -1,0 +1,289 @@
+"""The further tables and notes of a regression: what its methods add to the coefficients.
+
+Each follows from a key of the certified table (the analysis's exact result, as JSON), which is there if the
+fit has that method:
+- `variances`: the variance components of a model with a random intercept for each member;
+- `within`: how each coefficient would shift if every site had its own intercept;
+- `heterogeneity`: how a term's estimate differs between the sites, by Cochran's Q, I² and tau²;
+- `ph_test`: a Cox model's test of proportional hazards, for each term and last for all;
+- `balance`: the sums that show whether a propensity model's weights have made the two arms alike;
+- `dispersion`: Pearson's chi-square over its degrees of freedom, by which a Poisson model is checked.
+
+Where a function takes `show_count`, that gives a number of rows as the reader may see it: `exactly` for
+members, and redacted or rounded for a *release*, the result for readers outside the study.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from math import exp, sqrt
+from typing import Final
+
+from ledgerfed.display.notes import decisive
+from ledgerfed.display.numbers import readable
+from ledgerfed.display.wording import Wording, column_name, compose, join
+from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, AnalysisPlan, Regression
+from ledgerfed.protocol.statistics.fit_methods import CLUSTER, NONROBUST
+from ledgerfed.results.statistics.curves import chi_square_tail
+from ledgerfed.results.statistics.disclosure.regressions import cells_by_arm
+from ledgerfed.results.statistics.fits import RATIOS
+from ledgerfed.results.statistics.parts import Counter, Part, exactly
+from ledgerfed.results.statistics.weights import note_capped_weights, note_propensity, rows_in_words
+from ledgerfed.results.statistics.words import FIXED_SITES, ROBUST_ERRORS, Z_95, Row, Table, figure
+
+HETEROGENEITY: Final = "heterogeneity"
+PH_TEST: Final = "ph_test"
+BALANCE: Final = "balance"
+WITHIN_SITES: Final = "within_sites"
+VARIANCES: Final = "variances"
+_MATERIAL: Final = 0.1
+"""A change of a coefficient by this share is the usual sign of confounding."""
+_IMBALANCE: Final = 0.1
+"""A standardised difference above this is the usual sign that two arms are not balanced."""
+_FEW_CLUSTERS: Final = 10
+"""Standard errors that are clustered by fewer sites than this get a note that they are too small."""
+_OVERDISPERSED: Final = 1.2
+"""A dispersion up to this gets no note: it makes standard errors less than a tenth too small."""
+_LARGEST_EXPONENT: Final = 700
+"""`exp` overflows a float a little above 709."""
+_HETEROGENEITY_HEADER: Final = ("term", "sites", "Q", "df", "p", "I2", "tau2", "coef", "se", "lower", "upper")
+_NO_TEST: Final = (None, 0, None)
+"""The statistic, the degrees of freedom and the p-value of a test that is not shown."""
+
+
+def parts(fit: Regression, table: Table) -> Iterator[Part]:
+    """Yield the tables of the methods that the fit has."""
+    if "variances" in table:
+        variances = [float(variance) for variance in table["variances"]]
+        names = ("residual", "members' intercepts")[-len(variances) :]  # only a linear model has the first
+        components = [(name, value, sqrt(value)) for name, value in zip(names, variances, strict=True)]
+        yield Part(VARIANCES, "Variance components", ("component", "variance", "sd"), tuple(components))
+    if confounded := tuple(_find_confounded_terms(fit, table)):
+        header = ("term", "pooled", "coef", "se")
+        yield Part(WITHIN_SITES, "Coefficients that differ within sites", header, confounded)
+    if "heterogeneity" in table:
+        rows = tuple(_make_heterogeneity_row(fit, entry) for entry in table["heterogeneity"])
+        yield Part(HETEROGENEITY, "Heterogeneity between sites", _HETEROGENEITY_HEADER, rows)
+    if "ph_test" in table:
+        title = f"Test of proportional hazards (time transform: {fit.methods.ph_test})"
+        yield Part(PH_TEST, title, ("term", "statistic", "df", "p"), tuple(_make_ph_test_rows(fit, table)))
+    if fit.propensity is not None:
+        title = f"Balance: standardised differences of {fit.propensity.outcome.name} against the others"
+        differences = tuple(_measure_balance(fit.propensity, table))
+        yield Part(BALANCE, title, ("term", "smd_before", "smd_after"), differences)
+
+
+def notes(fit: Regression, table: Table, plan: AnalysisPlan, show_count: Counter = exactly) -> Iterator[str]:
+    """Yield what the methods did to the rows, and what speaks against the estimates or their errors."""
+    methods, members = fit.methods, table["members"]
+    if table["idle"]:  # rows that their site's own intercept or baseline explains in full
+        rows = rows_in_words(show_count, table["idle"])
+        same = "the same outcome" if fit.family == BINOMIAL else "no event"
+        yield f"{rows} inform no coefficient: at their sites, all have {same}"
+    yield from note_capped_weights(table, show_count)
+
+    if methods.by_patient and methods.cov_type == NONROBUST and table["patients"] < table["rows"]:
+        yield decisive(
+            compose("the standard errors take the rows of a patient as independent; use {}", ROBUST_ERRORS)
+        )
+    if fit.weights is not None and methods.cov_type == NONROBUST and not methods.frequencies:
+        yield decisive(
+            compose("the standard errors suit counts or precisions; sampling weights need {}", ROBUST_ERRORS)
+        )
+    if methods.cov_type == CLUSTER and members < _FEW_CLUSTERS:
+        yield decisive(
+            f"errors by site are too small with fewer than {_FEW_CLUSTERS} sites, and there are {members}"
+        )
+    yield from _note_overdispersion(fit, table)
+
+    yield from _note_confounding_by_site(fit, table)
+    yield from _note_heterogeneity(fit, table, plan)
+    if "variances" in table and not float(table["variances"][-1]) > 1e-12:
+        yield "the variance between members is estimated as 0, so the fit is that with one intercept"
+
+    if fit.propensity is not None:
+        unbalanced = [
+            column_name(term)
+            for term, _, after in _measure_balance(fit.propensity, table)
+            if after is not None and abs(after) > _IMBALANCE
+        ]
+        if unbalanced:
+            template = "after weighting, the groups still differ by more than {} SD in {}"
+            yield decisive(compose(template, _IMBALANCE, join(", ", unbalanced)))
+        yield from note_propensity(table, show_count)
+
+
+def is_overdispersed(table: Table) -> bool:
+    """Return whether counts vary more than a Poisson model allows, and more so than chance would have it."""
+    degrees_of_freedom = max(1, table["rows"] - len(table["terms"]))
+    by_chance = 1 + 3 * sqrt(2 / degrees_of_freedom)  # three SDs of a chi-square over its degrees of freedom
+    dispersion = figure(table.get("dispersion")) or 0
+    return dispersion > max(_OVERDISPERSED, by_chance)
+
+
+def _note_overdispersion(fit: Regression, table: Table) -> Iterator[str]:
+    if not is_overdispersed(table):
+        return
+    dispersion = float(table["dispersion"])
+    finding = f"overdispersion: Pearson's chi-square is {readable(dispersion)} times its degrees of freedom"
+    if fit.methods.cov_type != NONROBUST:
+        yield f"{finding}; the robust standard errors allow for that"
+        return
+    # A random intercept takes no robust errors.
+    remedy = join(" with ", [FIXED_SITES, ROBUST_ERRORS]) if "variances" in table else ROBUST_ERRORS
+    template = "{}, so standard errors are about {:.1f} times too small; use {}"
+    yield decisive(compose(template, finding, sqrt(dispersion), remedy))
+
+
+def _find_confounded_terms(
+    fit: Regression, table: Table
+) -> Iterator[tuple[str, float, float | None, float | None]]:
+    """Yield name, pooled coefficient, and coefficient within sites with its error, where these two differ.
+
+    They differ if the shift is above the pooled standard error, above a tenth of the coefficient, and above
+    what chance explains (Hausman's test).
+    """
+    widening = sqrt(float(table["dispersion"])) if is_overdispersed(table) else 1
+    for entry in table.get("within", ()):
+        name, pooled = fit.terms[entry["term"]].name, float(table["params"][entry["term"]])
+        shift, within_variance = float(entry["shift"]), figure(entry["variance"])
+        pooled_error = sqrt(max(0, float(entry["pooled"])))
+        by_chance = 0.0
+        if within_variance is not None:
+            by_chance = Z_95 * sqrt(max(0, within_variance - pooled_error * pooled_error))
+        if abs(shift) > max(widening * max(pooled_error, by_chance), _MATERIAL * abs(pooled)):
+            if within_variance is None:
+                yield name, pooled, None, None
+            else:
+                yield name, pooled, pooled + shift, widening * sqrt(max(0, within_variance))
+
+
+def _note_confounding_by_site(fit: Regression, table: Table) -> Iterator[str]:
+    ratio = RATIOS.get(fit.family)
+
+    def format_effect(coefficient: float) -> str:
+        effect = exp(min(coefficient, _LARGEST_EXPONENT)) if ratio else coefficient
+        return f"{effect:.3g}"
+
+    spline_pieces = {fit.terms[position].name for position in fit.spline_terms}
+    terms = []
+    for name, pooled, within, _ in _find_confounded_terms(fit, table):
+        term = column_name(name)
+        if within is not None and name not in spline_pieces:
+            term = compose(
+                "{} (about {}, against {} here)", term, format_effect(within), format_effect(pooled)
+            )
+        terms.append(term)
+    if terms:
+        template = (
+            "within sites, the {} differs materially for {}: the formula has one intercept for all sites; "
+            "use {} to adjust for site"
+        )
+        yield decisive(compose(template, ratio or "coefficient", join(", ", terms), FIXED_SITES))
+
+
+def _make_heterogeneity_row(fit: Regression, entry: Table) -> Row:
+    """Return a term's test of heterogeneity and its random-effects estimate, as far as they may be shown."""
+    name, sites, q = fit.terms[entry["term"]].name, entry["members"], figure(entry["q"])
+    row: Row = (name, sites)
+    if q is not None:
+        df = sites - 1
+        i_squared = max(0, 1 - df / q) if q else 0.0
+        row = (*row, q, df, chi_square_tail(q, df), i_squared, figure(entry["tau2"]))
+        if (coefficient := figure(entry["coef"])) is not None:
+            error = sqrt(max(0, float(entry["variance"])))
+            row = (*row, coefficient, error, coefficient - Z_95 * error, coefficient + Z_95 * error)
+    return *row, *[None] * (len(_HETEROGENEITY_HEADER) - len(row))
+
+
+def _note_heterogeneity(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[str]:
+    for entry in table.get("heterogeneity", ()):
+        name, members = column_name(fit.terms[entry["term"]].name), entry["members"]
+        if without_estimate := table["members"] - members:
+            sites = f"{without_estimate} of {table['members']} sites"
+            yield compose("heterogeneity of {} leaves out {}, whose own rows give no estimate", name, sites)
+        if entry["coef"] is None:
+            what = "heterogeneity" if entry["q"] is None else "the random-effects estimate"
+            yield compose(
+                "{} of {} is withheld: with {} sites it would show their own estimates ({}, and one more for "
+                "that estimate)",
+                what,
+                name,
+                members,
+                Wording(f"min_sites = {plan.min_sites}", f"the plan asks for {plan.min_sites} sites"),
+            )
+
+
+def _make_ph_test_rows(fit: Regression, table: Table) -> Iterator[Row]:
+    """Yield the test of each term and of all; in later plans, a spline has one for all its terms."""
+    *term_tests, global_test = table["ph_test"]
+    rows = {
+        position: (fit.terms[position].name, *_read_test(test)) for position, test in enumerate(term_tests)
+    }
+    for spline, test in zip(fit.splines, table.get("ph_splines", ()), strict=False):
+        rows = {position: row for position, row in rows.items() if position not in spline.terms[1:]}
+        has_no_blank_piece = set(spline.terms).isdisjoint(table.get("blank", ()))
+        figures = _read_test(test) if has_no_blank_piece else _NO_TEST
+        rows[spline.terms[0]] = f"rcs({spline.column})", *figures
+    yield from rows.values()
+    yield "GLOBAL", *_read_test(global_test)
+
+
+def _read_test(test: Table) -> Row:
+    statistic, df = float(test["chi2"]), test["df"]
+    return (statistic, df, chi_square_tail(statistic, df)) if df else _NO_TEST
+
+
+def _split_arms(table: Table) -> tuple[list[float], list[float]]:
+    """Return the `balance` sums of the controls, and those of the treated.
+
+    Each has the number of rows and their total weight; then the sum of each slope of the propensity model,
+    the sum of the squares of each, and the weighted sum of each.
+    """
+    totals = [float(total) for total in table["balance"]]
+    half = len(totals) // 2
+    return totals[:half], totals[half:]
+
+
+def _measure_balance(
+    propensity: Regression, table: Table
+) -> Iterator[tuple[str, float | None, float | None]]:
+    """Yield each term's difference between the arms, without and with weights, both in the unweighted SD."""
+    arms, slopes = _split_arms(table), len(propensity.slopes)
+    for slope, term in enumerate(propensity.slopes):
+        means, weighted_means, variances = [], [], []
+        for rows, weight, *sums in arms:
+            total, squares, weighted_total = sums[slope::slopes]
+            mean = total / max(rows, 1)
+            means.append(mean)
+            weighted_means.append(weighted_total / weight if weight > 0 else mean)
+            divisor = rows if term.is_indicator else rows - 1  # an indicator has the variance p (1 - p)
+            variances.append((squares - total * mean) / max(divisor, 1))
+        sd = sqrt(max(0, sum(variances) / 2))
+        if sd:
+            yield term.name, (means[1] - means[0]) / sd, (weighted_means[1] - weighted_means[0]) / sd
+        else:
+            yield term.name, None, None
+
+
+def release_balance(part: Part, table: Table, show_count: Counter) -> Part:
+    """Return the differences with two decimals, and none of a term with a small cell in either arm."""
+    arms, slopes = _split_arms(table), len(part.rows)
+    counted_cells = cells_by_arm(table["propensity"])
+    released_rows: list[Row] = []
+    for slope, (term, *differences) in enumerate(part.rows):
+        cells: list[float] = list(counted_cells.get(slope, ()))
+        # The sums show whether a term has only two values in an arm, and then how many rows have each.
+        for rows, _, *sums in arms:
+            total, squares, _ = sums[slope::slopes]
+            if abs(squares - total) < 1e-6:  # all are 0 or 1
+                cells += total, rows - total
+            elif abs(squares - rows) < 1e-6:  # all are at the ends of the range, which are scaled to -1 and 1
+                cells += (rows + total) / 2, (rows - total) / 2
+        is_small = any(show_count(round(cell)) is None for cell in cells)
+        rounded = [None if is_small or value is None else round(float(value), 2) for value in differences]
+        released_rows.append((term, *rounded))
+    return replace(part, rows=tuple(released_rows))

@@ -1,0 +1,192 @@
+"""What the validation of a risk model found, in plain sentences: the headline of its result.
+
+They rest on the figures that the reader sees: exact ones for the study's members, and rounded ones in a
+*release* for others. A result has a row for each group of patients, and the sentences tell of one, the
+*leading* row. It has the `auroc`; that of an existing score (`against`) if the plan names one, and the `gain`
+over it; the mean risk (`expected`) and the `observed` share with an event; and the calibration `intercept`
+and `slope`, which are ideally 0 and 1. Columns that end in `_lower` and `_upper` hold their 95 % intervals.
+
+Rules:
+- the model is judged by the patients outside its training, if those have figures. Patients are called
+  external only if the plan says who was in the training;
+- a fault is stated only if a 95 % interval or a test shows it, and its absence is never called good;
+- over- or underprediction needs both the intercept's interval and that of the observed share;
+- doubts about the inputs come first. With them, or where censoring may bias it, calibration gets no verdict;
+- calibration differs between sites if Cochran's test says so of the intercept or the slope, at 2.5 % each.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from ledgerfed.protocol.statistics.validation import Validation
+from ledgerfed.results.statistics.analysis import AnalysisResult
+from ledgerfed.results.statistics.methods import HETEROGENEITY
+from ledgerfed.results.statistics.validation.censoring import (
+    CENSORED_BY_RISK,
+    MOST_UNFOLLOWED,
+    SHORT_FOLLOW_UP,
+)
+from ledgerfed.results.statistics.validation.doubts import doubts_of
+from ledgerfed.results.statistics.validation.groups import (
+    EVERYBODY,
+    EXTERNAL,
+    NOBODY,
+    UNKNOWN,
+    Record,
+    leading_record,
+)
+from ledgerfed.results.statistics.validation.model import input_warnings
+from ledgerfed.results.statistics.validation.notes import SOUND_EVENTS, has_few_events
+from ledgerfed.results.statistics.validation.spread import MEASURE_NAMES
+from ledgerfed.results.statistics.validation.text import estimate_text, measure_text, percent, range_text
+
+_SIGNIFICANCE_LEVEL: Final = 0.05
+"""The significance level for a difference between sites; the measures of one aspect share it."""
+_ASPECTS: Final = {"Calibration": ("intercept", "slope"), "Discrimination": ("auroc",)}
+"""What can differ between sites, and the measures that show it."""
+
+
+def headline(result: AnalysisResult) -> list[str]:
+    """Return the findings of a validation; none of another analysis, or of one without a result."""
+    if not isinstance(result.analysis, Validation) or not result.rows:
+        return []
+    row = leading_row(result)
+    doubts = doubts_of(result, result.analysis)  # sentences on predictors or outcomes that seem miscoded
+    is_reversed = row["auroc"] is not None and row["auroc_upper"] < 0.5
+    # The table names the groups that lost many rows for short follow-up, and says whether censoring depends
+    # on the risk.
+    may_be_biased = row["group"] in result.table[SHORT_FOLLOW_UP] or result.table[CENSORED_BY_RISK]
+    judges_calibration = not (doubts or is_reversed or may_be_biased)
+    sentences = [
+        *doubts,
+        _describe_patients(result, row),
+        *_describe_discrimination(result.analysis, row, is_judged=not doubts),
+        *_describe_calibration(row, is_rounded=result.is_released, is_judged=judges_calibration),
+        *_describe_censoring(result, row),
+        *_describe_sites(result, row, judges_calibration=judges_calibration),
+        *input_warnings(result.inputs),  # on risks that a model gave to patients of its own training
+    ]
+    if has_few_events(row):
+        with_or_without = "with" if row["events"] <= row["non_events"] else "without"
+        sentences.append(
+            f"Fewer than {SOUND_EVENTS} patients {with_or_without} an event are too few for a sound "
+            "validation."
+        )
+    return sentences
+
+
+def leading_row(result: AnalysisResult) -> Record:
+    """Return the row of which the headline, the calibration plot and the decision curve tell."""
+    return leading_record(result.records())
+
+
+def _describe_patients(result: AnalysisResult, row: Record) -> str:
+    """Return how many patients the leading row has, and whether they are new to the model."""
+    about = "about " if result.is_released else ""
+    training = result.table["training"]
+    measured = f"Measured on {about}{row['patients']:,} patients"
+    if training == UNKNOWN:
+        return f"{measured}; the plan does not say whether the model was trained on any of them."
+    if training == NOBODY:
+        return f"{measured}, none of whom was in the model's training."
+    if training == EVERYBODY:
+        return f"{measured}, all of whom were in the model's training: this is no external validation."
+    if "trained" not in result.table:  # on one side of it, nobody was followed to the horizon
+        return f"{measured}, some of them from the model's training: this is no external validation."
+    # Some were in the training. A release has no number for them if it is small.
+    trained = f"{about}{result.table['trained']:,}" if result.table["trained"] else "a few"
+    if row["group"] == EXTERNAL:
+        return f"{measured} who were not in the model's training; those who were ({trained}) are shown apart."
+    return f"{measured}, {trained} of them from the model's training: this is no external validation."
+
+
+def _describe_discrimination(analysis: Validation, row: Record, *, is_judged: bool) -> Iterator[str]:
+    """Yield the AUROC, and its difference from an existing score's; with a verdict only if `is_judged`."""
+    if row["auroc"] is None:
+        return
+    interval = range_text("auroc", row["auroc_lower"], row["auroc_upper"])
+    warning = ", below the 0.5 of chance" if row["auroc"] < 0.5 else ""
+    yield f"The AUROC is {measure_text('auroc', row['auroc'])} (95 % CI {interval}){warning}."
+    if row["gain"] is None:
+        return
+    if row["against"] < 0.5:
+        yield f"That of {analysis.against} is below 0.5, so check that score's direction before you compare."
+        return
+    if not is_judged:
+        yield f"Its difference from that of {analysis.against} is {estimate_text('gain', row)}."
+        return
+    if row["gain_lower"] > 0:
+        verdict = "higher than"
+    elif row["gain_upper"] < 0:
+        verdict = "lower than"
+    else:
+        verdict = "not clearly different from"
+    yield f"It is {verdict} that of {analysis.against}: the difference is {estimate_text('gain', row)}."
+
+
+def _describe_calibration(row: Record, *, is_rounded: bool, is_judged: bool) -> Iterator[str]:
+    """Yield the mean risk beside the observed share; if `is_judged`, with any fault of level or of slope."""
+    about = "about " if is_rounded else ""
+    shares = f"mean risk is {percent(row['expected'])}, and {about}{percent(row['observed'])} had the outcome"
+    if not is_judged:
+        yield f"The {shares}; calibration is not judged while the data are in doubt."
+        return
+
+    # Risks that are too high give a negative intercept. Without an intercept, the observed share decides.
+    lacks_intercept = row["intercept"] is None
+    if row["observed_upper"] < row["expected"] and (lacks_intercept or row["intercept_upper"] < 0):
+        yield f"The model overpredicts: its {shares}."
+    elif row["observed_lower"] > row["expected"] and (lacks_intercept or row["intercept_lower"] > 0):
+        yield f"The model underpredicts: its {shares}."
+    else:
+        yield f"The model's {shares}."
+
+    # A slope of 0 or less means that the risks are useless or reversed, which neither phrase below says.
+    has_positive_slope = row["slope"] is not None and row["slope"] > 0
+    if has_positive_slope and not row["slope_lower"] <= 1 <= row["slope_upper"]:
+        fault = "are too extreme" if row["slope"] < 1 else "vary too little"
+        yield f"Its risks {fault}: the calibration slope is {estimate_text('slope', row)}."
+
+
+def _describe_censoring(result: AnalysisResult, row: Record) -> Iterator[str]:
+    """Yield the warnings on follow-up that ends before the *horizon*, the time that the risks refer to."""
+    if groups := result.table[SHORT_FOLLOW_UP]:
+        where = "" if row["group"] in groups else f" of {', '.join(map(repr, groups))}"
+        yield (
+            f"Over {100 * MOST_UNFOLLOWED:.0f} % of the rows{where} are of sites that "
+            "followed none of them to the horizon. That can bias the observed risk: choose an earlier "
+            "horizon or larger groups, or wait for more follow-up."
+        )
+    if result.table[CENSORED_BY_RISK]:
+        yield (
+            "Censoring depends on the risk, so the observed share and calibration may be biased: try an "
+            "earlier horizon."
+        )
+
+
+def _describe_sites(result: AnalysisResult, row: Record, *, judges_calibration: bool) -> Iterator[str]:
+    """Yield which aspects differ between sites, and what a new site can then expect."""
+    part = result.part(HETEROGENEITY)  # a further table, with a row for each measure
+    if part is None:  # the validation ran on one site's table
+        return
+    tested = [spread for spread in part.records() if spread["p"] is not None]
+    if not tested:
+        yield "Too few sites have estimates of their own to compare them."
+    # The sites are always compared in all their patients, even where the leading row is of fewer.
+    among = ", counting the patients of the training too" if row["group"] == EXTERNAL else ""
+    for aspect, measures in _ASPECTS.items():
+        if aspect == "Calibration" and not judges_calibration:
+            continue
+        level = _SIGNIFICANCE_LEVEL / len(measures)
+        differing = [spread for spread in tested if spread["measure"] in measures and spread["p"] < level]
+        if differing:
+            yield f"{aspect} differs between sites{among}."
+        for spread in differing:
+            if spread["new_site_lower"] is not None:
+                interval = range_text(spread["measure"], spread["new_site_lower"], spread["new_site_upper"])
+                name = MEASURE_NAMES[spread["measure"]]
+                yield f"At a new site, the {name} may be from {interval} (95 % prediction interval)."

@@ -1,0 +1,174 @@
+"""The tables of a validation as journals print them: each a `Grid`, in which every cell is a text.
+
+A *record* is one row of a result, exact or redacted, by the names of its columns. In the main table it is a
+group of patients, with counts and *measures*: `auroc`; `against`, the AUROC of an existing score, and the
+model's `gain` over that; the `observed` share with an event, and `oe_ratio`, that share over the mean risk
+(`expected`); the calibration `intercept` and `slope`; and the `brier` score. A measure's 95 % interval is in
+the columns that end in `_lower` and `_upper`. A figure that is missing or redacted is None, and is printed as
+NO_FIGURE.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from math import ceil
+from typing import Final
+
+from ledgerfed.display.numbers import share_decimals
+from ledgerfed.protocol.statistics.validation import Validation
+from ledgerfed.results.statistics.methods import HETEROGENEITY
+from ledgerfed.results.statistics.parts import Part
+from ledgerfed.results.statistics.validation.cells import CALIBRATION, NET_BENEFIT
+from ledgerfed.results.statistics.validation.groups import Record, is_subgroup
+from ledgerfed.results.statistics.validation.spread import MEASURE_NAMES
+from ledgerfed.results.statistics.words import p_value
+from ledgerfed.results.value import NO_FIGURE, Grid
+
+_DECIMALS: Final = {"auroc": 3, "against": 3, "gain": 3, "oe_ratio": 2, "intercept": 2, "slope": 2}
+"""The Brier score is not among them, since it needs more decimals where events are rare."""
+_BENEFIT_DECIMALS: Final = 4
+_Formatters = dict[str, Callable[[Record], str]]
+"""By the heading of a column or a line, the function that makes its text from a record."""
+
+
+def percent(share: float | None) -> str:
+    """Return a share in per cent, with a decimal and at least two digits."""
+    if share is None:
+        return NO_FIGURE
+    decimals = share_decimals(share, 3) - 2  # a percentage has two fewer than the share
+    return f"{100 * share:.{decimals}f} %"
+
+
+def measure_text(measure: str, value: float | None) -> str:
+    """Return a value with the digits that are usual for its measure."""
+    if value is None:
+        return NO_FIGURE
+    if measure == "observed":
+        return percent(value)
+    decimals = _DECIMALS[measure] if measure in _DECIMALS else share_decimals(value, 3)
+    return f"{value:z.{decimals}f}"  # `z` prints no negative zero
+
+
+def range_text(measure: str, lower: float | None, upper: float | None) -> str:
+    """Return the two ends of an interval, as in "0.701 to 0.752"."""
+    return NO_FIGURE if lower is None else f"{measure_text(measure, lower)} to {measure_text(measure, upper)}"
+
+
+def estimate_text(measure: str, record: Record) -> str:
+    """Return a group's measure with its interval, as in "0.727 (0.701 to 0.752)"."""
+    return _format_with_interval(
+        measure, record[measure], record[f"{measure}_lower"], record[f"{measure}_upper"]
+    )
+
+
+def performance_grid(analysis: Validation, records: Sequence[Record]) -> Grid:
+    """Return a line for each measure: of all patients, and of those outside and inside the training."""
+    groups = [record for record in records if not is_subgroup(record)]
+    lines: _Formatters = {
+        "patients": partial(_format_number, "patients", ","),
+        "with an event": partial(_format_number, "events", ","),
+        "AUROC": partial(estimate_text, "auroc"),
+    }
+    if analysis.against is not None:
+        lines[f"AUROC of {analysis.against}"] = partial(estimate_text, "against")
+        lines["gain in AUROC"] = partial(estimate_text, "gain")
+    lines |= {
+        "observed": partial(estimate_text, "observed"),
+        "expected (mean risk)": lambda record: percent(record["expected"]),
+        "observed / expected": partial(estimate_text, "oe_ratio"),
+        "calibration intercept": partial(estimate_text, "intercept"),
+        "calibration slope": partial(estimate_text, "slope"),
+        "Brier score": partial(estimate_text, "brier"),
+    }
+    header = ("measure (95 % CI)", *(record["group"] for record in groups))
+    rows = tuple((heading, *map(format_cell, groups)) for heading, format_cell in lines.items())
+    return Grid(header, rows, "Performance")
+
+
+def subgroup_grid(subgroups: Sequence[Record]) -> Grid:
+    """Return a line for each subgroup, with its main measures."""
+    columns: _Formatters = {
+        "subgroup": lambda record: record["group"],
+        "patients": partial(_format_number, "patients", ","),
+        "observed": lambda record: percent(record["observed"]),
+        "expected": lambda record: percent(record["expected"]),
+        "AUROC (95 % CI)": partial(estimate_text, "auroc"),
+        "intercept (95 % CI)": partial(estimate_text, "intercept"),
+        "slope (95 % CI)": partial(estimate_text, "slope"),
+    }
+    return _make_grid(columns, subgroups, "Subgroups of all patients")
+
+
+def part_grid(analysis: Validation, part: Part) -> Grid | None:
+    """Return a further table (`Part`): of calibration, of net benefit, or of the differences between sites.
+
+    Any other gives None, since other kinds of analysis have it too, such as the flow of patients.
+    """
+    records = part.records()
+    columns: _Formatters
+    if part.name == CALIBRATION:
+        columns = {
+            "risk group": partial(_format_number, "risk_group", ","),
+            "rows": partial(_format_number, "rows", ","),
+            "events": partial(_format_number, "events", ","),
+            # For outside readers a mean risk is rounded to two digits, of which "12.0 %" would claim three.
+            "expected": lambda row: percent(row["expected"]).replace(".0 ", " "),
+            "observed (95 % CI)": lambda row: _format_with_interval(
+                "observed", row["observed"], row["lower"], row["upper"]
+            ),
+        }
+    elif part.name == NET_BENEFIT:
+        columns = {"threshold": lambda row: f"{100 * row['threshold']:g} %"}
+        for strategy, label in label_strategies(analysis, records).items():
+            columns[label] = partial(_format_number, strategy, f"z.{_BENEFIT_DECIMALS}f")
+        if any(row["rounding"] for row in records):  # exact figures have none
+            columns["rounding, at most"] = _format_rounding_error
+    elif part.name == HETEROGENEITY:
+        columns = {
+            "measure": lambda row: MEASURE_NAMES[row["measure"]],
+            "sites": partial(_format_number, "sites", ","),
+            "p": lambda row: p_value(row["p"]),
+            "I²": partial(_format_number, "I2", ".0%"),
+            "random-effects mean (95 % CI)": lambda row: _format_with_interval(
+                row["measure"], row["estimate"], row["lower"], row["upper"]
+            ),
+            "new site (95 % prediction)": lambda row: range_text(
+                row["measure"], row["new_site_lower"], row["new_site_upper"]
+            ),
+        }
+    else:
+        return None
+    return _make_grid(columns, records, part.title)
+
+
+def label_strategies(analysis: Validation, benefits: Sequence[Record]) -> dict[str, str]:
+    """Return by column the labels of a decision curve's strategies; an existing score needs a figure."""
+    labels = {"model": "the model", "against": f"the score {analysis.against}", "treat_all": "treat all"}
+    if all(row["against"] is None for row in benefits):
+        del labels["against"]
+    return labels
+
+
+def _format_rounding_error(row: Record) -> str:
+    """Return how far the rounding of counts can have moved a net benefit; a bound, so it is rounded up."""
+    scale = 10**_BENEFIT_DECIMALS
+    return f"±{ceil(row['rounding'] * scale) / scale:.{_BENEFIT_DECIMALS}f}"
+
+
+def _make_grid(columns: _Formatters, records: Sequence[Record], title: str) -> Grid:
+    """Return a grid with a line for each record."""
+    rows = [tuple(format_cell(record) for format_cell in columns.values()) for record in records]
+    return Grid(tuple(columns), tuple(rows), title)
+
+
+def _format_with_interval(measure: str, value: float | None, lower: float | None, upper: float | None) -> str:
+    if value is None:
+        return NO_FIGURE
+    return f"{measure_text(measure, value)} ({range_text(measure, lower, upper)})"
+
+
+def _format_number(column: str, format_spec: str, record: Record) -> str:
+    return NO_FIGURE if record[column] is None else format(record[column], format_spec)

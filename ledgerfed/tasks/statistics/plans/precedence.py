@@ -1,0 +1,42 @@
+"""Gives & and | the precedence of `and` and `or`, as `DataFrame.query` and R do.
+
+Python reads `icu & dead == 0` as `(icu & dead) == 0`, and so do the plans that earlier releases made. A new
+plan has the words wherever that matters, so its text has one meaning for every node and every custodian.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from functools import reduce
+from typing import Final
+
+from ledgerfed.tasks.statistics.plans.expressions import LONGEST
+
+_TEXT_OR_SIGN: Final = re.compile(r"""('{3}|"{3}|'|").*?\1| ?(?P<sign>[&|]) ?""")
+_WORDS: Final = {"&": " and ", "|": " or "}
+
+
+def unambiguous(text: str) -> str:
+    """Return an expression with words for & and | if Python would group these otherwise, else as it is."""
+    if len(text) > LONGEST:
+        return text
+    worded = _TEXT_OR_SIGN.sub(lambda found: _WORDS.get(found["sign"], found[0]), text)
+    return text if worded == text or _grouping(worded) in (None, _grouping(text)) else worded
+
+
+def _grouping(text: str) -> str | None:
+    """Return what all spellings of one grouping share; None for a text that `expressions` will refuse."""
+    try:
+        return ast.dump(_WithSigns().visit(ast.parse(text.strip(), mode="eval")))
+    except (SyntaxError, ValueError, RecursionError, MemoryError):
+        return None
+
+
+class _WithSigns(ast.NodeTransformer):
+    def visit_BoolOp(self, node: ast.BoolOp) -> ast.expr:
+        sign = ast.BitAnd() if isinstance(node.op, ast.And) else ast.BitOr()
+        parts: list[ast.expr] = [*map(self.visit, node.values)]
+        return reduce(lambda left, right: ast.BinOp(left, sign, right), parts)

@@ -1,0 +1,56 @@
+"""A finished plan as a person would write it, so that a successor can start from it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from ledgerfed.protocol.statistics.analysis_plan import ROUND_TO, Analysis, AnalysisPlan, Curves
+from ledgerfed.tasks.statistics.plans.entries import written_analysis, written_column
+from ledgerfed.tasks.statistics.plans.plan_file import CONTROLS, WrittenPlan
+from ledgerfed.tasks.statistics.plans.planned_fits import default_edges
+
+
+def as_written(plan: AnalysisPlan) -> WrittenPlan:
+    """Return what `finished` turns into this plan, or into the same without flags."""
+    return WrittenPlan(
+        min_cell=plan.min_cell,
+        round_to=plan.round_to or ROUND_TO,
+        rows_per_column=plan.rows_per_column,
+        min_sites=plan.min_sites,
+        id_col=plan.id_col,
+        cluster_col=plan.cluster_col,
+        visit_col=plan.visit_col,
+        visit=plan.visit,
+        risk_model=plan.risk_model,
+        columns={variable.name: written_column(variable) for variable in plan.variables},
+        analysis=[written_analysis(one) | _times(plan, one) for one in plan.analyses],
+    )
+
+
+def with_changes(earlier: WrittenPlan, document: dict[str, Any]) -> WrittenPlan:
+    """Return a plan with the columns, analyses and controls of a TOML document, and remove their keys.
+
+    A column or an analysis replaces the one of its name. InvalidValueError: a part is misplaced.
+    """
+    controls = {key: document[key] for key in CONTROLS if key in document}
+    changes = WrittenPlan.taken_from(document)
+    analyses, added = {one["name"]: one for one in earlier.analysis}, []
+    for one in changes.analysis:
+        name = one.get("name", one.get("kind")) if isinstance(one, dict) else None
+        if isinstance(name, str) and name in analyses:
+            analyses[name] = one
+        else:
+            added.append(one)
+    controls["risk_model"] = changes.risk_model or earlier.risk_model
+    columns = {**earlier.columns, **changes.columns}
+    return replace(earlier, columns=columns, analysis=[*analyses.values(), *added], **controls)
+
+
+def _times(plan: AnalysisPlan, analysis: Analysis) -> dict[str, Any]:
+    """Return the times that were asked of curves with flags, which had no other edges."""
+    if plan.rule_set.has_fine_time_bins or not isinstance(analysis, Curves):
+        return {}
+    if {*analysis.edges[1:-1]} == {*default_edges(analysis.edges[-1])} - {0}:
+        return {}
+    return {"times": written_analysis(replace(analysis, times=analysis.edges[1:]))["times"]}

@@ -1,0 +1,38 @@
+"""A site's part in narrowing the ranges of a model's terms (`consensus.totals.statistics.narrowing`).
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from ledgerfed.consensus.totals.statistics.narrowing import BINS, narrowable_terms
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.statistics.analysis_plan import Regression
+from ledgerfed.tasks.statistics.site_sums.cases import Cases
+
+
+def count_in_bins(fit: Regression, cases: Cases) -> list[float]:
+    """Return for each narrowable term the rows in equal bins of the range by which the cases are scaled."""
+    counts: list[float] = []
+    for at in narrowable_terms(fit):
+        counts += np.histogram(np.clip(cases.design.z[:, at], -1, 1), BINS, (-1, 1))[0].tolist()
+    return counts
+
+
+def narrow_cases(fit: Regression, cases: Cases, ranges: Sequence[int]) -> Cases:
+    """Return the cases scaled by narrower `ranges`: both ends of each narrowable term, in millionths."""
+    if not ranges:
+        return cases
+    z: Floats = cases.design.z.copy(order="F")
+    for at, low, high in zip(narrowable_terms(fit), ranges[::2], ranges[1::2], strict=True):
+        written = fit.terms[at]
+        stretch = (written.high - written.low) / (high - low)
+        shift = (written.high + written.low - high - low) / (high - low)
+        # Only another member's false counts can leave a row outside, where it would exceed the bounds.
+        z[:, at] = np.clip(z[:, at] * stretch + shift, -1, 1)
+    return replace(cases, design=replace(cases.design, z=z))

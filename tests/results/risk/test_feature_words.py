@@ -1,0 +1,91 @@
+"""A risk model's features in words: with labels and units where these are certain, and else without."""
+
+import pytest
+
+from ledgerfed.display.labels import Label
+from ledgerfed.display.wording import plain_of
+from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.risk.basis import Column, Point, RiskBasis, Shape
+from ledgerfed.protocol.risk.rule import Condition, Rule
+from ledgerfed.results.risk.feature_words import change_words, flag_words, term_words, value_words
+
+ENCODINGS = (
+    Encoding("table", "columns", {"levels": {"cp": ["0", "1", "a=b"]}}),
+    Encoding("labs", "window"),
+    Encoding("log", "events"),
+    Encoding("ecg", "bands"),
+    Encoding("pulse", "autoregression"),
+    Encoding("scan", "image"),
+    Encoding("own", "a plug-in"),
+)
+BASIS = RiskBasis("died", ENCODINGS, (Column("table", "age", "60", "10"),))
+LABELS = {
+    "cp": Label(title="Chest pain", levels={"0": "none", "1": "typical angina"}),
+    "bili": Label(title="Serum bilirubin", unit="mg/dL"),
+    "sex": Label(title="Sex", levels={"0": "female", "1": "male"}),
+    "x.last": Label(unit="cm"),
+}
+RULE = Rule("table", (Condition("bili", above=True, threshold="2"), Condition("cp=1", above=False)))
+POINT = Point("table", "cp", "1", ("cp=1",), rises=("0", "1"))
+
+
+def column(modality, feature, **fields):
+    return Column(modality, feature, "2", "1", **fields)
+
+
+@pytest.mark.parametrize(
+    ("term", "words"),
+    [
+        (column("table", "cp=1", flag=True), "Chest pain: typical angina against none"),
+        (column("table", "cp=a=b", flag=True), "Chest pain: a=b against none"),
+        (column("table", "sex", flag=True), "Sex: male against female"),
+        (column("table", "smokes", flag=True), "smokes: yes against no"),
+        (column("table", "bili=missing", flag=True), "Serum bilirubin: missing against recorded"),
+        (column("table", "x.last"), "x.last (per 1 cm)"),
+        (column("labs", "bili.last"), "Serum bilirubin, newest value (per 1 mg/dL)"),
+        (column("labs", "bili.slope"), "Serum bilirubin, slope over time (per 1)"),
+        (column("labs", "bili.age"), "Serum bilirubin, time since the newest value (per 1)"),
+        (column("labs", "bili.count"), "Serum bilirubin, number of values plus one (per factor of 2.72)"),
+        (column("table", "bili", log_shift="0"), "Serum bilirubin (per factor of 2.72)"),
+        (
+            column("table", "bili", shape=Shape.DEVIATION),
+            "Serum bilirubin, either side of the usual (per 1 mg/dL further from 2 mg/dL)",
+        ),
+        (
+            column("table", "bili", shape=Shape.PRODUCT, point=POINT),
+            "Serum bilirubin, at Chest pain: typical angina (per 1 mg/dL)",
+        ),
+        (
+            column("table", RULE.label, shape=Shape.RULE, rule=RULE, flag=True),
+            "Serum bilirubin above 2 mg/dL and Chest pain: not typical angina",
+        ),
+        (column("log", "MEDS_BIRTH.age"), "age in years (per 1)"),
+        (column("ecg", "bili.0.5-4 Hz"), "Serum bilirubin, 0.5-4 Hz (per 1)"),
+        (column("pulse", "bili.ar2"), "Serum bilirubin, autoregressive coefficient 2 (per 1)"),
+        (column("pulse", "bili.log_variance"), "Serum bilirubin, log variance (per 1)"),
+        (column("scan", "embedding.3"), "scan, image feature 3 (per 1)"),
+        (column("own", "bili"), "Serum bilirubin (per 1)"),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_a_term_is_in_words_on_a_page_and_keeps_its_name_elsewhere(term, words):
+    assert plain_of(term_words(BASIS, term), LABELS) == words
+    assert term_words(BASIS, term) == term.label
+
+
+def test_without_a_codebook_only_the_generated_part_is_in_words():
+    assert term_words(BASIS, column("labs", "bili.last")).plain == "bili, newest value (per 1)"
+    assert term_words(BASIS, column("table", "cp=1", flag=True)).plain == "cp: 1 against 0"
+
+
+def test_a_value_has_its_unit_and_a_flag_its_level():
+    assert (
+        plain_of(value_words(BASIS, "labs", "bili.max", "4.2"), LABELS)
+        == "Serum bilirubin, maximum 4.2 mg/dL"
+    )
+    assert plain_of(flag_words(BASIS, "table", "sex", is_set=False), LABELS) == "Sex: female"
+
+
+def test_the_report_keeps_its_changes():
+    assert change_words(BASIS, column("labs", "bili.last")) == "+ 1"
+    assert change_words(BASIS, column("table", "bili", shape=Shape.DEVIATION)) == "1 further from 2"
