@@ -14,7 +14,8 @@ from ledgerfed.membership.defaults import EARNED, GATES, PRECISION_SCALE, PRIOR,
 from ledgerfed.membership.secure_defaults import HOLDERS
 from ledgerfed.membership.secure_settings import OF_RISK, SecureSettings
 from ledgerfed.membership.settings import MOST_FOUNDERS, Settings
-from ledgerfed.protocol.configuration import FederationConfig, rules_for
+from ledgerfed.protocol.basis_shape import rules_for
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.rule import Aggregation

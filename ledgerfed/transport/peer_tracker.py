@@ -28,6 +28,7 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.signature import recover_address
+from ledgerfed.transport.crowd import crowd_factor
 from ledgerfed.transport.envelope import (
     EVERYONE,
     Envelope,
@@ -291,6 +292,10 @@ class PeerTracker:
             _log.warning("no member has been heard for %.0f s; see `ledgerfed status`", missed[0][1])
         for name, seconds in () if is_alone else missed:
             _log.warning("%s has been silent for %.0f s; see `ledgerfed peers`", name, seconds)
+
+    def stretch(self, seconds: float) -> float:
+        """Return a time-out for this number of members: among many, a node may be busy for long."""
+        return seconds * crowd_factor(len(self.peers))
 
     def sights(
         self, linked: frozenset[str], versions: Mapping[bytes, str] | None = None

@@ -12,20 +12,20 @@ No node on the way is trusted, neither members nor relays. Rules:
   and their sessions are asked for when they first speak;
 - the question is put off while other messages show all members that this node lives, and it that they do;
 - a member that did not answer gets no more requests until it sends something.
+
+This module sends, dispatches what arrives, and greets. `requester` asks and collects answers,
+`signed_answers` proves who gave them, and `link_planner` says whom to dial.
 """
 
 from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import replace
 from functools import partial
-from itertools import filterfalse
 from math import inf
-from typing import TYPE_CHECKING, Final, Self
-from urllib.parse import urlsplit
+from typing import Final, Self
 
 import zenoh
 
@@ -34,14 +34,12 @@ from ledgerfed.errors import (
     ConflictError,
     InvalidValueError,
     LedgerFedError,
-    WaitTimeoutError,
 )
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, word
-from ledgerfed.protocol.signature import SIGNATURE_BYTES
 from ledgerfed.released import keep_released
-from ledgerfed.transport.crowd import CROWD, crowd_factor, version_of
+from ledgerfed.transport.crowd import crowd_factor, version_of
 from ledgerfed.transport.envelope import (
     EVERYONE,
     Counter,
@@ -53,11 +51,12 @@ from ledgerfed.transport.envelope import (
 )
 from ledgerfed.transport.in_process import Message
 from ledgerfed.transport.lanes import OWN, Answerers, LaneEnd, Receivers, SendQueue, lane_of, largest_on
-from ledgerfed.transport.links import DYNAMIC, Links
+from ledgerfed.transport.link_planner import LinkPlanner
+from ledgerfed.transport.links import Links
 from ledgerfed.transport.long_messages import ANNOUNCEMENT, LONG_BYTES, PULL_SECONDS, Announcement
 from ledgerfed.transport.node_transport import NodeTransport
-from ledgerfed.transport.peer import TLS, Peer, Signs, twin_at
-from ledgerfed.transport.peer_tracker import HELLO_SECONDS, SILENT_SECONDS, PeerStatus, PeerTracker
+from ledgerfed.transport.peer import Peer, Signs, twin_at
+from ledgerfed.transport.peer_tracker import HELLO_SECONDS, PeerStatus, PeerTracker
 from ledgerfed.transport.pieces import (
     FIRST_BYTES,
     MOST_KEPT,
@@ -67,20 +66,13 @@ from ledgerfed.transport.pieces import (
     Unfinished,
     serve_piece,
 )
+from ledgerfed.transport.requester import REQUEST_SECONDS, Requester
+from ledgerfed.transport.signed_answers import read_answer, sign_answer
 from ledgerfed.transport.tunnel.address import is_one_port, place_of
-from ledgerfed.transport.tunnel.services import open_pins
-from ledgerfed.transport.tunnelled_links import tunnels_of
-from ledgerfed.transport.wire import Plan, Wire, first_bytes_of
+from ledgerfed.transport.wire import Wire, first_bytes_of
 from ledgerfed.version import EARLIER
 
-if TYPE_CHECKING:
-    from ledgerfed.transport.pass_finder import PassFinder
-    from ledgerfed.transport.tls import TlsKey
-
-REQUEST_SECONDS: Final = 5.0
 RENEW_SECONDS: Final = 2.0
-FEW: Final = 8
-"""With more members than this, a question that times out is not followed by a call to all."""
 FIRST_PAUSE, LONGEST_PAUSE = 0.5, 10.0
 """The pause between two requests to all members to introduce themselves."""
 MOST_PUT_OFF: Final = 6
@@ -94,9 +86,6 @@ SETTLE_SECONDS: Final = 0.15
 """The time until a new link can be used: zenoh computes routes after a tenth of a second."""
 PIECES_AT_ONCE: Final = 32
 """A member's requests for pieces that may wait for their answers; they are of all lanes."""
-_TOTAL_BYTES: Final = 4
-"""A first piece has the whole answer's length after its signature, which covers it."""
-_ANSWER: Final = b"ledgerfed answer "
 
 
 class ZenohTransport(NodeTransport):
@@ -123,10 +112,7 @@ class ZenohTransport(NodeTransport):
             raise InvalidValueError(f"the federation has the members 0 to {len(peers) - 1}, not {index}")
         super().__init__(index, url)
         self._federation, self._index, self._signer, self._session = federation, index, signer, session
-        self._listen = _listening(url, bind)
         self._links = links or Links()
-        self._tls: TlsKey | None = None
-        self._passes: PassFinder | None = None
         self._began, self._counter = time.monotonic(), Counter()
         self._peers = PeerTracker(federation, index, peers)
         self._told_all_at = -inf
@@ -135,12 +121,18 @@ class ZenohTransport(NodeTransport):
         self._answerers, self._outbox = Answerers(f"answers of {index}"), SendQueue()
         self._lanes: dict[str, tuple[LaneEnd, Answerers]] = {}
         self._flow, self._piece_answerers = FlowControl(), Answerers(f"pieces of {index}", PIECES_AT_ONCE)
-        self._offered, self._interrupted = Unfinished[bytes](), Unfinished[Transfer]()
+        self._offered = Unfinished[bytes]()
         self._takes_pieces: dict[bytes, bool] = {}
         self._pullers: dict[int, Answerers] = {}
         root = f"ledgerfed/{federation.chain_id}/{federation.contract.hex()}"
         self._wire = Wire(root, index, self._hear, self._news.set)
-        self._wire.follow(self._plan())
+        self._requester = Requester(
+            self._wire, self._peers, self._flow, seal=self._seal, greet=self._greet, closed=self._closed
+        )
+        self._planner = LinkPlanner(
+            index, signer, self._peers, self._links, url=url, bind=bind, on_change=self._news.set
+        )
+        self._wire.follow(self._planner.plan())
         self._threads = [threading.Thread(target=work, daemon=True) for work in (self._watch, self._send)]
         for thread in self._threads:
             thread.start()
@@ -254,17 +246,7 @@ class ZenohTransport(NodeTransport):
         A long answer that takes more than REQUEST_SECONDS is continued by the next request with the same
         data, or with the same `subject` if the data is encrypted anew each time.
         """
-        if self._peers.is_silent(peer):
-            raise WaitTimeoutError(f"peer {peer} has not answered lately; ask another")
-
-        def begin() -> Transfer | None:
-            answers = self._ask(peer, protocol, data, int(self._stretched(FIRST_BYTES)))
-            return next((transfer for member, transfer in answers if member == peer), None)
-
-        answer = self._fetch(peer, protocol, subject or data, begin, REQUEST_SECONDS)
-        if answer is None:
-            raise WaitTimeoutError(f"peer {peer} did not answer {protocol!r}; ask another")
-        return answer
+        return self._requester.request(peer, protocol, data, subject=subject)
 
     def request_bulk(
         self, peer: int, protocol: str, data: bytes, _sender: int, seconds: float, *, subject: bytes = b""
@@ -274,71 +256,14 @@ class ZenohTransport(NodeTransport):
         The peer does not count as silent then: the link may only be full. The error comes early if no way
         leads to the peer any more. The answer is continued as in `request`.
         """
-
-        def begin() -> Transfer | None:
-            with self._flow.transferring():
-                return self._ask_piece(peer, protocol, data, self._flow.size(peer), self._stretched(seconds))
-
-        answer = self._fetch(peer, protocol, subject or data, begin, seconds)
-        if answer is None:
-            raise WaitTimeoutError(f"peer {peer} did not answer {protocol!r} in {seconds:g} s; ask another")
-        return answer
-
-    def _fetch(
-        self, peer: int, protocol: str, subject: bytes, begin: Callable[[], Transfer | None], seconds: float
-    ) -> bytes | None:
-        """Continue an interrupted transfer, or `begin` one; return the answer if it is whole in time."""
-        if peer >= len(self._peers.peers):  # of an epoch that the links do not know yet
-            return None
-        deadline = time.monotonic() + self._stretched(seconds)
-        member, request = self._peers.peers[peer].address, keccak(protocol.encode() + b"\0" + subject)
-        transfer = self._interrupted.take(member, request)
-        if transfer is None or not self._pull(peer, transfer, deadline):
-            transfer = begin()
-            if transfer is None or not self._pull(peer, transfer, deadline):
-                return None
-        if transfer.missing:
-            self._interrupted.keep(member, request, transfer, len(transfer.received))
-            return None
-        return bytes(transfer.received)
-
-    def _pull(self, peer: int, transfer: Transfer, deadline: float) -> bool:
-        """Add pieces until one fails or the time is over; return False if the peer has given it up."""
-        with self._flow.transferring():
-            while transfer.missing and (left := deadline - time.monotonic()) > 0:
-                if self._closed.wait(self._flow.reserve_turn(peer)):
-                    break
-                size = self._flow.size(peer)
-                seconds = min(max(left, HELLO_SECONDS), self._stretched(SILENT_SECONDS))
-                piece = self._ask_piece(peer, PIECE, transfer.question(size), size, seconds)
-                if piece is None:
-                    break
-                if len(piece.received) != min(size, transfer.missing):
-                    return False
-                transfer.received += piece.received
-        return True
-
-    def _ask_piece(self, peer: int, protocol: str, data: bytes, size: int, seconds: float) -> Transfer | None:
-        """Return up to `size` bytes of a peer's answer, at low priority; None if it gives none."""
-        credentials, digest = self._seal(Kind.REQUEST, protocol, peer, data)
-        asked = time.monotonic()
-        for reply in self._wire.get(peer, data, credentials, seconds, is_bulk=True, first_bytes=size):
-            with suppress(LedgerFedError):
-                member, piece = self._authentic(reply, digest, protocol)
-                if member == peer:
-                    took = time.monotonic() - asked
-                    self._flow.note_piece(peer, asked=size, received=len(piece.received), seconds=took)
-                    return piece
-        return None
+        return self._requester.request_bulk(peer, protocol, data, seconds, subject=subject)
 
     def request_all(self, protocol: str, data: bytes, _sender: int) -> Iterator[tuple[int, bytes]]:
         """Ask all others at once; yield (peer, answer) as answers arrive, without empty ones.
 
         Every peer's answer is transmitted, so request more than a few kilobytes from one peer alone.
         """
-        for member, answer in self._ask(EVERYONE, protocol, data):
-            if not answer.missing:
-                yield member, bytes(answer.received)
+        return self._requester.request_all(protocol, data)
 
     def _seal(self, kind: Kind, topic: str, receiver: int, data: bytes) -> tuple[bytes, bytes]:
         """Return the signed envelope of a message, and the digest that an answer to it must name."""
@@ -378,7 +303,7 @@ class ZenohTransport(NodeTransport):
                 self._told_all_at = time.monotonic()
             return
         for member in each:  # zenoh addresses one node only with a query, which stays without an answer
-            self._wire.get(member, data, credentials, self._stretched(REQUEST_SECONDS))
+            self._wire.get(member, data, credentials, self._peers.stretch(REQUEST_SECONDS))
 
     def _is_read_by_all(self, topic: str) -> bool:
         """Return whether every member takes messages on a topic; those outside a study drop its messages."""
@@ -388,41 +313,6 @@ class ZenohTransport(NodeTransport):
         peers = self._peers.peers
         others = {peer.address for peer in peers} - {VACANT, peers[self._index].address}
         return opened is not None and all(map(opened[0].admits, others))
-
-    def _stretched(self, seconds: float) -> float:
-        """Return a time-out for this number of members: among many, a node may be busy for long."""
-        return seconds * crowd_factor(len(self._peers.peers))
-
-    def _ask(
-        self, receiver: int, protocol: str, data: bytes, first_bytes: int | None = None
-    ) -> Iterator[tuple[int, Transfer]]:
-        """Yield (peer, answer) as answers arrive, until all have come or the time-out is over."""
-        credentials, digest = self._seal(Kind.REQUEST, protocol, receiver, data)
-        asked, seconds = time.monotonic(), min(self._peers.answer_timeout(receiver), REQUEST_SECONDS)
-        if len(self._peers.peers) >= CROWD or self._flow.is_busy:
-            seconds = max(seconds, self._stretched(HELLO_SECONDS))
-        for reply in self._wire.get(receiver, data, credentials, seconds, first_bytes=first_bytes):
-            with suppress(LedgerFedError):
-                yield self._authentic(reply, digest, protocol)
-        in_time = time.monotonic() - asked < seconds
-        self._peers.note_answers(receiver, in_time=in_time)
-        is_crowd = receiver == EVERYONE and len(self._peers.peers) > FEW  # it would add to an overload
-        if not in_time and not is_crowd:
-            self._greet(receiver)  # who was only slow is heard again at once
-
-    def _authentic(self, reply: zenoh.Reply, digest: bytes, protocol: str) -> tuple[int, Transfer]:
-        """Return sender and content of an answer; LedgerFedError: no member has signed it."""
-        sample = reply.ok
-        if sample is None or sample.attachment is None or len(sample.payload) > largest_on(protocol):
-            raise InvalidValueError("no answer")
-        answer = sample.payload.to_bytes()
-        attached = sample.attachment.to_bytes()
-        signature, stated = attached[:SIGNATURE_BYTES], attached[SIGNATURE_BYTES:]
-        total = int.from_bytes(stated, "big") if stated else len(answer)
-        if not len(answer) <= total <= largest_on(protocol):
-            raise InvalidValueError("the answer states a length that it cannot have")
-        member = self._peers.author(_answer_digest(digest + stated, answer), signature, len(answer))
-        return member, Transfer(digest, total, bytearray(answer))
 
     # --- what comes in --------------------------------------------------------------------------------
 
@@ -477,7 +367,7 @@ class ZenohTransport(NodeTransport):
 
         def pull() -> None:
             transfer = Transfer(announced.name, announced.size, bytearray())
-            self._pull(sender, transfer, time.monotonic() + PULL_SECONDS)
+            self._requester.pull(sender, transfer, time.monotonic() + PULL_SECONDS)
             if transfer.missing or self._peers.peers[sender].address != key:
                 return
             if opened is None:
@@ -520,18 +410,17 @@ class ZenohTransport(NodeTransport):
 
     def _reply(self, query: zenoh.Query, envelope: Envelope, answer: bytes) -> None:
         """Send an answer, or its first piece if it is longer than the asker wants."""
-        digest, first, stated = envelope.digest(self._federation), first_bytes_of(query), b""
-        if first is not None and len(answer) > first:
+        digest = envelope.digest(self._federation)
+        piece = answer[: first_bytes_of(query)]
+        if len(piece) < len(answer):
             self._offered.keep(self._peers.peers[envelope.sender].address, digest, answer, len(answer))
-            answer, stated = answer[:first], len(answer).to_bytes(_TOTAL_BYTES, "big")
-        signature = self._signer.sign_digest(_answer_digest(digest + stated, answer))
-        self._wire.reply(query, answer, signature + stated)
+        self._wire.reply(query, piece, sign_answer(self._signer, digest, piece, len(answer)))
 
     # --- who is there ---------------------------------------------------------------------------------
 
     def _introduction(self, age: float) -> bytes:
         """Return this node's introduction for one that has been running for `age` seconds."""
-        vouched = None if self._tls is None else self._tls.vouched
+        vouched = self._planner.own_pass
         first, running = self._counter.before(age), int(1000 * (time.monotonic() - self._began))
         identity = self._wire.identity
         return Introduction(self._session, first, running, self.url, vouched, identity).to_bytes()
@@ -545,7 +434,7 @@ class ZenohTransport(NodeTransport):
 
         def meet(reply: zenoh.Reply) -> None:
             with suppress(LedgerFedError):
-                index, answer = self._authentic(reply, digest, "hello")
+                index, answer = read_answer(self._peers, reply, digest, "hello")
                 said, now = Introduction.from_bytes(bytes(answer.received)), time.monotonic()
                 self._flow.note_round_trip(index, now - asked)
                 if index != self._index:
@@ -557,56 +446,8 @@ class ZenohTransport(NodeTransport):
                 self._met.set()
 
         self._wire.get(
-            receiver, age, credentials, self._stretched(HELLO_SECONDS), meet, first_bytes=FIRST_BYTES
+            receiver, age, credentials, self._peers.stretch(HELLO_SECONDS), meet, first_bytes=FIRST_BYTES
         )
-
-    def _plan(self) -> Plan:
-        """Return the links that this node should have now."""
-        return replace(
-            self._links_due(),
-            slack=round(crowd_factor(len(self._peers.peers))),
-            is_crowd=len(self._peers.peers) >= CROWD,
-        )
-
-    def _links_due(self) -> Plan:
-        peers, dynamic = self._peers.peers, self._links.topology == DYNAMIC
-        urls = {index: peer.url for index, peer in enumerate(peers) if peer.url is not None}
-        before = urls.pop(self._index, self.url)  # if it is another one, a copy of this node may be there
-        awake = [index for index in urls if not (dynamic and self._peers.is_silent(index))]
-        choices = (urls, awake)  # those of all come too: else two halves that were parted would stay so
-        near = {urls[index] for some in choices for index in self._links.neighbours(self._index, some)}
-        contacts = {known.partition("#")[0] for known in self._links.contacts}
-        dial = tuple(sorted({url for url in (*near, *contacts, before) if url} - {self.url or ""}))
-        direct, tunnelled = tuple(filterfalse(is_one_port, dial)), tuple(filter(is_one_port, dial))
-        may_tunnel = bool(tunnelled or open_pins())
-        if not may_tunnel and not any(url.startswith(TLS) for url in (self._listen or "", *dial)):
-            return Plan(self._listen, dial)
-        if self._tls is None:
-            from ledgerfed.transport.tls import TlsKey  # reading it takes a tenth of a second
-
-            self._tls = TlsKey(self._signer)
-        trusted = [peer.tls for peer in peers if peer.tls is not None] + self._links.trusted()
-        host = urlsplit(self.url or "").hostname or "localhost"
-        is_unknown = peers[self._index].tls is None
-        settings = self._tls.configuration(host, [self._tls.vouched, *trusted], shows=is_unknown)
-        if not may_tunnel:
-            return Plan(self._listen, direct, settings)
-        keys = {peer.url: peer.tls for peer in peers if peer.url and peer.tls and peer.address != VACANT}
-        tunnels = tunnels_of(self._tls, tunnelled, [self._tls.vouched, *trusted], self._links.keys() | keys)
-        return Plan(self._listen, direct, settings, tunnels)
-
-    def _find_passes(self) -> None:
-        """Ask for the passes that no file has told, if this node has encrypted links."""
-
-        def found(member: Peer) -> None:
-            self._peers.set_pass(member)
-            self._news.set()
-
-        if self._tls is not None:
-            from ledgerfed.transport.pass_finder import PassFinder
-
-            self._passes = self._passes or PassFinder(self._index, found)
-            self._passes.look(self._peers.peers)
 
     def _last_signs_of_life(self) -> float:
         """Return the last moment after which other messages have done all that a greeting does."""
@@ -619,12 +460,12 @@ class ZenohTransport(NodeTransport):
         pause, asked, greeted, renewal = FIRST_PAUSE, -inf, -inf, RENEW_SECONDS
         while not self._closed.is_set():
             try:
-                self._wire.follow(self._plan())
+                self._wire.follow(self._planner.plan())
             except ConfigurationError as error:  # a session that died may hold the port while it is there
                 self.trouble = self.trouble or error
-            self._find_passes()
+            self._planner.find_passes()
             self._offered.expire()
-            self._interrupted.expire()
+            self._requester.expire()
             now, crowd, members = time.monotonic(), self.crowd_factor, len(self._peers.peers)
             is_quiet = crowd > 1 and self._met.is_set()
             between = crowd * LONGEST_PAUSE if is_quiet else max(1.0, members / MANY) * pause
@@ -646,19 +487,6 @@ class ZenohTransport(NodeTransport):
                 pause, asked, renewal = FIRST_PAUSE, asked if is_quiet else -inf, RENEW_SECONDS
             else:  # routes change with the links, and a subscription is lost only then
                 renewal = min(LONGEST_PAUSE, 1.25 * renewal)
-
-
-def _listening(url: str | None, bind: str | None) -> str | None:
-    """Return the URL at which a node listens, None if it does not, or on a one port (`front`)."""
-    if is_one_port(url):
-        return None
-    if bind is not None and "://" in bind:
-        return bind
-    return url if url is None or bind is None else f"{urlsplit(url).scheme}://{bind}"
-
-
-def _answer_digest(question: bytes, answer: bytes) -> bytes:
-    return keccak(_ANSWER + question + keccak(answer))
 
 
 keep_released(__name__)

@@ -249,10 +249,10 @@ def test_what_waits_to_be_sent_is_bounded_and_the_newest(new_town, monkeypatch: 
 def test_halves_that_were_parted_dial_each_other_again(new_town) -> None:
     """In a dynamic net each half counts the other as away; if neither dialled the other, it would stay so."""
     node = new_town(6, links=Links("dynamic")).start(0)
-    links = node._plan()
+    links = node._planner.plan()
     for other in range(1, 6):
         node._peers.note_answers(other, in_time=False)
-    assert node._plan() == links
+    assert node._planner.plan() == links
 
 
 @pytest.mark.parametrize(
@@ -470,6 +470,7 @@ def test_a_node_that_never_answers_is_waited_for_once_and_not_for_long(
     held: list[zenoh.Query] = []
     intruder.session.declare_queryable(f"{intruder.nodes}/2/*", held.append, complete=True)
     node = town.nodes[0]
+    monkeypatch.setattr("ledgerfed.transport.requester.REQUEST_SECONDS", 10 * PATIENCE)
     monkeypatch.setattr(zenoh_transport, "REQUEST_SECONDS", 10 * PATIENCE)  # for those who answer
     node._peers.meet(2, Introduction(bytes(32), 0, 1, None, None, ""), 0.01)
 

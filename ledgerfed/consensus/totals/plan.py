@@ -24,7 +24,8 @@ from ledgerfed.consensus.totals.quantities import decode, votes_in
 from ledgerfed.consensus.totals.statistics.analyses import running_tables, steps_of
 from ledgerfed.consensus.totals.steps import Consent, Reply, Steps, fixed_steps, salt_ask
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.configuration import FederationConfig, plan_in
+from ledgerfed.protocol.basis_shape import plan_in
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.messages import PROPOSER, MessagePlan
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
