@@ -24,7 +24,7 @@ NO_VOTES = {
     "ledgerfed/consensus/collusion.py:suspects": "limits how many validators are silenced",
     "ledgerfed/consensus/collusion.py:_spread": "picks a rank among distances",
     "ledgerfed/membership/epochs.py:without_place": "compares a setting with the size of the registry",
-    "ledgerfed/protocol/configuration_checks.py:_require_small_committee": "compares a setting with the seats",
+    "ledgerfed/protocol/configuration_checks.py:_require_small_committee": "compares a setting with seats",
     "ledgerfed/protocol/replay/epochs.py:require_applicable": "compares a setting with the registry's size",
     "ledgerfed/protocol/replay/founding.py:_begin": "compares a setting with the size of the registry",
     "ledgerfed/tasks/forecast/simulation/rounds.py:play": "decides what to play, and receives no messages",

@@ -123,7 +123,9 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "tasks.forecast.model.training.update": "TrainingContext UpdateMaker honest_update",
     },
     "node.rounds.anchoring": {"node.rounds.anchoring": "LOOK_SECONDS=POLL_SECONDS"},
+    "node.rounds.evidence_pool": {"node.rounds.evidence_pool": "Notebook=EvidencePool"},
     "node.rounds.context": {
+        "node.rounds.evidence_pool": "Notebook=EvidencePool",
         "node.rounds.fetching": "MAX_FETCHED_BYTES",
         "node.rounds.reporting": "EVER",
         "node.rounds.signing": "SilentError",

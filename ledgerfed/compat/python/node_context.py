@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ledgerfed.compat.notes import warn
 from ledgerfed.node.rounds.challenger import Challenger
 from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.inbox import Inbox
 from ledgerfed.node.rounds.recovery import Recovery
 from ledgerfed.node.rounds.relayer import Relayer
 from ledgerfed.node.rounds.round_trigger import NewData
@@ -36,6 +37,8 @@ MEMBERS: Final = {
     "reporter": "actions_taken report note sent",
 }
 """For each part of a `NodeContext`, the released members that it has today."""
+_INBOX_NAMES: Final = {"notebook": "pool", "last_notebook": "last_pool"}
+"""Released warnings have recommended these attributes of an `Inbox`, which has other names for them today."""
 ROLES: Final = (Challenger, NewData, Recovery, Relayer, Statements, Trainer, Validator, Witnesses)
 _PLACES: Final = {
     **{part: part for part in (*MEMBERS, "archive")},
@@ -83,13 +86,19 @@ def keep_context() -> None:
     for part, names in MEMBERS.items():
         for name in names.split():
             setattr(NodeContext, name, _member(part, name))
+    for released, today in _INBOX_NAMES.items():
+        setattr(Inbox, released, _alias(today))
     for role in ROLES:
         take_context(role)
 
 
+def _alias(name: str) -> property:
+    return property(attrgetter(name), lambda inbox, value: setattr(inbox, name, value))
+
+
 def _member(part: str, name: str) -> property:
     def holder(node: NodeContext) -> Any:
-        warn(f"NodeContext.{name}", f"{part}.{name}", stacklevel=3)
+        warn(f"NodeContext.{name}", f"{part}.{_INBOX_NAMES.get(name, name)}", stacklevel=3)
         return getattr(node, part)
 
     return property(

@@ -70,7 +70,7 @@ class Challenger:
 
     Args:
         chain: has the newest block's number (`head`) and the contract's state (`view`).
-        inbox: has the *notebooks* of this round and the last: the signed messages that were verified.
+        inbox: has the evidence pools of this round and the last: the signed messages that were verified.
         signing: has the key that sends the transaction.
         archive: fetches a certified manifest by its hash.
         reporter: writes the node's log.
@@ -160,10 +160,10 @@ class Challenger:
 
     def _proofs(self) -> Iterator[tuple[int, Challenge]]:
         """Yield each proof that this node holds, with the index of the member it convicts (or MEDIANS)."""
-        for notebook in (self._inbox.notebook, self._inbox.last_notebook):
-            if notebook is None:
+        for pool in (self._inbox.pool, self._inbox.last_pool):
+            if pool is None:
                 continue
-            for (_, signer), conflict in notebook.conflicts.items():  # fault 1, which the notebook finds
+            for (_, signer), conflict in pool.conflicts.items():  # fault 1, which the evidence pool finds
                 yield signer, conflict
         yield from self._two_certificates()
         yield from self._broken_receipts()
@@ -174,7 +174,7 @@ class Challenger:
         """Yield proofs of fault 2. They need both outcomes, so this node must have computed both."""
         view = self._chain.view
         # For each validator, its signatures by what they sign: the transcript to which an outcome leads.
-        certificates = self._inbox.notebook.certificates
+        certificates = self._inbox.pool.certificates
         double_signers = {signer: signed for signer, signed in certificates.items() if len(signed) > 1}
         if not double_signers or view.phase is not Phase.SCORED:  # the phase in which outcomes are signed
             return
@@ -189,12 +189,12 @@ class Challenger:
 
     def _broken_receipts(self) -> Iterator[tuple[int, Challenge]]:
         """Yield proofs of fault 3: the receipt, and the Merkle path to what the seal has in its place."""
-        view, notebook = self._chain.view, self._inbox.notebook
+        view, pool = self._chain.view, self._inbox.pool
         # `rooted` are the leaves that have the seal's root; None until this node has them all.
-        if view.phase is Phase.OPEN or view.seal is None or notebook.rooted is None:
+        if view.phase is Phase.OPEN or view.seal is None or pool.rooted is None:
             return
-        sealed_leaves = {signed.index: signed.leaf for signed in notebook.rooted}
-        for (signer, member), receipt in notebook.receipts.items():
+        sealed_leaves = {signed.index: signed.leaf for signed in pool.rooted}
+        for (signer, member), receipt in pool.receipts.items():
             has_sealed = view.members[signer] == view.seal.relayer  # both are addresses
             if not has_sealed or sealed_leaves.get(member) == receipt.subject:
                 continue
@@ -216,7 +216,7 @@ class Challenger:
         """Yield proofs of fault 4: the leaf that the member signed. The one that it forced is in the tail."""
         view = self._chain.view
         for forced in view.forced:
-            signed = self._inbox.notebook.leaves.get(forced.index)
+            signed = self._inbox.pool.leaves.get(forced.index)
             if signed is None or signed.leaf == forced.leaf or view.seal is None:
                 continue
             proof = DoubledIndex(

@@ -8,7 +8,7 @@ to the outside, and `NodeContext` builds the shared parts on them. At each step 
 2. adopts the configuration of a new *epoch*, a run of rounds with the same members and rules. The ledger has
    only its hash, so the document may have to be fetched from a peer;
 3. resets the parts if another round has begun. Within a round, it checks the collected messages (the
-   *notebook*) again whenever the ledger has changed.
+   evidence pool) again whenever the ledger has changed.
 
 The ledger's *transcript* is a running hash over its state changes, so comparing two tells whether anything
 has happened. `opened_at`, the transcript at which a round opened, identifies the round even across forks.
@@ -26,7 +26,7 @@ from ledgerfed.ledger.keys import Signer
 from ledgerfed.node.rounds.chain_reader import followed, require_known, require_member
 from ledgerfed.node.rounds.chain_view import ChainView
 from ledgerfed.node.rounds.consenting import Consenting
-from ledgerfed.node.rounds.evidence_pool import Notebook
+from ledgerfed.node.rounds.evidence_pool import EvidencePool
 from ledgerfed.node.rounds.fetching import Fetcher
 from ledgerfed.node.rounds.finality import Finality
 from ledgerfed.node.rounds.history import History
@@ -116,7 +116,7 @@ class NodeContext:
         ports: the adapters.
         work: runs long jobs, such as training a network.
         chain: the ledger's state as last read (`view`), and the configuration in force (`config`).
-        inbox: holds the round's notebook, and the sets of messages (*evidence*) from which committee members
+        inbox: holds the round's pool, and the sets of messages (*evidence*) from which committee members
             propose to decide the round.
         timing: says whose turn it is, and how long to wait for slow members.
         signing: signs with the key, and records in the journal what it has signed.
@@ -170,7 +170,7 @@ class NodeContext:
         blobs.put(encode_model(config.genesis_model()))
         for topic in TOPICS:  # the messages of a round
             transport.subscribe(topic, index)
-        # Peers may request one document by its hash, many at once, or all that the notebook holds.
+        # Peers may request one document by its hash, many at once, or all that the evidence pool holds.
         transport.serve(index, BLOB, self.fetcher.serve_blob)
         transport.serve(index, BLOBS, self.fetcher.serve_blobs)
         transport.serve(index, HELD, self.listener.serve_held)
@@ -191,12 +191,12 @@ class NodeContext:
         if view.epoch.transcript != self._adopted_epoch:
             has_new_rules = self._adopt_rules(view)  # step 2
         self.chain.head = view.block
-        with self.inbox.reading:  # a lock: another thread reads the notebook to answer peers
+        with self.inbox.reading:  # a lock: another thread reads the evidence pool to answer peers
             self._adopt_view(view, self._has_rewound)  # step 3
             self._has_rewound = False
-            if has_new_rules and self.inbox.notebook.config is not self.chain.config:
-                # The rules came after their first round began, so its notebook was made under the old ones.
-                self.inbox.notebook = Notebook(self.chain.config, view)
+            if has_new_rules and self.inbox.pool.config is not self.chain.config:
+                # The rules came after their first round began, so its pool was made under the old ones.
+                self.inbox.pool = EvidencePool(self.chain.config, view)
         self.consenting.look()  # holds the epoch's rules against what the member has accepted
 
     def _name_member(self, member: int) -> str:
@@ -239,7 +239,7 @@ class NodeContext:
             self.reporter.begin_round()
             self._reload_overturned_evidence()
         elif rewound or view.transcript != before.transcript:
-            self.inbox.notebook.follow(view)
+            self.inbox.pool.follow(view)
         if view.transcript != before.transcript:
             self.publisher.forget_peers()  # a peer that starts gets messages repeated, once per transcript
 
@@ -253,7 +253,7 @@ class NodeContext:
         return self.archive.config(wanted)
 
     def _reload_overturned_evidence(self) -> None:
-        """Put the evidence behind an overturned certificate of this round back into the notebook.
+        """Put the evidence behind an overturned certificate of this round back into the evidence pool.
 
         A successful challenge can void a certificate. Its round is then in the scored phase again, and is
         decided anew from the same updates and scores.
@@ -267,8 +267,8 @@ class NodeContext:
                 continue
             try:
                 evidence = self.archive.evidence(transition.manifest)  # by the hash of the outcome
-                self.inbox.notebook.merge(evidence, self.index)
-                self.inbox.notebook.opened = evidence.opened  # the sum, under secure aggregation
+                self.inbox.pool.merge(evidence, self.index)
+                self.inbox.pool.opened = evidence.opened  # the sum, under secure aggregation
             except (InvalidValueError, NotFoundError) as error:
                 self.reporter.note("wait", str(error))
 

@@ -1,4 +1,4 @@
-"""The *notebook*: the pieces of one round's evidence that a node has received and verified.
+"""The *evidence pool*: the pieces of one round's evidence that a node has received and verified.
 
 A round has two commit-reveals, and the *ledger*, the federation's contract, holds only a root of each:
 
@@ -48,6 +48,7 @@ from ledgerfed.protocol.typed_data import (
     receipt_digest,
     score_commitment_digest,
 )
+from ledgerfed.released import keep_released
 
 MAX_WAITING = 8
 """Waiting fragments per sender, enough for an honest one: its leaf, opening, commitment and reveal, the
@@ -65,7 +66,7 @@ _Item = TypeVar("_Item")
 
 
 @dataclass(slots=True)
-class Notebook:
+class EvidencePool:
     """The pieces of one round, as one node has verified them. Members are named by their index.
 
     A round's phase is OPEN until the seal, SEALED until the commitments are anchored, and then SCORED.
@@ -361,3 +362,6 @@ def _signer(item: Signed) -> int:
 def _ascending(items: Mapping[int, _Item]) -> tuple[_Item, ...]:
     """Return the values in the order of their members' indices."""
     return tuple(items[index] for index in sorted(items))
+
+
+keep_released(__name__)

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.rounds.chain_view import ChainView
-from ledgerfed.node.rounds.evidence_pool import Notebook
+from ledgerfed.node.rounds.evidence_pool import EvidencePool
 from ledgerfed.node.rounds.messages import Statement
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf, SignedScoreCommitment
 
@@ -27,57 +27,57 @@ _log = logging.getLogger(__name__)
 
 
 class HeardStatements:
-    """Keeps the statements of a validator's notebook in a `log`, and brings them back after a restart."""
+    """Keeps the statements of a validator's pool in a `log`, and brings them back after a restart."""
 
     def __init__(self, chain: ChainView, log: HeardLog | None) -> None:
         self._chain, self._log = chain, log
-        self._notebook: Notebook | None = None
+        self._pool: EvidencePool | None = None
         self._kept: set[Heard] = set()
 
     @property
     def are_loaded(self) -> bool:
-        """Whether the notebook has got what the log had at the node's start."""
-        return self._log is None or self._notebook is not None
+        """Whether the evidence pool has got what the log had at the node's start."""
+        return self._log is None or self._pool is not None
 
-    def keep(self, notebook: Notebook) -> None:
-        """Write what is new to the log; the first call reads the log into the notebook before."""
+    def keep(self, pool: EvidencePool) -> None:
+        """Write what is new to the log; the first call reads the log into the evidence pool before."""
         if self._log is None:
             return
-        if self._notebook is None:
+        if self._pool is None:
             for entry in self._log.entries():
                 try:
-                    take_statements(notebook, entry, self._chain.index)  # it drops those of another round
+                    take_statements(pool, entry, self._chain.index)  # it drops those of another round
                 except InvalidValueError as error:
                     _log.warning("an entry of %s is torn or damaged, and left out: %s", self._log.path, error)
-            self._kept = set(signed_in(notebook))
-        elif notebook is not self._notebook:
+            self._kept = set(signed_in(pool))
+        elif pool is not self._pool:
             self._kept = set()
-        self._notebook = notebook
+        self._pool = pool
 
         if not self._chain.is_validator:
             return
-        new = [statement for statement in signed_in(notebook) if statement not in self._kept]
+        new = [statement for statement in signed_in(pool) if statement not in self._kept]
         if new:
-            self._log.add(write_statements(notebook, new), is_first=not self._kept)
+            self._log.add(write_statements(pool, new), is_first=not self._kept)
         self._kept.update(new)
 
 
-def signed_in(notebook: Notebook, signer: int | None = None) -> list[Heard]:
-    """Return the statements of a notebook: those of one member, or all."""
+def signed_in(pool: EvidencePool, signer: int | None = None) -> list[Heard]:
+    """Return the statements of an evidence pool: those of one member, or all."""
     by_signer: list[tuple[int, Heard]] = [
-        *sorted(notebook.leaves.items()),
-        *sorted(notebook.commitments.items()),
+        *sorted(pool.leaves.items()),
+        *sorted(pool.commitments.items()),
     ]
-    by_signer += [(receipt.signer, receipt) for receipt in tuple(notebook.receipts.values())]
-    for member, signatures in tuple(notebook.certificates.items()):
+    by_signer += [(receipt.signer, receipt) for receipt in tuple(pool.receipts.values())]
+    for member, signatures in tuple(pool.certificates.items()):
         for subject, signature in tuple(signatures.items()):
-            by_signer.append((member, Statement(notebook.view.round, member, member, subject, signature)))
+            by_signer.append((member, Statement(pool.view.round, member, member, subject, signature)))
     return [statement for member, statement in by_signer if signer in (None, member)]
 
 
-def write_statements(notebook: Notebook, statements: Collection[Heard]) -> bytes:
-    """Return statements of a notebook's round as lines."""
-    fragment = notebook.fragment(
+def write_statements(pool: EvidencePool, statements: Collection[Heard]) -> bytes:
+    """Return statements of an evidence pool's round as lines."""
+    fragment = pool.fragment(
         leaves=tuple(leaf for leaf in statements if isinstance(leaf, SignedLeaf)),
         commitments=tuple(scores for scores in statements if isinstance(scores, SignedScoreCommitment)),
     )
@@ -85,11 +85,11 @@ def write_statements(notebook: Notebook, statements: Collection[Heard]) -> bytes
     return b"\n".join([fragment.to_bytes(), *others])
 
 
-def take_statements(notebook: Notebook, lines: bytes, sender: int) -> None:
-    """Add those of the statements to a notebook that are valid; InvalidValueError: they are malformed."""
+def take_statements(pool: EvidencePool, lines: bytes, sender: int) -> None:
+    """Add those of the statements to a pool that are valid; InvalidValueError: they are malformed."""
     fragment, *others = lines.split(b"\n")
-    notebook.merge(RoundEvidence.from_bytes(fragment), sender)
+    pool.merge(RoundEvidence.from_bytes(fragment), sender)
     for statement in map(Statement.from_bytes, others):
         # Its signature shows which of the two kinds it is; the other call drops it.
-        notebook.take_receipt(statement)
-        notebook.take_certificate(statement)
+        pool.take_receipt(statement)
+        pool.take_certificate(statement)

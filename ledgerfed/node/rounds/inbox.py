@@ -1,7 +1,7 @@
 """Holds what a node has received of this round and the last.
 
 A round's *evidence* is its signed messages: the members' commitments and revealed updates, and the
-validators' scores. They arrive in *fragments*, and a `Notebook` collects those that pass their checks. A
+validators' scores. They arrive in *fragments*, and a `EvidencePool` collects those that pass their checks. A
 *proposal* is the whole evidence as one committee member has it, sent for the others to decide the round from.
 """
 
@@ -12,7 +12,7 @@ from functools import lru_cache
 from typing import Final
 
 from ledgerfed.node.rounds.chain_view import ChainView
-from ledgerfed.node.rounds.evidence_pool import Notebook
+from ledgerfed.node.rounds.evidence_pool import EvidencePool
 from ledgerfed.node.rounds.privacy import mode_of
 from ledgerfed.protocol.evidence import RoundEvidence
 
@@ -30,36 +30,36 @@ def read_evidence(data: bytes) -> RoundEvidence:
 
 
 class Inbox:
-    """The notebooks of this round and the last, and the committee's proposals.
+    """The evidence pools of this round and the last, and the committee's proposals.
 
-    `chain` has the configuration in force and the contract's state (`view`), by which a notebook checks the
+    `chain` has the configuration in force and the contract's state (`view`), by which a pool checks the
     messages. The view's `opened_at` is a hash that identifies the round, even across forks of the chain.
 
     Attributes:
-        reading: a lock that is held while the notebook changes; another thread needs it to read the notebook.
-        notebook: the verified messages of the current round.
-        last_notebook: those of the round before, which may still prove a fault; None at the start.
+        reading: a lock that is held while the pool changes; another thread needs it to read the pool.
+        pool: the verified messages of the current round.
+        last_pool: those of the round before, which may still prove a fault; None at the start.
         proposals: each committee member's newest proposal with its hash, by the member's index.
     """
 
     def __init__(self, chain: ChainView) -> None:
         self._chain = chain
         self.reading = threading.Lock()
-        self.notebook = Notebook(chain.config, chain.view)
-        self.last_notebook: Notebook | None = None
+        self.pool = EvidencePool(chain.config, chain.view)
+        self.last_pool: EvidencePool | None = None
         self.proposals: dict[int, tuple[bytes, RoundEvidence]] = {}
 
     def begin_round(self) -> None:
-        """Begin another round's notebook; the node calls this when `chain` shows another round."""
+        """Begin another round's evidence pool; the node calls this when `chain` shows another round."""
         view = self._chain.view
-        round_before = self.last_notebook
-        self.last_notebook = self.notebook  # its outcome can still be challenged with the proof of a fault
+        round_before = self.last_pool
+        self.last_pool = self.pool  # its outcome can still be challenged with the proof of a fault
         if round_before is not None and round_before.view.opened_at == view.opened_at:
             # The round before is back: its certificate was overturned, or the chain has changed branch.
-            self.notebook = round_before
+            self.pool = round_before
             round_before.follow(view)  # checks its messages again
         else:
-            self.notebook = Notebook(self._chain.config, view)
+            self.pool = EvidencePool(self._chain.config, view)
         self.proposals = {}
 
     def max_evidence_bytes(self) -> int:

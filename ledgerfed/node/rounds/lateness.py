@@ -17,7 +17,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from ledgerfed.node.rounds.chain_view import ChainView
-from ledgerfed.node.rounds.evidence_pool import Notebook
+from ledgerfed.node.rounds.evidence_pool import EvidencePool
 from ledgerfed.node.rounds.inbox import Inbox
 from ledgerfed.node.rounds.reporting import Reporter
 
@@ -27,7 +27,7 @@ class _Arrivals:
     """When the openings of one round arrived here, in monotonic seconds.
 
     Attributes:
-        notebook: the round's verified messages: `openings` by member, and `commitments` to scores by
+        pool: the round's verified messages: `openings` by member, and `commitments` to scores by
             validator. Its `view.round` is the round's number.
         wait_began: when this node first knew the sealed commitments, and so could accept openings.
         wait_ended: when it committed to its scores or the round ended; None while it waits.
@@ -36,7 +36,7 @@ class _Arrivals:
             member is reported once as missing, and once more if its opening still arrives.
     """
 
-    notebook: Notebook
+    pool: EvidencePool
     wait_began: float
     wait_ended: float | None = None
     arrived_at: dict[int, float] = field(default_factory=dict)
@@ -48,7 +48,7 @@ class Lateness:
 
     Args:
         chain: has this node's index and the contract's state (`view`).
-        inbox: has the notebook of the present round.
+        inbox: has the evidence pool of the present round.
         reporter: writes the node's log.
         clock: returns monotonic seconds.
     """
@@ -64,29 +64,29 @@ class Lateness:
 
     def look(self) -> None:
         """Note what has come since the node's last step, and report the late members of an aborted round."""
-        chain, current_notebook, now = self._chain, self._inbox.notebook, self._clock()
+        chain, current_pool, now = self._chain, self._inbox.pool, self._clock()
         if not chain.is_validator:
             return
-        accepts_openings = current_notebook.sealed is not None and chain.view.seal is not None
-        if accepts_openings and all(arrivals.notebook is not current_notebook for arrivals in self._rounds):
-            self._rounds = [*self._rounds[-1:], _Arrivals(current_notebook, wait_began=now)]
+        accepts_openings = current_pool.sealed is not None and chain.view.seal is not None
+        if accepts_openings and all(arrivals.pool is not current_pool for arrivals in self._rounds):
+            self._rounds = [*self._rounds[-1:], _Arrivals(current_pool, wait_began=now)]
 
         for arrivals in self._rounds:
-            notebook = arrivals.notebook
-            is_round_over = notebook is not current_notebook
-            has_scored = chain.index in notebook.commitments
+            pool = arrivals.pool
+            is_round_over = pool is not current_pool
+            has_scored = chain.index in pool.commitments
             if arrivals.wait_ended is None and (is_round_over or has_scored):
                 arrivals.wait_ended = now
-            for member in notebook.openings:
+            for member in pool.openings:
                 arrivals.arrived_at.setdefault(member, now)
             aborts = chain.view.aborted  # those since the last certified round
-            if aborts and aborts[-1].round == notebook.view.round:
+            if aborts and aborts[-1].round == pool.view.round:
                 self._report_late_members(arrivals, now)
 
     def _report_late_members(self, arrivals: _Arrivals, now: float) -> None:
         wait_ended = arrivals.wait_ended or now
-        round_number = arrivals.notebook.view.round
-        committed_members = sorted(arrivals.notebook.effective_leaves())  # a *leaf* is such a commitment
+        round_number = arrivals.pool.view.round
+        committed_members = sorted(arrivals.pool.effective_leaves())  # a *leaf* is such a commitment
         for member in committed_members:
             arrived_at = arrivals.arrived_at.get(member)
             has_arrived = arrived_at is not None

@@ -2,7 +2,7 @@
 
 A round's *evidence* is its signed messages: the members' commitments to their updates (*leaves*), the
 *openings* that reveal them, and the validators' scores. It arrives in *fragments*, or whole as a committee
-member's *proposal*. The inbox's *notebook* verifies each piece. An update's bytes, its *payload*, come in a
+member's *proposal*. The inbox's pool verifies each piece. An update's bytes, its *payload*, come in a
 message of their own, and are stored once the opening has their hash. Committee members also send *receipts*
 for leaves, and their *signatures* of the outcome. A round is open until the Merkle root of its leaves is
 written to the chain, which *seals* it.
@@ -50,7 +50,7 @@ class Listener:
     Args:
         chain: has this node's index, the configuration and the contract's state (`view`). The view's
             `opened_at` is a hash that identifies the round, even across forks of the chain.
-        inbox: has the notebooks of this round and the last, and the proposals. `reading` is their lock.
+        inbox: has the evidence pools of this round and the last, and the proposals. `reading` is their lock.
         publisher: sends this node's messages, and knows when a message or request is due again.
         fetcher: sends a request to one peer.
         transport: has the messages that have arrived, by topic.
@@ -84,8 +84,8 @@ class Listener:
             EVIDENCE: self._take_evidence,
             PAYLOAD: self._take_payload,
             PROPOSAL: self._take_proposal,
-            RECEIPT: lambda message: inbox.notebook.take_receipt(self._decode_statement(message)),
-            SIGNATURE: lambda message: inbox.notebook.take_certificate(self._decode_statement(message)),
+            RECEIPT: lambda message: inbox.pool.take_receipt(self._decode_statement(message)),
+            SIGNATURE: lambda message: inbox.pool.take_certificate(self._decode_statement(message)),
         }
         with inbox.reading:
             messages = self._release_early_messages()
@@ -107,7 +107,7 @@ class Listener:
         """
         # Until block `end`, a member that was left out of the seal can still add its leaf.
         is_time_to_reveal = self._chain.head >= self._chain.view.end
-        if self._inbox.notebook.sealed is None and is_time_to_reveal:
+        if self._inbox.pool.sealed is None and is_time_to_reveal:
             self.find_missing("question for the sealed set")
 
     def find_missing(self, key: str) -> None:
@@ -118,7 +118,7 @@ class Listener:
             self.ask_validators()
 
     def ask_validators(self) -> None:
-        """Request the round's evidence from each validator and add it to the notebook."""
+        """Request the round's evidence from each validator and add it to the evidence pool."""
         chain = self._chain
         for peer in chain.view.active_validators:
             if peer == chain.index:
@@ -126,9 +126,9 @@ class Listener:
             answer = self._fetcher.ask(peer, HELD, chain.view.opened_at, self._inbox.max_evidence_bytes())
             if answer:
                 with suppress(InvalidValueError):
-                    self._inbox.notebook.merge(read_evidence(answer), peer)
+                    self._inbox.pool.merge(read_evidence(answer), peer)
             # A *light* node, one outside the committee, stops asking once it has the sealed leaves.
-            if chain.is_light(self._transport) and self._inbox.notebook.sealed is not None:
+            if chain.is_light(self._transport) and self._inbox.pool.sealed is not None:
                 return
 
     def serve_held(self, _sender: int, opened_at: bytes) -> bytes:
@@ -137,7 +137,7 @@ class Listener:
         The answer is empty for another round, and before the seal. Any thread may call this.
         """
         with self._inbox.reading:
-            view, evidence = self._inbox.notebook.view, self._inbox.notebook.evidence()
+            view, evidence = self._inbox.pool.view, self._inbox.pool.evidence()
         if view.phase is Phase.OPEN or view.opened_at != opened_at:
             return b""
         return evidence.to_bytes()  # outside the lock: encoding takes long, and the node goes on meanwhile
@@ -175,11 +175,11 @@ class Listener:
         return statement
 
     def _take_evidence(self, message: Message) -> None:
-        """Add a fragment to the notebook of its round, which may be the last one; the other ignores it."""
+        """Add a fragment to the pool of its round, which may be the last one; the other ignores it."""
         fragment = self._decode_fragment(message)
-        self._inbox.notebook.merge(fragment, message.sender)
-        if self._inbox.last_notebook is not None:
-            self._inbox.last_notebook.merge(fragment, message.sender)
+        self._inbox.pool.merge(fragment, message.sender)
+        if self._inbox.last_pool is not None:
+            self._inbox.last_pool.merge(fragment, message.sender)
 
     def _take_payload(self, message: Message) -> None:
         """Keep a possible member's payload in memory, if it is within the size limit, until it is opened."""
@@ -189,16 +189,16 @@ class Listener:
 
     def _store_payloads(self) -> None:
         """Store the payloads whose senders have opened their leaves; others can then fetch them by hash."""
-        openings = self._inbox.notebook.openings
+        openings = self._inbox.pool.openings
         for sender in self._payloads.keys() & openings.keys():
             if keccak(payload := self._payloads.pop(sender)) == openings[sender].update_hash:
                 self._blobs.put(payload)
 
     def _take_proposal(self, message: Message) -> None:
-        """Add a proposal's pieces to the notebook; keep it whole if a validator sent it for this round."""
+        """Add a proposal's pieces to the pool; keep it whole if a validator sent it for this round."""
         view = self._chain.view
         proposal = self._decode_fragment(message)
-        self._inbox.notebook.merge(proposal, message.sender)
+        self._inbox.pool.merge(proposal, message.sender)
         if message.sender in view.active_validators and proposal.opened_at == view.opened_at:
             digest = keccak(message.data)
             self._inbox.proposals[message.sender] = digest, proposal

@@ -23,21 +23,21 @@ if TYPE_CHECKING:
 
 def milestones(node: NodeContext, witnesses: Witnesses) -> Iterator[str]:
     """Yield the milestones that the node has reached in the present phase; it asks no peer."""
-    phase, notebook = node.chain.view.phase, node.inbox.notebook
+    phase, pool = node.chain.view.phase, node.inbox.pool
     if phase is Phase.OPEN:
         yield from _while_open(node)
         return
     # The trainer needs both to open its update.
-    if notebook.sealed is not None:
+    if pool.sealed is not None:
         yield "the sealed leaves"
-    if node.index not in notebook.openings and witnesses.confirm_seal():
+    if node.index not in pool.openings and witnesses.confirm_seal():
         yield "confirmations of the seal"
     if node.chain.is_validator:
         yield from _while_sealed(node) if phase is Phase.SEALED else _while_scored(node)
 
 
 def _while_open(node: NodeContext) -> Iterator[str]:
-    view, leaves = node.chain.view, node.inbox.notebook.leaves
+    view, leaves = node.chain.view, node.inbox.pool.leaves
     callers = at_least(node.chain.config.faults + 1, range(len(view.members)))
     # A member without new data joins a round that enough others have begun.
     if node.index not in leaves and callers.is_met(leaves):
@@ -48,25 +48,25 @@ def _while_open(node: NodeContext) -> Iterator[str]:
 
 
 def _while_sealed(node: NodeContext) -> Iterator[str]:
-    notebook = node.inbox.notebook
-    if notebook.sealed is None or node.index in notebook.commitments:
+    pool = node.inbox.pool
+    if pool.sealed is None or node.index in pool.commitments:
         return
-    others = notebook.openings.keys() - {node.index}
+    others = pool.openings.keys() - {node.index}
     # A network's update is pulled in parts, which must begin as soon as it is opened.
     if others and scheme_of(node.chain.config).has_shards:
         yield f"{len(others)} openings"
-    if notebook.openings.keys() >= notebook.effective_leaves().keys():
+    if pool.openings.keys() >= pool.effective_leaves().keys():
         yield "all openings"
 
 
 def _while_scored(node: NodeContext) -> Iterator[str]:
-    notebook = node.inbox.notebook
-    if notebook.scored is not None:
+    pool = node.inbox.pool
+    if pool.scored is not None:
         yield "the anchored commitments"
-    if node.index in notebook.certificates:
+    if node.index in pool.certificates:
         return
     for digest, _ in node.inbox.proposals.values():
         yield f"the proposal {digest.hex()}"
     # A validator signs a proposal that lacks scores once an honest one has signed it.
-    if one_honest(node.chain.config.committee).is_met(notebook.certificates):
-        yield f"{len(notebook.certificates)} signatures"
+    if one_honest(node.chain.config.committee).is_met(pool.certificates):
+        yield f"{len(pool.certificates)} signatures"

@@ -114,7 +114,7 @@ class Pacing:
     """Publishes this member's paces, collects the others', and says whether to go on waiting.
 
     Members are named by their index in the contract's registry. What they have delivered is read from the
-    node's *notebook*, the round's verified messages.
+    node's evidence pool.
 
     Attributes:
         course: says who is `drawn` in this round, and whether the training has reached its `finish`.
@@ -161,7 +161,7 @@ class Pacing:
         """
         if self.course.finish() is not None or not self._has_enough_leaves():
             return True
-        return self._awaits(Stage.TRAINING, self._drawn_members(), self._node.inbox.notebook.leaves.keys())
+        return self._awaits(Stage.TRAINING, self._drawn_members(), self._node.inbox.pool.leaves.keys())
 
     def calls_for_new_draw(self, has_turn: Callable[[], bool]) -> bool:
         """Return whether this node now aborts a round that is still unsealed after its window (rule 5).
@@ -191,14 +191,14 @@ class Pacing:
         One that has a leaf on the ledger and has not revealed its update was waited for already. The last
         sixteenth of the window is left for the transaction that ends the phase.
         """
-        notebook = self._node.inbox.notebook
-        unrevealed = notebook.effective_leaves().keys() - notebook.openings.keys()
+        pool = self._node.inbox.pool
+        unrevealed = pool.effective_leaves().keys() - pool.openings.keys()
         has_time = self._node.timing.should_wait(eighths=8, spare=16)
         return has_time and self._awaits(Stage.SCORING, {*scorers} - unrevealed, committed)
 
     def awaits_updates(self, held: Collection[int]) -> bool:
         """Return whether to wait for more updates; those of the members `held` are here in full (rule 6)."""
-        with_leaf_on_ledger = self._node.inbox.notebook.effective_leaves().keys()
+        with_leaf_on_ledger = self._node.inbox.pool.effective_leaves().keys()
         return self._update_wait.goes_on(with_leaf_on_ledger & self.course.drawn(), held)
 
     def _members(self) -> set[int]:
@@ -211,7 +211,7 @@ class Pacing:
     def _has_enough_leaves(self) -> bool:
         """Return whether as many drawn members have sent leaves as a round needs (rule 4)."""
         enough = at_least(self._chain.config.min_updates, self._drawn_members())
-        return enough.is_met(self._node.inbox.notebook.leaves)
+        return enough.is_met(self._node.inbox.pool.leaves)
 
     def _awaits(self, stage: Stage, members: Collection[int], delivered: Collection[int]) -> bool:
         """Return whether to go on waiting for those `members` that have not `delivered` (rules 2 and 3)."""

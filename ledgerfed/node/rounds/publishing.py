@@ -79,7 +79,7 @@ class Publisher:
 
     Args:
         chain: the contract's state as last read (`view`), the newest block (`head`), and this member's index.
-        inbox: holds the *notebook*, the round's signed messages (its *evidence*) that this node has verified.
+        inbox: holds the evidence pool.
         reporter: counts what is sent, which tells the node whether it is busy.
         transport: carries the messages, each under a *topic* that says what kind it is.
     """
@@ -157,10 +157,10 @@ class Publisher:
             self.publish_with_backoff(topic, key, data)
 
     def publish_evidence(self, key: str, fragment: RoundEvidence, having: Collection[int] = ()) -> bool:
-        """Publish a piece of evidence if it is due, and add it to this node's notebook."""
+        """Publish a piece of evidence if it is due, and add it to this node's evidence pool."""
         if not self.is_due(key):
             return False
-        self._inbox.notebook.merge(fragment, self._chain.index)
+        self._inbox.pool.merge(fragment, self._chain.index)
         return self.publish_with_backoff(EVIDENCE, key, fragment.to_bytes(), having=having)
 
     def count_as_sent(self, key: str, within: str) -> bool:
@@ -190,9 +190,9 @@ class Publisher:
 
     def repeat_if_asked(self) -> None:
         """Make every message due for the peers of `repeat_for`, and note whether the round has got on."""
-        notebook, view, head = self._inbox.notebook, self._chain.view, self._chain.head
-        pieces: tuple[Sized, ...] = notebook.leaves, notebook.openings, notebook.commitments, notebook.reveals
-        counts = (*map(len, pieces), len(notebook.certificates), len(self._inbox.proposals))
+        pool, view, head = self._inbox.pool, self._chain.view, self._chain.head
+        pieces: tuple[Sized, ...] = pool.leaves, pool.openings, pool.commitments, pool.reveals
+        counts = (*map(len, pieces), len(pool.certificates), len(self._inbox.proposals))
         if (counts, view.transcript) != self._round_progress:
             self._round_progress = counts, view.transcript
             self._last_news_block = head
@@ -259,7 +259,7 @@ class Publisher:
         if chain.is_light(self._transport):  # it hears no news, so silence tells it nothing
             return chain.head >= sent.latest
         if key == LEAF:
-            with_receipt = {member for _signer, member in self._inbox.notebook.receipts}
+            with_receipt = {member for _signer, member in self._inbox.pool.receipts}
             seems_lost = with_receipt and chain.index not in with_receipt
             if not seems_lost:
                 return chain.head >= sent.latest

@@ -71,12 +71,12 @@ early can still commit in time."""
 class Recovery:
     """Finds out what the node's key has signed in this round, from its journal and its peers.
 
-    The peers' answers go into the *notebook*, the round's messages that this node has verified. `check`
+    The peers' answers go into the evidence pool. `check`
     compares it with the journal. A round is identified by `opened_at`, the transcript at which it opened.
 
     Args:
         chain: the ledger's state as last read (`view`), the newest block (`head`), and this member's `index`.
-        inbox: holds the notebook.
+        inbox: holds the evidence pool.
         signing: the journal, whose entries `recalled` loads, and the flag `silent`.
         publisher: sends this node's messages again to a peer that has just started.
         archive: fetches the outcome (*manifest*) of a certified round.
@@ -138,9 +138,9 @@ class Recovery:
         return self._signing.sits_out
 
     def keep_heard(self) -> None:
-        """Write the notebook's new signed statements to the journal; call it once messages are read."""
+        """Write the evidence pool's new signed statements to the journal; call it once messages are read."""
         with self._inbox.reading:
-            self._heard.keep(self._inbox.notebook)
+            self._heard.keep(self._inbox.pool)
 
     def check(self) -> None:
         """Set `silent` while the key may have signed something in this round that the journal lacks."""
@@ -176,15 +176,15 @@ class Recovery:
 
     def _known_signatures(self) -> Iterator[tuple[str, bytes]]:
         """Yield journal step and transcript of everything this key is known to have signed in the round."""
-        own, view, notebook = self._chain.index, self._chain.view, self._inbox.notebook
-        if own in notebook.leaves:
+        own, view, pool = self._chain.index, self._chain.view, self._inbox.pool
+        if own in pool.leaves:
             yield COMMIT, view.opened_at
-        if own in notebook.commitments:  # to its scores
+        if own in pool.commitments:  # to its scores
             yield SCORES, view.sealed_transcript
-        for signer, index in notebook.receipts:  # for the leaf of member `index`
+        for signer, index in pool.receipts:  # for the leaf of member `index`
             if signer == own:
                 yield acknowledged(index), view.opened_at
-        for subject in notebook.certificates.get(own, ()):  # the transcript after an outcome that it signed
+        for subject in pool.certificates.get(own, ()):  # the transcript after an outcome that it signed
             yield SIGNED, subject
 
     def _may_replay_rounds(self) -> bool:
@@ -272,11 +272,11 @@ class Recovery:
                     yield peer, answer
 
     def _take_answer(self, peer: int, answer: bytes) -> bool:
-        """Add a peer's answer to the notebook; return whether it is valid."""
+        """Add a peer's answer to the evidence pool; return whether it is valid."""
         if len(answer) > self._inbox.max_evidence_bytes():
             return False
         try:
-            take_statements(self._inbox.notebook, answer, peer)
+            take_statements(self._inbox.pool, answer, peer)
         except InvalidValueError:
             return False
         return True
@@ -288,9 +288,9 @@ class Recovery:
         """
         self._publisher.repeat_for(asker)
         with self._inbox.reading:
-            notebook = self._inbox.notebook
-            if transcript != notebook.view.transcript or self._transport.has_unread(asker, self._chain.index):
+            pool = self._inbox.pool
+            if transcript != pool.view.transcript or self._transport.has_unread(asker, self._chain.index):
                 return b""
             if not self._heard.are_loaded:  # the node has just started
                 return b""
-            return write_statements(notebook, signed_in(notebook, signer=asker))
+            return write_statements(pool, signed_in(pool, signer=asker))

@@ -32,7 +32,7 @@ from ledgerfed.consensus.authenticate import score_root, seal_root
 from ledgerfed.consensus.history import held_indices
 from ledgerfed.ledger.transactions import MinedTransaction
 from ledgerfed.node.rounds.chain_view import ChainView
-from ledgerfed.node.rounds.evidence_pool import UNSIGNED, Notebook
+from ledgerfed.node.rounds.evidence_pool import UNSIGNED, EvidencePool
 from ledgerfed.node.rounds.inbox import Inbox, read_evidence
 from ledgerfed.node.rounds.listening import Listener
 from ledgerfed.node.rounds.messages import EVIDENCE, RECEIPT, Statement
@@ -68,8 +68,8 @@ class Relayer:
 
     Args:
         chain: the ledger's state as last read (`view`), the newest block (`head`), and this member's `index`.
-        inbox: holds the *notebook*, the round's messages that this node has verified. A *fragment* is a
-            message with some of them. The notebook has, by member, `leaves`, `openings` of updates and
+        inbox: holds the evidence pool. A *fragment* is a
+            message with some of them. The evidence pool has, by member, `leaves`, `openings` of updates and
             `reveals` of scores. `sealed` and `scored` are the leaves and the score commitments behind the
             ledger's two roots; each is None until the node knows that set.
         timing: says whose turn it is, and whether to go on waiting for slow members.
@@ -113,7 +113,7 @@ class Relayer:
         self._reporter = reporter
         self._ledger = ledger
         self._validator = validator
-        self._restored_notebook: Notebook | None = None  # the one into which the journal's leaves were read
+        self._restored_pool: EvidencePool | None = None  # the one into which the journal's leaves were read
         # The round, by `opened_at`, and the block in which the wait for its last leaves began.
         self._wait_began: tuple[bytes, int] | None = None
 
@@ -147,15 +147,15 @@ class Relayer:
         """Sign receipts for the leaves that have arrived, if this member has the turn (step 1)."""
         if self._chain.rank() != 0:
             return
-        notebook = self._inbox.notebook
-        if self._restored_notebook is not notebook:
-            self._restored_notebook = notebook
+        pool = self._inbox.pool
+        if self._restored_pool is not pool:
+            self._restored_pool = pool
             # Leaves that were acknowledged before a restart count, whatever arrives now.
             for leaf in self._load_acknowledged_leaves():
-                notebook.merge(notebook.fragment(leaves=(leaf,)), self._chain.index)
+                pool.merge(pool.fragment(leaves=(leaf,)), self._chain.index)
         is_set_fixed = self._signing.recalled(SEAL, self._chain.view.opened_at) is not None
         if not is_set_fixed:
-            for leaf in notebook.sealable():  # those whose signatures stay valid while a seal is possible
+            for leaf in pool.sealable():  # those whose signatures stay valid while a seal is possible
                 self._receipt(leaf)
 
     def call_light_members(self) -> None:
@@ -164,11 +164,11 @@ class Relayer:
         A *light* member, one outside the committee, has seen only the validators' leaves. So it may not know
         that enough others have begun a round.
         """
-        notebook, committee = self._inbox.notebook, self._chain.view.committee
-        leaves = notebook.sealable()
+        pool, committee = self._inbox.pool, self._chain.view.committee
+        leaves = pool.sealable()
         has_light_leaf = any(leaf.index not in committee for leaf in leaves)
         if has_light_leaf and self._chain.rank() == 0 and self._publisher.has_stalled():
-            fragment = notebook.fragment(leaves=leaves).to_bytes()
+            fragment = pool.fragment(leaves=leaves).to_bytes()
             self._publisher.publish_with_backoff(EVIDENCE, f"{CALL} of {len(leaves)}", fragment)
 
     def while_open(self) -> None:
@@ -177,7 +177,7 @@ class Relayer:
         A study that sums over a fixed list of members, its *roster*, has no such time: it waits for all.
         """
         view = self._chain.view
-        committed = {leaf.index for leaf in self._inbox.notebook.sealable()}
+        committed = {leaf.index for leaf in self._inbox.pool.sealable()}
         has_time = self._has_time_for_leaves()  # before any return: this call starts the wait
         if not self._timing.may_relay() or not view.epoch.enough_updates.is_met(committed):
             return
@@ -215,7 +215,7 @@ class Relayer:
             return self._pacing.awaits_leaves() and self._chain.head < latest_block
         if self._wait_began is None or self._wait_began[0] != view.opened_at:
             enough_members = at_least(max(config.faults + 1, config.min_updates), view.epoch.present)
-            if not enough_members.is_met(self._inbox.notebook.leaves):
+            if not enough_members.is_met(self._inbox.pool.leaves):
                 return True
             window_start = view.end  # until then, the last round's certificate can be challenged
             self._wait_began = view.opened_at, max(self._chain.head, window_start)
@@ -238,7 +238,7 @@ class Relayer:
         self._publish_from_journal(SEAL, view.opened_at, SEALED_SET)
         if not self._timing.may_relay():
             return
-        anchorable = self._inbox.notebook.anchorable()  # the score commitments so far, as a fragment
+        anchorable = self._inbox.pool.anchorable()  # the score commitments so far, as a fragment
         # The scores of a discredited validator, one with a proven fault, do not count.
         committed = {commitment.index for commitment in anchorable.commitments} - view.discredited
         if not quorum(view.committee).is_met(committed):
@@ -267,13 +267,13 @@ class Relayer:
 
         One that has sent no leaf and has not confirmed the seal either was waited for before the seal.
         """
-        view, notebook = self._chain.view, self._inbox.notebook
+        view, pool = self._chain.view, self._inbox.pool
         validators = set(view.active_validators) - view.discredited
         if self._signing.sits_out:
             validators.discard(self._chain.index)
         if self._confirmers_of is None:
             return validators
-        with_leaf = {*notebook.leaves, *notebook.effective_leaves()}  # received here, or fixed on the ledger
+        with_leaf = {*pool.leaves, *pool.effective_leaves()}  # received here, or fixed on the ledger
         return validators & {*with_leaf, *self._confirmers_of(view.sealed_transcript)}
 
     def while_scored(self) -> None:
@@ -292,7 +292,7 @@ class Relayer:
         view = self._chain.view
         if not self._publisher.is_due(f"receipt {leaf.index}"):
             return
-        fragment = self._inbox.notebook.fragment(leaves=(leaf,)).to_bytes()
+        fragment = self._inbox.pool.fragment(leaves=(leaf,)).to_bytes()
         entry = self._signing.remembered(acknowledged(leaf.index), view.opened_at, lambda: fragment)
         leaf = read_evidence(entry).leaves[0]  # the member's first leaf, even if it has sent another since
         receipt = self._signing.signed(
@@ -304,7 +304,7 @@ class Relayer:
                 signature=UNSIGNED,
             )
         )
-        self._inbox.notebook.take_receipt(receipt)
+        self._inbox.pool.take_receipt(receipt)
         witnesses = {*view.committee} - {leaf.index}
         self._publisher.publish_with_backoff(
             RECEIPT, f"receipt {leaf.index}", receipt.to_bytes(), about=leaf.index, having=witnesses
@@ -312,11 +312,9 @@ class Relayer:
 
     def _all_leaves(self) -> bytes:
         """Return all acknowledged leaves, and the others that can be sealed, as one fragment."""
-        leaves = {leaf.index: leaf for leaf in self._inbox.notebook.sealable()}
+        leaves = {leaf.index: leaf for leaf in self._inbox.pool.sealable()}
         leaves.update({leaf.index: leaf for leaf in self._load_acknowledged_leaves()})
-        return self._inbox.notebook.fragment(
-            leaves=tuple(leaves[index] for index in sorted(leaves))
-        ).to_bytes()
+        return self._inbox.pool.fragment(leaves=tuple(leaves[index] for index in sorted(leaves))).to_bytes()
 
     def _load_acknowledged_leaves(self) -> Iterator[SignedLeaf]:
         """Yield the leaves that the journal holds for this round's receipts."""
@@ -336,9 +334,9 @@ class Relayer:
         """Publish the set that the journal holds for a step, if there is one and the message `key` is due."""
         data = self._signing.recalled(step, about)
         if data is not None and self._publisher.is_due(key):
-            notebook = self._inbox.notebook
+            pool = self._inbox.pool
             # A member opens its update only after it has the sealed leaves.
-            having = notebook.openings.keys() if step == SEAL else ()
+            having = pool.openings.keys() if step == SEAL else ()
             self._publisher.publish_evidence(key, read_evidence(data), having)
 
     def _propose(self) -> None:
@@ -352,31 +350,31 @@ class Relayer:
 
         Pieces that are missing when the wait is over are requested from the validators.
         """
-        notebook = self._inbox.notebook
-        if not mode_of(self._chain.config).is_complete(notebook.opened):
+        pool = self._inbox.pool
+        if not mode_of(self._chain.config).is_complete(pool.opened):
             return None  # under secure aggregation, the sum has yet to be opened
-        scorers = {commitment.index for commitment in notebook.scored or ()} - self._chain.view.discredited
-        have_all_revealed = notebook.scored is not None and scorers <= notebook.reveals.keys()
+        scorers = {commitment.index for commitment in pool.scored or ()} - self._chain.view.discredited
+        have_all_revealed = pool.scored is not None and scorers <= pool.reveals.keys()
         if not have_all_revealed and self._timing.should_wait():
             return None
         # The evidence must open each update that f + 1 validators, and so an honest one, say they received.
-        needed_openings = held_indices(self._chain.config, notebook.evidence())
-        has_everything = have_all_revealed and notebook.sealed and needed_openings <= notebook.openings.keys()
+        needed_openings = held_indices(self._chain.config, pool.evidence())
+        has_everything = have_all_revealed and pool.sealed and needed_openings <= pool.openings.keys()
         if not has_everything:
             self._listener.ask_validators()
-        has_both_sets = notebook.scored is not None and notebook.sealed is not None
-        has_enough_scores = self._chain.config.enough_reveals.is_met(notebook.reveals)
-        return notebook.evidence() if has_both_sets and has_enough_scores else None
+        has_both_sets = pool.scored is not None and pool.sealed is not None
+        has_enough_scores = self._chain.config.enough_reveals.is_met(pool.reveals)
+        return pool.evidence() if has_both_sets and has_enough_scores else None
 
     def _send_certificate(self) -> None:
         """Send the certificate, once a quorum has signed an outcome that this node's validator computed."""
-        view, notebook = self._chain.view, self._inbox.notebook
+        view, pool = self._chain.view, self._inbox.pool
         # Validators sign the transcript that the ledger will have after an outcome.
         outcomes = self._validator.decided()
-        signed = [after for after in outcomes if quorum(view.committee).is_met(notebook.signatures(after))]
+        signed = [after for after in outcomes if quorum(view.committee).is_met(pool.signatures(after))]
         if not signed:
             return
-        outcome, by_signer = outcomes[signed[0]], notebook.signatures(signed[0])
+        outcome, by_signer = outcomes[signed[0]], pool.signatures(signed[0])
         # The journal keeps the choice of signatures, so that a further attempt sends the same certificate.
         chosen = b"".join(list(by_signer.values())[: self._chain.config.quorum])
         entry = self._signing.remembered(SENT, view.transcript, lambda: chosen, only_relays=True)

@@ -45,7 +45,7 @@ class NewData:
 
     Args:
         chain: the ledger's state as last read (`view`), the newest block (`head`), and this member's `index`.
-        inbox: has the leaves that have arrived in this round, by member (`notebook.leaves`).
+        inbox: has the leaves that have arrived in this round, by member (`pool.leaves`).
         signing: the node's journal on disk; `recalled` loads what the node has signed.
         reporter: tells the member why the node joins or sends nothing.
         task: says whether there are new data (`news`), and enough for an update (`may_send`).
@@ -104,7 +104,7 @@ class NewData:
         view = self._chain.view
         if view.next_epoch is not None or (self._has_new_data() and self._are_data_of_this_round()):
             return 0
-        if not self._callers().is_met(self._inbox.notebook.leaves):
+        if not self._callers().is_met(self._inbox.pool.leaves):
             return None
         last_certified = view.certified[-1].round if view.certified else 0
         failed_rounds = view.round - 1 - last_certified
@@ -116,7 +116,7 @@ class NewData:
 
     def _others_call(self) -> bool:
         """Return whether f + 1 other members have published leaves in this round."""
-        return self._callers().without([self._chain.index]).is_met(self._inbox.notebook.leaves)
+        return self._callers().without([self._chain.index]).is_met(self._inbox.pool.leaves)
 
     def _has_new_data(self) -> bool:
         """Return whether the task has new data and may send; note the round in which these first came."""

@@ -40,7 +40,7 @@ class Statements:
 
     Args:
         chain: has this member's index and the federation's rules.
-        inbox: holds the verified messages (the *notebook*) of this round and of the last.
+        inbox: holds the verified messages (the evidence pool) of this round and of the last.
         signing: the node's key, from which the secret is derived; it is the same after a restart.
         publisher: sends a message once, and again if the round stalls; it is then "due".
         fetcher: gets a statement from a peer by its hash.
@@ -128,6 +128,6 @@ class Statements:
 
     def _has_opened_with(self, member: int, salt: bytes) -> bool:
         """Return whether a member opened a leaf with this salt in this round or the one before."""
-        notebooks = (self._inbox.notebook, self._inbox.last_notebook)
-        openings = [notebook.openings.get(member) for notebook in notebooks if notebook is not None]
+        pools = (self._inbox.pool, self._inbox.last_pool)
+        openings = [pool.openings.get(member) for pool in pools if pool is not None]
         return any(opening is not None and opening.salt == salt for opening in openings)

@@ -274,9 +274,9 @@ class StepSchedule:
         node = self._agent.node
         if not scheme_of(node.chain.config).has_shards:  # only a network's updates travel in parts
             return None
-        notebook = node.inbox.notebook  # the round's verified messages, by kind
-        pieces = len(notebook.leaves) + len(notebook.openings) + len(notebook.commitments)
-        return node.chain.view.transcript, pieces, len(notebook.reveals), len(notebook.certificates)
+        pool = node.inbox.pool  # the round's verified messages, by kind
+        pieces = len(pool.leaves) + len(pool.openings) + len(pool.commitments)
+        return node.chain.view.transcript, pieces, len(pool.reveals), len(pool.certificates)
 
 
 keep_released(__name__)

@@ -135,7 +135,7 @@ class Timing:
         In the sealed phase it first needs the list of sealed commitments, to check revealed updates against.
         """
         chain = self._chain
-        if chain.view.phase is Phase.SEALED and self._inbox.notebook.sealed is None:
+        if chain.view.phase is Phase.SEALED and self._inbox.pool.sealed is None:
             return chain.head
         phase = chain.view.opened_at, chain.view.phase  # `opened_at` is the hash that identifies the round
         if self._receiving_since is None or self._receiving_since[0] != phase:

@@ -17,7 +17,7 @@ have committed to their scores of the updates. Each phase has a *window*, a numb
 Payload, leaf and opening are written to the node's *journal* on disk before anything is sent, so a node that
 restarts never commits to a second update. Entries are filed under `opened_at`, the hash of the ledger's
 history when the round opened. Messages travel as *fragments* of the round's evidence document, and the
-*notebook* holds those that the node has verified.
+evidence pool holds those that the node has verified.
 """
 
 from __future__ import annotations
@@ -75,7 +75,7 @@ class Trainer:
 
     Attributes:
         _chain: the ledger's state as the node last read it (`view`), and the newest block (`head`).
-        _inbox: holds the round's notebook.
+        _inbox: holds the round's evidence pool.
         _timing: says how long to wait for other members.
         _signing: the key and the journal. `recalled` loads an entry; `remembered` loads or else creates it.
         _publisher: sends a message once, and again if the round stalls; it is then "due".
@@ -160,9 +160,9 @@ class Trainer:
             # The signature expires too early: on this branch of the chain the round opened later. It is no
             # fault to sign the same leaf again.
             leaf = self._sign_leaf(leaf.leaf)
-        notebook = self._inbox.notebook
-        having = [signer for signer, member in notebook.receipts if member == leaf.index]
-        if self._publisher.publish_evidence(LEAF, notebook.fragment(leaves=(leaf,)), having):
+        pool = self._inbox.pool
+        having = [signer for signer, member in pool.receipts if member == leaf.index]
+        if self._publisher.publish_evidence(LEAF, pool.fragment(leaves=(leaf,)), having):
             self._reporter.report("commit", to_hex(leaf.leaf))
 
     def _sign_leaf(self, leaf: bytes) -> SignedLeaf:
@@ -183,7 +183,7 @@ class Trainer:
         elif self._leaf_on_ledger() != leaf:
             # The ledger has only the root. Half the window is for the relayer's list of the sealed leaves to
             # come, the other half for the transaction.
-            is_surely_left_out = self._inbox.notebook.sealed is not None  # that list has come
+            is_surely_left_out = self._inbox.pool.sealed is not None  # that list has come
             half_time = view.seal.at.block_number + self._chain.config.windows.force // 2
             if is_surely_left_out or self._chain.head >= half_time:
                 self._force(view.seal, leaf)
@@ -208,10 +208,10 @@ class Trainer:
             self._blobs.put(payload)  # not earlier: the blob store answers anybody
             # The payload goes first, or those who see the opening would request it.
             self._publisher.publish_once(PAYLOAD, "payload", payload)
-        notebook = self._inbox.notebook
+        pool = self._inbox.pool
         # A validator that has committed to its scores waits for no update until the next phase.
-        having = notebook.commitments.keys() if view.phase is Phase.SEALED else ()
-        if self._publisher.publish_evidence("opening", notebook.fragment(openings=(opening,)), having):
+        having = pool.commitments.keys() if view.phase is Phase.SEALED else ()
+        if self._publisher.publish_evidence("opening", pool.fragment(openings=(opening,)), having):
             self._reporter.report("open", to_hex(opening.update_hash))
         self._statements.show(opening)  # lets others check which statement the salt binds
 
@@ -228,7 +228,7 @@ class Trainer:
 
     def _leaf_on_ledger(self) -> bytes | None:
         """Return this node's sealed or forced leaf, None if it knows of none."""
-        return self._inbox.notebook.effective_leaves().get(self._chain.index)
+        return self._inbox.pool.effective_leaves().get(self._chain.index)
 
     def _is_seal_real(self) -> bool:
         """Return whether other members confirm the seal and that nobody can commit any more."""
@@ -262,7 +262,7 @@ class Trainer:
             schema=self._chain.config.schema,
         )
         leaf = self._sign_leaf(commitment.leaf)
-        return self._inbox.notebook.fragment(leaves=(leaf,), openings=(commitment.opening,)).to_bytes()
+        return self._inbox.pool.fragment(leaves=(leaf,), openings=(commitment.opening,)).to_bytes()
 
     def _draft(self) -> bytes:
         """Ask the task for this round's update; return base model, sample count and payload as one entry."""

@@ -81,8 +81,8 @@ class Validator:
 
     Args:
         chain: the ledger's state as last read (`view`), the newest block (`head`), and this member's `index`.
-        inbox: holds the proposals and the *notebook*, the round's messages that this node has verified; a
-            *fragment* is a message with some of them. `notebook.sealed` and `notebook.scored` are the sealed
+        inbox: holds the proposals and the evidence pool; a
+            *fragment* is a message with some of them. `pool.sealed` and `pool.scored` are the sealed
             leaves and the anchored commitments; each is None until the node knows that set.
         timing: says whose turn it is, and whether to go on waiting for slow members.
         signing: the key and the journal. `recalled` loads an entry; `remembered` loads or else creates it.
@@ -166,7 +166,7 @@ class Validator:
         view = self._chain.view
         # Until the block `view.end`, a member that the seal left out can still add its leaf, so nobody opens.
         # After it, openings can be checked only against the list of sealed leaves.
-        if self._chain.head < view.end or self._inbox.notebook.sealed is None:
+        if self._chain.head < view.end or self._inbox.pool.sealed is None:
             return
         try:
             abstains = not self._task.may_score()
@@ -178,7 +178,7 @@ class Validator:
             self._reporter.note("wait", str(error))
             return
         receipts = fragment.reveals if mode_of(self._chain.config).reveals_at_once else ()
-        public = self._inbox.notebook.fragment(commitments=fragment.commitments, reveals=receipts)
+        public = self._inbox.pool.fragment(commitments=fragment.commitments, reveals=receipts)
         if self._publisher.publish_evidence("score commitment", public):
             self._reporter.report("score", to_hex(fragment.commitments[0].commitment))
 
@@ -192,7 +192,7 @@ class Validator:
             self._heard_in_time = frozenset()
         self._reveal_scores()
         if self._timing.should_wait(ahead=1):  # proposers still wait in the next block
-            self._heard_in_time = frozenset(self._inbox.notebook.reveals)
+            self._heard_in_time = frozenset(self._inbox.pool.reveals)
         if self._branch.is_another():
             reason = "this validator has signed an outcome of this round on a branch that the chain has left"
             self._reporter.note("wait", f"{reason}, and signs no other", self._scored_at)
@@ -214,18 +214,18 @@ class Validator:
         """Return whether an update that a member has committed to is missing, and there is time to wait."""
         if self._pacing is not None:  # a network's updates are awaited by how long they take to arrive
             return self._pacing.awaits_updates(self._held_updates())
-        leaves = self._inbox.notebook.effective_leaves()  # those that the ledger has fixed
+        leaves = self._inbox.pool.effective_leaves()  # those that the ledger has fixed
         return self._timing.should_wait(spare=SPARE) and len(self._held_updates()) < len(leaves)
 
     def _held_updates(self) -> frozenset[int]:
         """Return the members whose opened updates are here in full; missing bytes are requested."""
-        openings = self._inbox.notebook.openings
+        openings = self._inbox.pool.openings
         return frozenset(index for index, opening in openings.items() if self._fetcher.holds(opening))
 
     def _make_scores(self, *, abstains: bool = False) -> bytes:
         """Return the scores and the signed commitment to them as one journal entry."""
         view, own = self._chain.view, self._chain.index
-        evidence = self._inbox.notebook.evidence()
+        evidence = self._inbox.pool.evidence()
         held = self._held_updates()
         if abstains:
             scores = abstention(self._chain.config.capacity, held)
@@ -235,17 +235,17 @@ class Validator:
         vector = ScoreVector(view.round, own, scores, self._signing.secret_salt("scores"))
         commitment = vector.commitment(view.federation)
         signed = self._signing.signed(SignedScoreCommitment(own, commitment, UNSIGNED))
-        return self._inbox.notebook.fragment(commitments=(signed,), reveals=(vector,)).to_bytes()
+        return self._inbox.pool.fragment(commitments=(signed,), reveals=(vector,)).to_bytes()
 
     def _reveal_scores(self) -> None:
         """Publish this validator's scores, if its commitment is among a quorum of anchored ones (step 2)."""
         entry = self._signing.recalled(SCORES, self._chain.view.sealed_transcript)
-        anchored = [commitment.index for commitment in self._inbox.notebook.scored or ()]
+        anchored = [commitment.index for commitment in self._inbox.pool.scored or ()]
         if entry is None or self._chain.index not in anchored:
             return
         if not quorum(self._chain.config.committee).is_met(anchored):
             return  # no honest relayer anchors so few; others may still copy
-        fragment = self._inbox.notebook.fragment(reveals=read_evidence(entry).reveals)
+        fragment = self._inbox.pool.fragment(reveals=read_evidence(entry).reveals)
         is_known = mode_of(self._chain.config).reveals_at_once
         is_sent = is_known and self._publisher.count_as_sent("reveal", within="score commitment")
         if is_sent or self._publisher.publish_evidence("reveal", fragment):
@@ -287,7 +287,7 @@ class Validator:
     def _is_vouched_for(self, outcome: Outcome) -> bool:
         """Return whether f + 1 validators, and so an honest one, have signed this outcome."""
         after = certified_transcript(outcome, self._chain.view.transcript)
-        return one_honest(self._chain.config.committee).is_met(self._inbox.notebook.signatures(after))
+        return one_honest(self._chain.config.committee).is_met(self._inbox.pool.signatures(after))
 
     def _decide(self, digest: bytes, proposal: RoundEvidence) -> Outcome | None:
         """Return the outcome of a proposal, None if it is refused; each is computed once."""
@@ -352,5 +352,5 @@ class Validator:
         digest = certificate_digest(view.federation, view.round, after)
         signature = self._signing.remembered(SIGNED, after, lambda: self._signing.signer.sign_digest(digest))
         statement = Statement(round=view.round, signer=own, index=own, subject=after, signature=signature)
-        self._inbox.notebook.take_certificate(statement)
+        self._inbox.pool.take_certificate(statement)
         self._publisher.publish_with_backoff(SIGNATURE, key, statement.to_bytes())

@@ -67,7 +67,7 @@ class Witnesses:
 
     Args:
         chain: the ledger's state as the endpoint shows it (`view`), and its newest block (`head`).
-        inbox: holds the *notebook*, the round's messages that this node has verified.
+        inbox: holds the evidence pool.
         timing: is told since when a quorum is present, since waits for slow members count from then.
         signing: the journal; `record` writes an entry and `recalled` loads it.
         publisher: sends a message once, and again if the round stalls.
@@ -144,9 +144,9 @@ class Witnesses:
         A validator is present if it has confirmed the seal and revealed the update that it committed to.
         One that did only the first may have been killed in between.
         """
-        view, notebook = self._chain.view, self._inbox.notebook
-        with_leaf_on_ledger = notebook.effective_leaves().keys()
-        unrevealed = with_leaf_on_ledger - notebook.openings.keys()  # an opening reveals an update
+        view, pool = self._chain.view, self._inbox.pool
+        with_leaf_on_ledger = pool.effective_leaves().keys()
+        unrevealed = with_leaf_on_ledger - pool.openings.keys()  # an opening reveals an update
         present = (self.seeing(view.sealed_transcript) - unrevealed) | {self._chain.index}
         # Validators that were removed for a proven fault do not count, and the quorum stays as large.
         return quorum(view.committee).without(view.removed).is_met(present)

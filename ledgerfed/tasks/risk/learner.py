@@ -238,7 +238,7 @@ class NodeRisk(NodeTask):
         status = self._fit_status()
         if status is None:
             return False
-        missed = self._node.inbox.notebook.leaves.keys() - status.present
+        missed = self._node.inbox.pool.leaves.keys() - status.present
         is_due = not status.stalled and (status.unsettled or bool(missed))
         if is_due or self._needs_refit() or self._calls.are_followed():
             return True

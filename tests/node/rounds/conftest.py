@@ -351,9 +351,7 @@ def revealed(new_world: Callable[..., World]) -> World:
     """A federation that has revealed all scores of its first round; nobody hears a proposal till `heal`."""
     world = new_world(lambda message, receiver: () if message.topic == PROPOSAL else (0,))
     world.start()
-    world.run(
-        1, until=lambda: all(len(a.node.inbox.notebook.reveals) == NODES for a in world.agents.values())
-    )
+    world.run(1, until=lambda: all(len(a.node.inbox.pool.reveals) == NODES for a in world.agents.values()))
     return world
 
 

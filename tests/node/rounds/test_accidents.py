@@ -161,7 +161,7 @@ def test_a_node_that_starts_again_at_once_learns_what_its_peers_have_yet_to_read
     world, loser = new_world(), 3
     world.start()
     world.run(1, until=lambda: "commit" in world.steps(loser))
-    assert not [a for i, a in world.agents.items() if i != loser and loser in a.node.inbox.notebook.leaves]
+    assert not [a for i, a in world.agents.items() if i != loser and loser in a.node.inbox.pool.leaves]
     world.stop(loser)
     shutil.rmtree(world.directory / str(loser))
     _grow(world, loser)
@@ -188,7 +188,7 @@ def test_a_relayer_without_an_update_that_lost_its_directory_breaks_no_receipt(n
     world.start()
 
     def acknowledged() -> set[int]:
-        return {index for _, index in world.agents[other].node.inbox.notebook.receipts}
+        return {index for _, index in world.agents[other].node.inbox.pool.receipts}
 
     world.run(1, asleep={late}, until=lambda: acknowledged() >= {away, other})
     world.agents[relayer].node.listener.listen()  # what came before it died is lost
@@ -223,7 +223,7 @@ def test_a_validator_on_a_machine_that_was_set_back_certifies_no_second_outcome(
     shutil.copytree(world.directory / str(node), tmp_path / "snapshot")
     world.start(node)
     world.run(1, until=lambda: node in signed)
-    evidence = world.agents[speaker].node.inbox.notebook.evidence()
+    evidence = world.agents[speaker].node.inbox.pool.evidence()
     world.agents[node].node.listener.listen()  # what came before it was set back is lost
     world.stop(node)
     shutil.rmtree(world.directory / str(node))

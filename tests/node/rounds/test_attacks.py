@@ -30,9 +30,7 @@ class TwoFaced(Trainer):
         mine = self._load_commitment()
         if mine is None or self._chain.head >= self._chain.view.end:
             return
-        self._publisher.publish_evidence(
-            "early opening", self._inbox.notebook.fragment(openings=mine.openings)
-        )
+        self._publisher.publish_evidence("early opening", self._inbox.pool.fragment(openings=mine.openings))
         if self._chain.head == self._chain.view.end - 1:
             self._force(self._chain.view.seal, bytes(range(32)))
 
@@ -78,7 +76,7 @@ class Hasty(Validator):
             self._chain.index, commitment, self._signing.signer.sign_digest(digest)
         )
         if not view.forced:
-            self._publisher.publish_evidence("hasty", self._inbox.notebook.fragment(commitments=(signed,)))
+            self._publisher.publish_evidence("hasty", self._inbox.pool.fragment(commitments=(signed,)))
 
 
 @pytest.mark.ci
@@ -86,9 +84,9 @@ def test_a_commitment_that_a_forced_leaf_makes_stale_is_not_anchored(world, monk
     victim, hostile = (world.relayer() + 1) % 4, (world.relayer() + 2) % 4
 
     def censored(relayer: Relayer) -> bytes:
-        notebook = relayer._inbox.notebook
-        kept = tuple(leaf for leaf in notebook.sealable() if leaf.index != victim)
-        return notebook.fragment(leaves=kept).to_bytes()
+        pool = relayer._inbox.pool
+        kept = tuple(leaf for leaf in pool.sealable() if leaf.index != victim)
+        return pool.fragment(leaves=kept).to_bytes()
 
     receipt = Relayer._receipt
     unheard = lambda relayer, leaf: None if leaf.index == victim else receipt(relayer, leaf)  # noqa: E731

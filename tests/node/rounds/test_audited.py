@@ -25,11 +25,7 @@ def second_leaf(agent) -> bytes:
     seal, leaf = node.chain.view.last or node.chain.view.current, keccak(b"another leaf")
     digest = leaf_digest(node.chain.view.federation, seal.number, node.index, leaf, seal.opened_at, 10_000)
     item = SignedLeaf(node.index, leaf, 10_000, node.ports.signer.sign_digest(digest))
-    page = (
-        node.inbox.last_notebook
-        if node.inbox.notebook.view.opened_at != seal.opened_at
-        else node.inbox.notebook
-    )
+    page = node.inbox.last_pool if node.inbox.pool.view.opened_at != seal.opened_at else node.inbox.pool
     return page.fragment(leaves=(item,)).to_bytes()
 
 

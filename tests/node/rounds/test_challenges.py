@@ -11,7 +11,7 @@ from ledgerfed.consensus import decide
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.node.rounds import validator
 from ledgerfed.node.rounds.challenger import Challenger
-from ledgerfed.node.rounds.evidence_pool import Notebook
+from ledgerfed.node.rounds.evidence_pool import EvidencePool
 from ledgerfed.node.rounds.messages import EVIDENCE, RECEIPT, SIGNATURE, Statement
 from ledgerfed.node.rounds.relayer import Relayer
 from ledgerfed.node.rounds.validator import Validator
@@ -47,11 +47,7 @@ def second_leaf(world, index: int) -> bytes:
     federation, leaf = node.chain.view.federation, keccak(b"another leaf")
     digest = leaf_digest(federation, seal.number, index, leaf, seal.opened_at, 10_000)
     item = SignedLeaf(index, leaf, 10_000, node.ports.signer.sign_digest(digest))
-    page = (
-        node.inbox.last_notebook
-        if node.inbox.notebook.view.opened_at != seal.opened_at
-        else node.inbox.notebook
-    )
+    page = node.inbox.last_pool if node.inbox.pool.view.opened_at != seal.opened_at else node.inbox.pool
     return page.fragment(leaves=(item,)).to_bytes()
 
 
@@ -83,8 +79,8 @@ def test_a_certificate_falls_for_nodes_that_were_restarted_meanwhile_too(contest
     world.run(1)
     fragment = second_leaf(world, hostile)
     accuser = (hostile + 1) % 4
-    world.agents[accuser].node.inbox.last_notebook.merge(
-        world.agents[accuser].node.inbox.last_notebook.evidence().from_bytes(fragment), hostile
+    world.agents[accuser].node.inbox.last_pool.merge(
+        world.agents[accuser].node.inbox.last_pool.evidence().from_bytes(fragment), hostile
     )
     world.run(1, asleep=set(range(4)) - {accuser}, until=lambda: bool(world.agents[accuser].view.removed))
     world.start()
@@ -99,7 +95,7 @@ class TwoCommitments(Validator):
     def while_sealed(self) -> None:
         super().while_sealed()
         view = self._chain.view
-        if self._chain.index not in self._inbox.notebook.commitments or view.forced:
+        if self._chain.index not in self._inbox.pool.commitments or view.forced:
             return
         other = keccak(b"another commitment")
         digest = score_commitment_digest(
@@ -107,7 +103,7 @@ class TwoCommitments(Validator):
         )
         signed = SignedScoreCommitment(self._chain.index, other, self._signing.signer.sign_digest(digest))
         self._publisher.publish_with_backoff(
-            EVIDENCE, "second", self._inbox.notebook.fragment(commitments=(signed,)).to_bytes()
+            EVIDENCE, "second", self._inbox.pool.fragment(commitments=(signed,)).to_bytes()
         )
 
 
@@ -130,12 +126,12 @@ def test_two_score_commitments_silence_their_author(world) -> None:
 
 @pytest.mark.ci
 @pytest.mark.threat("V7")
-def test_v7_scores_of_a_culprit_that_no_outcome_has_charged_are_in_no_notebook(revealed) -> None:
+def test_v7_scores_of_a_culprit_that_no_outcome_has_charged_are_in_no_pool(revealed) -> None:
     """A new epoch seats it again, and it may reveal; nobody takes note."""
-    notebook = revealed.agents[0].node.inbox.notebook
-    assert set(notebook.reveals) == {0, 1, 2, 3}
-    notebook.follow(replace(notebook.view, faulted=frozenset({3})))
-    assert set(notebook.reveals) == {0, 1, 2}
+    pool = revealed.agents[0].node.inbox.pool
+    assert set(pool.reveals) == {0, 1, 2, 3}
+    pool.follow(replace(pool.view, faulted=frozenset({3})))
+    assert set(pool.reveals) == {0, 1, 2}
 
 
 class TwoReceipts(Relayer):
@@ -168,8 +164,8 @@ def test_two_receipts_remove_the_relayer_before_it_seals(world) -> None:
 def test_v4_two_certificates_are_one_too_many(revealed) -> None:
     """A validator that signs the outcome of every proposal that it hears."""
     world, hostile = revealed, 3
-    notebook = world.agents[0].node.inbox.notebook
-    whole = notebook.evidence()
+    pool = world.agents[0].node.inbox.pool
+    whole = pool.evidence()
     t = world.view().transcript
     # a second outcome that everybody can decide too: one reveal fewer
     fewer = replace(whole, reveals=whole.reveals[:-1])
@@ -229,11 +225,11 @@ def test_a_proof_that_the_contract_refuses_stops_nobody(world) -> None:
     """A conflict that somebody else was convicted of, or that is none: the round goes on."""
     hostile = (world.relayer() + 1) % 4
     world.run(1, until=lambda: world.steps().count("commit") == 4)
-    honest = world.agents[hostile].node.inbox.notebook.leaves[hostile]
+    honest = world.agents[hostile].node.inbox.pool.leaves[hostile]
     forged = replace(honest, leaf=keccak(b"forged"))
     for agent in world.agents.values():
-        notebook = agent.node.inbox.notebook
-        notebook._accuse(Fault.TWO_LEAVES, honest, forged)
+        pool = agent.node.inbox.pool
+        pool._accuse(Fault.TWO_LEAVES, honest, forged)
     world.run(1)
     world.assert_one_history()
     assert world.reasons(1) == ["admitted"] * 4
@@ -265,11 +261,11 @@ def test_a_branch_that_gives_leaves_more_time_convicts_no_relayer(new_world) -> 
 
 
 def test_a_set_with_the_right_root_and_wrong_signatures_is_not_taken_for_the_sealed_one(world) -> None:
-    world.run(1, until=lambda: all(a.node.inbox.notebook.sealed for a in world.agents.values()))
-    known = world.agents[0].node.inbox.notebook
+    world.run(1, until=lambda: all(a.node.inbox.pool.sealed for a in world.agents.values()))
+    known = world.agents[0].node.inbox.pool
     good = known.fragment(leaves=known.sealed)
     unsigned = tuple(replace(item, signature=bytes(65)) for item in known.sealed)
-    page = Notebook(world.config, known.view)
+    page = EvidencePool(world.config, known.view)
     page.merge(known.fragment(leaves=unsigned), 3)
     assert page.sealed is None
     page.merge(good, 0)
@@ -281,14 +277,14 @@ def test_who_is_seated_again_with_the_same_key_is_convicted_again(new_world) -> 
     world = new_world(owner=OWNER.address)
     world.start()
     hostile = (world.relayer() + 1) % 4
-    world.run(1, until=lambda: all(a.node.inbox.notebook.sealed for a in world.agents.values()))
+    world.run(1, until=lambda: all(a.node.inbox.pool.sealed for a in world.agents.values()))
     world.agents[hostile].node.ports.transport.publish(EVIDENCE, hostile, second_leaf(world, hostile))
     world.run(1, until=lambda: bool(world.view().removed))
     world.announce(world.config, {})
     world.run(9, until=lambda: world.view().epoch.number == 1)
     if not world.view().removed:  # else whoever still holds the old proof, which binds the key, came first
         last = world.view().round
-        world.run(last, until=lambda: all(a.node.inbox.notebook.sealed for a in world.agents.values()))
+        world.run(last, until=lambda: all(a.node.inbox.pool.sealed for a in world.agents.values()))
         world.agents[hostile].node.ports.transport.publish(EVIDENCE, hostile, second_leaf(world, hostile))
         world.run(last, until=lambda: bool(world.view().removed))
     assert (world.view().removed, world.view().convicted) == ({hostile}, {hostile})

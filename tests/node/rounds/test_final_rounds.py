@@ -120,9 +120,7 @@ def test_a_node_from_a_snapshot_signs_no_second_leaf_when_all_have_restarted(
     world.stop(old)
     shutil.copytree(world.directory / str(old), tmp_path / "snapshot")
     world.start(old)
-    world.run(
-        2, asleep={slow}, until=lambda: (relayer, old) in world.agents[old].node.inbox.notebook.receipts
-    )
+    world.run(2, asleep={slow}, until=lambda: (relayer, old) in world.agents[old].node.inbox.pool.receipts)
     for index in (slow, third):
         world.agents[index].step(2)
     assert world.phase() is Phase.OPEN

@@ -146,9 +146,9 @@ def test_a_member_that_dies_in_a_round_loses_nothing(study, hidden, step):
 def test_a_question_that_is_opened_twice_has_the_same_total(study):
     found = study()
     found.network.fault = lambda message, _: () if step_of(message) == "signature" else (0,)
-    notebooks = lambda: [agent.node.inbox.notebook for agent in found.world.agents.values()]  # noqa: E731
-    found.world.run(1, until=lambda: any(one.opened for one in notebooks()))
-    first = next(one.opened.total for one in notebooks() if one.opened)
+    pools = lambda: [agent.node.inbox.pool for agent in found.world.agents.values()]  # noqa: E731
+    found.world.run(1, until=lambda: any(one.opened for one in pools()))
+    first = next(one.opened.total for one in pools() if one.opened)
     found.world.run(1)
     found.world.heal()
     found.start(2)

@@ -237,7 +237,7 @@ def test_a_proposer_has_as_many_proposals_judged_as_the_committee_has_members(re
     agent = next(a for a in world.agents.values() if a.node.chain.rank() == 1)
     replay = agent._validator._replay
     monkeypatch.setattr(agent._validator, "_replay", lambda given: judged.append(given) or replay(given))
-    honest = agent.node.inbox.notebook.evidence()
+    honest = agent.node.inbox.pool.evidence()
     for number in range(1, 50):
         other = replace(honest.openings[0], n_samples=number)
         proposal = replace(honest, openings=(other, *honest.openings[1:]))
@@ -253,7 +253,7 @@ def test_a_proposal_out_of_turn_is_not_judged(revealed) -> None:
     world = revealed
     first, *_, last = sorted((a.node for a in world.agents.values()), key=lambda node: node.chain.rank())
     agent = next(a for a in world.agents.values() if a.node.chain.rank() == 1)
-    proposal = agent.node.inbox.notebook.evidence()
+    proposal = agent.node.inbox.pool.evidence()
     agent.node.inbox.proposals[last.index] = proposal.hash(), proposal
     agent._validator.while_scored()
     assert agent._validator.outcome is None

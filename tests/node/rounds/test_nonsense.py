@@ -61,13 +61,13 @@ def _changed(document: Any, path: tuple[Any, ...], value: Any) -> bytes:
 
 def _bounded(agent: Any) -> None:
     node = agent.node
-    waiting = node.inbox.notebook._waiting
+    waiting = node.inbox.pool._waiting
     assert set(waiting) <= set(range(4))
     assert all(len(fragments) <= MAX_WAITING for fragments in waiting.values())
     assert set(node.inbox.proposals) <= set(range(4))
-    assert all(len(subjects) <= MAX_SUBJECTS for subjects in node.inbox.notebook.certificates.values())
-    assert set(node.inbox.notebook.leaves) | set(node.inbox.notebook.reveals) <= set(range(4))
-    assert len(node.inbox.notebook.receipts) <= 16
+    assert all(len(subjects) <= MAX_SUBJECTS for subjects in node.inbox.pool.certificates.values())
+    assert set(node.inbox.pool.leaves) | set(node.inbox.pool.reveals) <= set(range(4))
+    assert len(node.inbox.pool.receipts) <= 16
 
 
 @pytest.mark.ci
@@ -76,7 +76,7 @@ def _bounded(agent: Any) -> None:
 def test_nonsense_on_any_topic_stops_no_node(world, phase: Phase, examples: int) -> None:
     world.run(1, until=lambda: all(a.view.phase is phase and a.view.round for a in world.agents.values()))
     agent, sender = world.agents[0], 2
-    document = json.loads(world.agents[1].node.inbox.notebook.evidence().to_bytes())
+    document = json.loads(world.agents[1].node.inbox.pool.evidence().to_bytes())
     statement = json.loads(Statement(1, 1, 1, bytes(range(32)), bytes(65)).to_bytes())
 
     def hear(topic: str, data: bytes, claimed: int = sender) -> None:
@@ -111,8 +111,8 @@ def test_nonsense_on_any_topic_stops_no_node(world, phase: Phase, examples: int)
 def test_a_statement_by_nobody_is_dropped(revealed) -> None:
     world, agent = revealed, revealed.agents[0]
     world.heal()
-    notebook = agent.node.inbox.notebook
-    evidence = notebook.evidence()
+    pool = agent.node.inbox.pool
+    evidence = pool.evidence()
     for kind, index in product(("leaves", "openings", "commitments", "reveals"), (4, (1 << 20) - 1)):
         pieces = getattr(evidence, kind)
         stranger = replace(pieces[-1], index=index)
@@ -128,7 +128,7 @@ def test_a_statement_by_nobody_is_dropped(revealed) -> None:
 def test_fragments_of_other_rounds_and_federations_are_dropped(world) -> None:
     agent = world.agents[0]
     agent.step(1)
-    honest = agent.node.inbox.notebook.evidence()
+    honest = agent.node.inbox.pool.evidence()
     for number in range(2, 40):
         elsewhere = Federation(31337, word(number)[-20:])
         for federation, round_number, opened in (
@@ -139,7 +139,7 @@ def test_fragments_of_other_rounds_and_federations_are_dropped(world) -> None:
             stranger = RoundEvidence(federation, round_number, opened, honest.leaves, (), (), (), ())
             world.transport.publish(PROPOSAL, 1, stranger.to_bytes())
     agent.node.listener.listen()
-    assert agent.node.inbox.notebook._waiting.get(1) is None
+    assert agent.node.inbox.pool._waiting.get(1) is None
     assert [p.opened_at for _, p in agent.node.inbox.proposals.values()] in ([], [honest.opened_at])
 
 
@@ -148,17 +148,17 @@ def test_one_sender_cannot_crowd_out_the_others(world) -> None:
     for index in (0, 2, 1):  # it commits once f + 1 others look at the round
         world.agents[index].step(1)
     (true_leaf,) = leaf._trainer._load_commitment().leaves
-    notebook = agent.node.inbox.notebook
-    notebook.merge(notebook.fragment(leaves=(true_leaf,)), 1)
-    waiting = list(notebook._waiting[1])
+    pool = agent.node.inbox.pool
+    pool.merge(pool.fragment(leaves=(true_leaf,)), 1)
+    waiting = list(pool._waiting[1])
     opening = leaf._trainer._load_commitment().openings[0]
     for number in range(100):
         fake = type(opening)(1, 3, opening.base_model, keccak(word(number)), 9, opening.schema, word(number))
-        notebook.merge(notebook.fragment(openings=(fake,)), 3)
-        notebook.merge(notebook.fragment(openings=(fake,)), 77)
-    assert list(notebook._waiting[1]) == waiting
-    assert len(notebook._waiting[3]) == MAX_WAITING
-    assert 77 not in notebook._waiting
+        pool.merge(pool.fragment(openings=(fake,)), 3)
+        pool.merge(pool.fragment(openings=(fake,)), 77)
+    assert list(pool._waiting[1]) == waiting
+    assert len(pool._waiting[3]) == MAX_WAITING
+    assert 77 not in pool._waiting
 
 
 def test_a_signature_under_another_name_is_not_taken(world) -> None:
@@ -171,8 +171,8 @@ def test_a_signature_under_another_name_is_not_taken(world) -> None:
         world.transport.publish(SIGNATURE, 1, forged.to_bytes())
         world.transport.publish(RECEIPT, 1, forged.to_bytes())
     agent.node.listener.listen()
-    assert not any(agent.node.inbox.notebook.certificates.values())
-    assert not any(r.signer != 0 for r in agent.node.inbox.notebook.receipts.values())
+    assert not any(agent.node.inbox.pool.certificates.values())
+    assert not any(r.signer != 0 for r in agent.node.inbox.pool.receipts.values())
 
 
 @pytest.mark.slow_after_first

@@ -28,7 +28,7 @@ class Members:
             index=index,
             chain=self.chain,
             ports=SimpleNamespace(transport=self.transport),
-            inbox=SimpleNamespace(notebook=SimpleNamespace(leaves=self.leaves)),
+            inbox=SimpleNamespace(pool=SimpleNamespace(leaves=self.leaves)),
             work=SimpleNamespace(clock=lambda: self.chain.head),
             publisher=SimpleNamespace(
                 publish_with_backoff=lambda topic, _, data: self.transport.publish(topic, index, data)

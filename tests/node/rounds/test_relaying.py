@@ -93,9 +93,9 @@ def _censor(victim: int, acknowledges: bool = False) -> type[Relayer]:
                 super()._receipt(leaf)
 
         def _all_leaves(self) -> bytes:
-            notebook = self._inbox.notebook
-            kept = tuple(leaf for leaf in notebook.sealable() if leaf.index != victim)
-            return notebook.fragment(leaves=kept).to_bytes()
+            pool = self._inbox.pool
+            kept = tuple(leaf for leaf in pool.sealable() if leaf.index != victim)
+            return pool.fragment(leaves=kept).to_bytes()
 
     return Censor
 
@@ -153,14 +153,14 @@ def _forger(victim: int) -> type[Relayer]:
 
     class Forger(Relayer):
         def _all_leaves(self) -> bytes:
-            notebook, signer = self._inbox.notebook, self._signing.signer
+            pool, signer = self._inbox.pool, self._signing.signer
             forged = tuple(
                 replace(item, leaf=bytes(range(32)), signature=signer.sign_digest(bytes(32)))
                 if item.index == victim
                 else item
-                for item in notebook.sealable()
+                for item in pool.sealable()
             )
-            return notebook.fragment(leaves=forged).to_bytes()
+            return pool.fragment(leaves=forged).to_bytes()
 
     return Forger
 
@@ -222,14 +222,14 @@ def test_a_proposal_that_leaves_somebody_out_is_not_signed_and_the_next_speaker_
 def test_an_acknowledged_leaf_is_sealed_even_after_the_relayer_was_killed(world) -> None:
     relayer = world.relayer()
     late = (relayer + 1) % 4
-    world.run(1, asleep={late}, until=lambda: len(world.agents[relayer].node.inbox.notebook.receipts) == 3)
+    world.run(1, asleep={late}, until=lambda: len(world.agents[relayer].node.inbox.pool.receipts) == 3)
     for index in range(4):
         world.stop(index)
     world.transport = LossyTransport(lambda message, _: () if message.topic == EVIDENCE else (0,))
     world.start()
     world.run(1, until=lambda: world.phase() is Phase.SEALED)
     world.agents[relayer].step(1)
-    sealed = world.agents[relayer].node.inbox.notebook.sealed
+    sealed = world.agents[relayer].node.inbox.pool.sealed
     assert {leaf.index for leaf in sealed} == set(range(4)) - {late}
 
 

@@ -26,7 +26,7 @@ from ledgerfed.membership.ballot_box import Vote
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.motions import NewOwner
 from ledgerfed.membership.tally import Tally
-from ledgerfed.node.rounds.evidence_pool import Notebook
+from ledgerfed.node.rounds.evidence_pool import EvidencePool
 from ledgerfed.node.rounds.messages import EVIDENCE, PART, SETTLED, SIGNATURE, VOTE, Statement
 from ledgerfed.node.rounds.relayer import Relayer
 from ledgerfed.node.rounds.secure.opener import Opener
@@ -84,7 +84,7 @@ class Round:
             self.agent._validator.outcome,
             self.agent._validator.certified_evidence(),
         )
-        self.whole, self.terms = self.node.inbox.notebook, watched.dealt[0].terms
+        self.whole, self.terms = self.node.inbox.pool, watched.dealt[0].terms
         self.roster, self.scored = self.evidence.opened.votes[0].roster, self.views[Phase.SCORED]
         self.after = certified_transcript(self.outcome, self.scored.transcript)
         summed = [one.dealing.shares for one in watched.dealt if one.member in self.evidence.opened.roster]
@@ -113,7 +113,7 @@ class Round:
 
     def _begin(self, phase):
         view = self.node.chain.view = self.views[phase]
-        self.node.inbox.notebook = Notebook(self.world.config, view)
+        self.node.inbox.pool = EvidencePool(self.world.config, view)
         return view
 
     def _relayer(self):
@@ -126,7 +126,7 @@ class Round:
         return Relayer(self.node.chain, self.node.inbox, Mock(), signing, *idle, pacing=pacing), ledger
 
     def _opener(self):
-        self.node.chain.view, self.node.inbox.notebook = self.scored, replace(self.whole, opened=None)
+        self.node.chain.view, self.node.inbox.pool = self.scored, replace(self.whole, opened=None)
         sums = self.agent.task
         return Opener(self.node, self.node.ports.shares, sums._batches, sums._spendings, sums.holder)
 
@@ -152,7 +152,7 @@ class Round:
         self._hear(PART, said, part)
         opener.listen()
         opener.while_scored()
-        return self.node.inbox.notebook.opened is not None
+        return self.node.inbox.pool.opened is not None
 
     def _leaves(self, said):
         view = self._begin(Phase.OPEN)
@@ -161,7 +161,7 @@ class Round:
             federation, number, opened_at = self._contexts(1, view.opened_at)[one.context]
             digest = leaf_digest(federation, number, one.index, OTHER, opened_at, 1 << 40)
             signed = SignedLeaf(one.index, OTHER, 1 << 40, one.signature(digest))
-            return self.node.inbox.notebook.fragment(leaves=(signed,)).to_bytes()
+            return self.node.inbox.pool.fragment(leaves=(signed,)).to_bytes()
 
         self._hear(EVIDENCE, said, leaf)
         return self._relayer()
@@ -184,7 +184,7 @@ class Round:
         def receipt(one):
             vector = ScoreVector(1, one.index, (ONE,) * 7 + (NOT_HELD,), OTHER)
             signed = self._commitment(one, vector.commitment(self.world.federation))
-            return self.node.inbox.notebook.fragment(commitments=(signed,), reveals=(vector,)).to_bytes()
+            return self.node.inbox.pool.fragment(commitments=(signed,), reveals=(vector,)).to_bytes()
 
         self._begin(Phase.SEALED)
         self._hear(EVIDENCE, said, receipt)

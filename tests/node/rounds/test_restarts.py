@@ -234,7 +234,7 @@ def test_a_validator_never_certifies_a_second_outcome_not_even_after_a_restart(n
     world.start()
     world.run(1, until=lambda: all(a._validator.outcome for a in world.agents.values()))
     first = {signer: set(subjects) for (_, signer), subjects in ear.signed.items()}
-    evidence = world.agents[0].node.inbox.notebook.evidence()
+    evidence = world.agents[0].node.inbox.pool.evidence()
     speaker = min(range(4), key=world.agents[0].node.chain.rank)
     node = (speaker + 1) % 4
     ear.signed.clear()

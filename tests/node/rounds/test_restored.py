@@ -108,7 +108,7 @@ def test_a_restored_validator_certifies_no_second_outcome(new_world: Callable, t
     node = (speaker + 1) % 4
     _back_up(world, node, tmp_path / "backup")
     world.run(1, until=lambda: "certify" in world.steps(node))
-    evidence = world.agents[speaker].node.inbox.notebook.evidence()
+    evidence = world.agents[speaker].node.inbox.pool.evidence()
     assert len(evidence.reveals) == 4
     _restore(world, node, tmp_path / "backup")
     world.transport = LossyTransport(ear)

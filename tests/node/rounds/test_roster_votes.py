@@ -41,7 +41,7 @@ def anchored_without_the_victim(new_world, monkeypatch):
     for agent in agents.values():
         agent.task.while_scored = lambda: None
     watched.run(
-        1, lambda: all(a.view.phase is Phase.SCORED and a.node.inbox.notebook.scored for a in agents.values())
+        1, lambda: all(a.view.phase is Phase.SCORED and a.node.inbox.pool.scored for a in agents.values())
     )
     return watched
 

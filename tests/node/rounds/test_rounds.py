@@ -254,7 +254,7 @@ def test_an_agent_has_the_receipts_of_its_leaf(world) -> None:
     relayer = world.seen[[p.step for p in world.seen].index("seal")].index
     for index, agent in world.agents.items():
         assert [
-            (r.signer, r.index) for r in agent.node.inbox.notebook.receipts.values() if r.index == agent.index
+            (r.signer, r.index) for r in agent.node.inbox.pool.receipts.values() if r.index == agent.index
         ] == [(relayer, index)]
 
 

@@ -42,7 +42,7 @@ def test_what_comes_before_its_round_waits_for_it(new_world):
     assert late.view.round == 1
     late.node.follow()
     late.node.listener.listen()
-    assert sorted(late.node.inbox.notebook.leaves) == [0, 1, 2]
+    assert sorted(late.node.inbox.pool.leaves) == [0, 1, 2]
 
 
 def test_a_lost_leaf_is_repeated_and_a_lost_payload_is_fetched(new_world):

@@ -49,10 +49,10 @@ class Spoiler(Relayer):
         """Propose an outcome with the own scores to some and one without them to others (see `_divides`)."""
         if self.spoils is not Phase.SCORED:
             super().while_scored()
-        elif self._timing.may_propose() and len(self._inbox.notebook.reveals) == len(
+        elif self._timing.may_propose() and len(self._inbox.pool.reveals) == len(
             self._chain.view.active_validators
         ):
-            whole = self._inbox.notebook.evidence()
+            whole = self._inbox.pool.evidence()
             others = tuple(reveal for reveal in whole.reveals if reveal.index != self._chain.index)
             for number, proposal in enumerate((whole, replace(whole, reveals=others))):
                 self._publisher.publish_with_backoff(PROPOSAL, f"proposal {number}", proposal.to_bytes())

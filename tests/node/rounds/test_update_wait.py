@@ -18,7 +18,7 @@ class Validator:
         config = SimpleNamespace(committee=range(seats), windows=SimpleNamespace(commit=40), roster=())
         view = SimpleNamespace(round=0, phase=Phase.SEALED, end=0, window=400, is_idle=lambda _: False)
         self.chain, self.last = SimpleNamespace(config=config, view=view), None
-        self.timing = Timing(self.chain, SimpleNamespace(notebook=SimpleNamespace(sealed=())))
+        self.timing = Timing(self.chain, SimpleNamespace(pool=SimpleNamespace(sealed=())))
         self.archive = SimpleNamespace(last=lambda _: self.last)
         self.fetcher = SimpleNamespace(shards=self)
         self.wait = UpdateWait(self)

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from ledgerfed.node.rounds.evidence_pool import Notebook
+from ledgerfed.node.rounds.evidence_pool import EvidencePool
 from ledgerfed.node.rounds.messages import BLOB, HELD, PAYLOAD
 from ledgerfed.node.rounds.witnesses import SURE
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -15,8 +15,8 @@ from ledgerfed.protocol.transcript import Phase
 
 @pytest.mark.ci
 def test_a_reveal_that_came_before_the_anchored_set_counts_when_the_set_comes(revealed) -> None:
-    full = revealed.agents[0].node.inbox.notebook
-    late = Notebook(full.config, full.view)
+    full = revealed.agents[0].node.inbox.pool
+    late = EvidencePool(full.config, full.view)
     reveals, openings = tuple(full.reveals.values()), tuple(full.openings.values())
     late.merge(late.fragment(reveals=tuple(sorted(reveals, key=lambda reveal: reveal.index))), 1)
     late.merge(late.fragment(openings=tuple(sorted(openings, key=lambda opening: opening.index))), 1)
@@ -59,7 +59,7 @@ def test_a_node_that_waits_for_bytes_lets_the_chain_go_on(new_world) -> None:
     agent.node.chain.view = replace(agent.view, genesis=unknown)
     agent.node.follow = lambda: None  # it would read the true genesis again
     agent.node.signing._cached_entries.clear()
-    agent.node.inbox.notebook.leaves.clear()
+    agent.node.inbox.pool.leaves.clear()
     recalled = agent.node.signing.recalled
     agent.node.signing.recalled = lambda step, *about: recalled(step, *about) if step == SURE else None
     busy = [agent.step(1) for _ in range(3)]

@@ -55,7 +55,7 @@ def test_no_update_is_opened_after_a_seal_that_nobody_else_sees(world, store) ->
     world.run(1, asleep={relayer}, until=lambda: world.steps().count("commit") == NODES - 1)
     with _only_seen_now(world):
         ledger, view = world.gateway(store), world.agents[victim].view
-        leaves = tuple(world.agents[victim].node.inbox.notebook.leaves.values())
+        leaves = tuple(world.agents[victim].node.inbox.pool.leaves.values())
         root = build_tree({item.index: item.leaf for item in leaves}, world.config.depth).root
         sealed = ledger.seal(world.key(relayer), 1, view.transcript, root, len(leaves))
         for block in range(sealed.block_number, sealed.block_number + 7):
@@ -77,8 +77,8 @@ def test_no_scores_are_shown_before_a_quorum_has_committed_to_its_own(world, sto
     """Who has not committed yet could pass the victim's scores off as its own."""
     victim = (world.relayer() + 1) % NODES
     world.run(1, until=lambda: "score" in world.steps(victim))
-    notebook = world.agents[victim].node.inbox.notebook
-    alone = notebook.fragment(commitments=(notebook.commitments[victim],))
+    pool = world.agents[victim].node.inbox.pool
+    alone = pool.fragment(commitments=(pool.commitments[victim],))
     with _only_seen_now(world):
         ledger, view = world.gateway(store), world.agents[victim].view
         turn = next(index for index in range(NODES) if world.key(index).address == ledger.relayer())
@@ -87,7 +87,7 @@ def test_no_scores_are_shown_before_a_quorum_has_committed_to_its_own(world, sto
         for _ in range(3):
             world.agents[victim].step()
         assert world.agents[victim].view.phase is Phase.SCORED
-        assert len(world.agents[victim].node.inbox.notebook.scored) == 1
+        assert len(world.agents[victim].node.inbox.pool.scored) == 1
         assert "reveal" not in world.steps(victim)
     world.run(1)
     assert world.reasons(1) == ["admitted"] * NODES

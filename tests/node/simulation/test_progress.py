@@ -18,7 +18,7 @@ def test_without_a_terminal_only_work_of_many_steps_gets_lines(monkeypatch, caps
 
 
 @pytest.mark.filterwarnings("error")
-def test_a_notebook_without_ipywidgets_gets_no_bar_and_no_warning(monkeypatch, capsys):
+def test_a_pool_without_ipywidgets_gets_no_bar_and_no_warning(monkeypatch, capsys):
     monkeypatch.setattr("rich.console._is_jupyter", lambda: True)
     monkeypatch.setitem(sys.modules, "ipywidgets", None)
     with progress.progress_bar(2) as tell:

@@ -62,10 +62,8 @@ class Holder:
 
         A request goes to all members, so it first waits an eighth of the window for the other openings.
         """
-        notebook = self._node.inbox.notebook
-        if len(notebook.openings) < len(notebook.effective_leaves()) and self._node.timing.should_wait(
-            eighths=1
-        ):
+        pool = self._node.inbox.pool
+        if len(pool.openings) < len(pool.effective_leaves()) and self._node.timing.should_wait(eighths=1):
             return False
         batch = self._batches.current()
         received = self._inbox()
@@ -115,7 +113,7 @@ class Holder:
         return self._received
 
     def _missing(self, batch: Batch) -> tuple[int, ...]:
-        openings = self._node.inbox.notebook.openings
+        openings = self._node.inbox.pool.openings
         received = self._inbox().shares
         lacking = (i for i, o in openings.items() if not self._has(batch, i, o.update_hash))
         return tuple(sorted(index for index in lacking if index not in received))

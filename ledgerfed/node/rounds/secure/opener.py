@@ -63,7 +63,7 @@ class _Checked:
 
 
 class Opener:
-    """Leads from the anchored receipts to the opened sum, which it puts into the notebook."""
+    """Leads from the anchored receipts to the opened sum, which it puts into the evidence pool."""
 
     def __init__(
         self, node: NodeContext, shares: ShareStore, batches: Batches, spendings: Spendings, holder: Holder
@@ -96,7 +96,7 @@ class Opener:
     def while_scored(self) -> None:
         """Take the next step that is possible."""
         batch = self._batches.current()
-        notebook = self._node.inbox.notebook
+        pool = self._node.inbox.pool
         roster = self._roster(batch)
         if roster is None:
             return
@@ -107,8 +107,8 @@ class Opener:
             return
         self._awaited = None
         self._publish_part(batch, roster)
-        if notebook.opened is None and self._node.timing.may_propose():
-            notebook.opened = self._open(batch, roster, votes)
+        if pool.opened is None and self._node.timing.may_propose():
+            pool.opened = self._open(batch, roster, votes)
 
     def has_awaited_votes(self) -> bool:
         """Return whether the votes have come that this holder's part was waiting for."""
@@ -141,12 +141,12 @@ class Opener:
         return _Roster.from_bytes(data)
 
     def _anchored(self) -> _Roster | None:
-        notebook = self._node.inbox.notebook
-        due = {item.index for item in notebook.scored or ()} - self._chain.view.discredited
-        if notebook.scored is not None and due <= notebook.reveals.keys():
-            members = roster_of(self._chain.config, notebook.reveals.values())
-            if members and notebook.openings.keys() >= set(members):
-                return _Roster(members, tuple(notebook.openings[index].update_hash for index in members))
+        pool = self._node.inbox.pool
+        due = {item.index for item in pool.scored or ()} - self._chain.view.discredited
+        if pool.scored is not None and due <= pool.reveals.keys():
+            members = roster_of(self._chain.config, pool.reveals.values())
+            if members and pool.openings.keys() >= set(members):
+                return _Roster(members, tuple(pool.openings[index].update_hash for index in members))
         self._node.listener.find_missing("question for the receipts")
         return None
 
@@ -223,7 +223,7 @@ class Opener:
 
     def _publics(self, roster: _Roster) -> dict[int, bytes]:
         """Return the public parts of the roster's entries; none while one is missing in this round."""
-        openings = self._node.inbox.notebook.openings
+        openings = self._node.inbox.pool.openings
         fetcher = self._node.fetcher
         for index, entry in roster.by_member.items():
             if (

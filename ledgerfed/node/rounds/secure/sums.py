@@ -138,7 +138,7 @@ class NodeSums(NodeTask, ModeSteps):
         if not self._summands.ends_without_batch or view.phase is not Phase.OPEN or not view.certified:
             return False
         is_quiet = node.timing.is_idle() and not node.timing.should_wait()
-        leaves = node.inbox.notebook.leaves
+        leaves = node.inbox.pool.leaves
         if (schedule := self._summands.schedule) is None:
             return is_quiet and not view.epoch.enough_updates.is_met(leaves)
         try:

@@ -34,7 +34,7 @@ class BlockCounting:
     def goes_on(self, agent: NodeAgent) -> bool:
         """Return whether some members count blocks now."""
         view = agent.view
-        leaves = frozenset(agent.node.inbox.notebook.leaves)
+        leaves = frozenset(agent.node.inbox.pool.leaves)
         if (state := (view.transcript, view.next_epoch, leaves)) != self._state:
             self._state, self._since = state, view.block
         is_busy = view.phase is not Phase.OPEN or view.next_epoch is not None
@@ -57,7 +57,7 @@ class BlockRequests:
         waits = (
             has_more,
             view.phase is not Phase.OPEN or view.next_epoch is not None,
-            len(node.inbox.notebook.leaves),
+            len(node.inbox.pool.leaves),
             node.signing.silent or bool(node.chain.obstacle),
         )
         if (business := (view.transcript, waits)) != self._business:

@@ -70,16 +70,15 @@ def spare_until(agent: NodeAgent, *, counts_blocks: bool) -> int:
     `counts_blocks` is as `BlockCounting` says.
     """
     node, view = agent.node, agent.view
-    notebook = node.inbox.notebook
+    pool = node.inbox.pool
     if node.chain.obstacle or node.signing.silent or view.next_epoch is not None or not agent.is_content():
         return 0
     if view.phase is not Phase.OPEN:
-        return view.end if notebook.sealed is not None and agent.only_awaits_end() else 0
+        return view.end if pool.sealed is not None and agent.only_awaits_end() else 0
     if agent.owes_leaf():
         return 0
     if agent.only_awaits_end() and (
-        view.epoch.enough_updates.is_met(notebook.leaves)
-        or (agent.is_light and node.index in notebook.leaves)
+        view.epoch.enough_updates.is_met(pool.leaves) or (agent.is_light and node.index in pool.leaves)
     ):
         return view.end
     has_no_deadline = view.is_idle(view.block) or not node.chain.config.has_rounds

@@ -178,7 +178,7 @@ class Attendance:
     def _follow_round(self, now: float, *, is_needed: bool) -> None:
         """Note who has committed, and since when a round is wanted; an abort does not end that."""
         view, config = self._node.chain.view, self._node.chain.config
-        leaves = {*self._node.inbox.notebook.leaves}
+        leaves = {*self._node.inbox.pool.leaves}
         after = view.certified[-1].round if view.certified else None
         if after != self._after or view.phase is not Phase.OPEN:
             self._since, self._after = None, after
@@ -207,11 +207,11 @@ class Attendance:
         return ()
 
     def _unsigned(self) -> tuple[int, ...]:
-        view, notebook = self._node.chain.view, self._node.inbox.last_notebook
+        view, pool = self._node.chain.view, self._node.inbox.last_pool
         is_light = self._node.chain.is_light(self._node.ports.transport)
-        if is_light or not view.aborted or notebook is None or notebook.view.round != view.aborted[-1].round:
+        if is_light or not view.aborted or pool is None or pool.view.round != view.aborted[-1].round:
             return ()
-        parts = {Phase.SEALED: notebook.commitments.keys(), Phase.SCORED: notebook.certificates.keys()}
+        parts = {Phase.SEALED: pool.commitments.keys(), Phase.SCORED: pool.certificates.keys()}
         came = parts.get(Phase(view.aborted[-1].phase), view.active_validators)
         return tuple(index for index in view.active_validators if index not in came)
 

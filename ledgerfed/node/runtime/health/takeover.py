@@ -42,7 +42,7 @@ def awaited_takeover(node: NodeContext, away: Collection[int], block_seconds: fl
         return None
     if view.phase not in (Phase.OPEN, Phase.SEALED, Phase.SCORED):
         return None
-    if view.phase is Phase.OPEN and not view.epoch.enough_updates.is_met(node.inbox.notebook.leaves):
+    if view.phase is Phase.OPEN and not view.epoch.enough_updates.is_met(node.inbox.pool.leaves):
         return None
     heard = [index for index in view.active_validators if index not in away]
     if not quorum(view.committee).is_met(heard):

@@ -89,7 +89,7 @@ class Turns:
             return Round(agent.view.end, contract, agent.view.opened_at)
 
         def has_begun() -> bool:
-            return agent.view.phase is not Phase.OPEN or bool(agent.node.inbox.notebook.leaves)
+            return agent.view.phase is not Phase.OPEN or bool(agent.node.inbox.pool.leaves)
 
         def wake() -> None:
             running.transport.wake(agent.index)

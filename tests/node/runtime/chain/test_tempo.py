@@ -65,7 +65,7 @@ def test_only_unfinished_business_asks_for_blocks_at_least_every_two_minutes(lea
     now, asked = [0.0], []
     view = SimpleNamespace(phase=Phase.OPEN, next_epoch=None, transcript=HASH, block=7)
     node = SimpleNamespace(
-        inbox=SimpleNamespace(notebook=SimpleNamespace(leaves=leaves)),
+        inbox=SimpleNamespace(pool=SimpleNamespace(leaves=leaves)),
         signing=SimpleNamespace(silent=False),
         chain=SimpleNamespace(obstacle=""),
     )
