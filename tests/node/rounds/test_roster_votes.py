@@ -70,8 +70,9 @@ def prove_own_fault(world, index):
 
 
 def rosters_in_journal(world, index):
-    """Return what the query that SECURITY.md gives to holders finds."""
-    (query,) = re.findall(r'"(SELECT .*)"', (Path(__file__).parents[3] / "SECURITY.md").read_text("utf-8"))
+    """Return what the query that docs/earlier-releases.md gives to holders finds."""
+    page = (Path(__file__).parents[3] / "docs/earlier-releases.md").read_text("utf-8")
+    (query,) = re.findall(r'"(SELECT .*)"', page)
     with closing(sqlite3.connect(world.directory / str(index) / DATABASE_FILE)) as database:
         return [json.loads(members) for _, _, members in database.execute(query)]
 
