@@ -18,7 +18,8 @@ from repository_links import place_of
 
 Entry: TypeAlias = "str | dict[str, str | list[Entry]]"
 
-PARTS: Final = ("tutorial", "how-to", "reference", "explanation", "measurements")
+PARTS: Final = ("tutorial", "how-to", "operate", "audit", "reference", "protocol", "measurements", "develop")
+"""The folders with the parts' index pages. A part serves one kind of reader, with pages of any folder."""
 TITLE: Final = re.compile(r"^# (.+)", re.M)
 GROUP_OR_ROW: Final = re.compile(r"^## (?P<group>.+)|^\| \[(?P<name>[^\]]+)\]\((?P<page>[^)#]+)\)", re.M)
 
@@ -39,5 +40,6 @@ def part_of(docs: Path, folder: str) -> Entry:
 
 
 def on_config(config: MkDocsConfig) -> None:
-    """Set the navigation: the first page, then the parts."""
-    config.nav = [{"Home": "index.md"}, *(part_of(Path(config.docs_dir), folder) for folder in PARTS)]
+    """Set the navigation: the first page, the parts, and the page on earlier releases."""
+    parts = [part_of(Path(config.docs_dir), folder) for folder in PARTS]
+    config.nav = [{"Home": "index.md"}, *parts, {"Earlier releases": "earlier-releases.md"}]
