@@ -16,7 +16,7 @@ from ledgerfed.node.runtime.health.standing import NodeSight
 from ledgerfed.protocol.versions import RULES, RULES_9, RULES_10, RULES_11
 from ledgerfed.version import EARLIER, VERSION, numbers_of
 
-_FIRST_WITH_RULES: Final = {RULES_9.version: "0.2.0", RULES_10.version: "0.3.0", RULES_11.version: VERSION}
+_FIRST_WITH_RULES: Final = {RULES_9.version: "0.2.0", RULES_10.version: "0.3.0", RULES_11.version: "0.4.0"}
 
 
 def member_versions(file: FederationFile, node: NodeSight | None) -> dict[str, str | None]:
