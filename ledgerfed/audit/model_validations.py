@@ -26,7 +26,7 @@ from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.statistics.certified_model import CertifiedModel
 from ledgerfed.protocol.statistics.validation import Validation
-from ledgerfed.results.statistics.analysis import AnalysisResult
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.tables import table_of
 from ledgerfed.results.statistics.validation.headline import headline
 from ledgerfed.results.study import Study

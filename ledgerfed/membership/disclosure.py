@@ -151,14 +151,8 @@ def _of_answers(config: FederationConfig) -> Iterator[str]:
     if not isinstance(plan, AnalysisPlan):
         yield f"{shares}the counts and sums that the plan asks for; the totals are exact"
         return
-    if plan.describe:
-        yield f"for Table 1, {shares}counts by group, level and bin, and each column's sum and sum of squares"
-    if plan.curves:
-        yield f"for curves, {shares}the events and the censored by group and time bin"
-    if plan.regressions:
-        yield f"for a model, {shares}sums of products of its terms and outcome, gradients and matrices"
-    if plan.validations:
-        yield f"for a validation, {shares}sums of outcomes, risks, errors and ranks in each group of patients"
+    for kind in plan.kinds:
+        yield f"for {kind.subject}, {shares}{kind.sums}"
     if plan.rule_set.has_model_options:
         yield from (f"{shares}{words}" for words in further_sums_in_words(plan))
     yield (

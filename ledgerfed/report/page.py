@@ -57,7 +57,7 @@ from ledgerfed.results.network import limits as network_limits
 from ledgerfed.results.risk.figures import NO_DEVICE
 from ledgerfed.results.risk.heading import certified_heading, units_in_words
 from ledgerfed.results.statistics.site_plots import site_forests
-from ledgerfed.results.statistics.sites import scale_name
+from ledgerfed.results.statistics.validation.spread import MEASURE_NAMES
 from ledgerfed.results.sums import reputation_words
 from ledgerfed.results.updates import ON_HIDDEN
 from ledgerfed.results.value import ForestPlot, Results
@@ -196,7 +196,7 @@ def _select_calibration_plots(validations: ModelValidations | None) -> list[Fore
     results = [result for study in studies for result in study.results]
     if len(results) != 1:
         return []
-    scales = {scale_name(results[0].analysis, measure) for measure in ("intercept", "slope")}
+    scales = {MEASURE_NAMES[measure] for measure in ("intercept", "slope")}
     plots = (plot for plot in site_forests(results[0]) if plot.x_title in scales)
     return [plot for plot in plots if len(plot.estimates) <= _MOST_PLOTTED]
 

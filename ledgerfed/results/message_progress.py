@@ -20,7 +20,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.messages import PROPOSER, MessagePlan
 from ledgerfed.protocol.replay.words import Names
 from ledgerfed.protocol.totals import Progress, sizes_of
-from ledgerfed.results.statistics.analysis import AnalysisResult
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.words import Row
 from ledgerfed.results.value import DONE
 

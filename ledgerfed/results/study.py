@@ -29,8 +29,9 @@ from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, release_in
 from ledgerfed.protocol.totals import COUNT, FLAG, FixedPlan, Progress, progress_of, sizes_of
 from ledgerfed.results.csv_tables import file_stems
 from ledgerfed.results.message_progress import MessageProgress
-from ledgerfed.results.statistics.analysis import AnalysisResult, build_results
+from ledgerfed.results.statistics.analysis import build_results
 from ledgerfed.results.statistics.disclosure.release import release_analysis
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.tables import table_of
 from ledgerfed.results.statistics.words import Row
 from ledgerfed.results.value import RUNNING, Results

@@ -11,7 +11,7 @@ from typing import Any, Unpack, cast
 
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.files import read_toml
-from ledgerfed.results.statistics.analysis import AnalysisResult
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.validation.model import note_case_definition
 from ledgerfed.sdk.keywords import Place
 from ledgerfed.sdk.signature import with_keywords

@@ -28,8 +28,8 @@ from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.results import study_in
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.results.statistics.analysis import AnalysisResult
 from ledgerfed.results.statistics.disclosure.release import WITHHELD, release_analysis
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.tables import table_of
 from ledgerfed.results.study import Study
 from ledgerfed.results.value import RUNNING, Table

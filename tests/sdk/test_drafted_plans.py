@@ -26,7 +26,7 @@ from ledgerfed.sdk.drafting.preview import GENERATED, preview_draft
 from ledgerfed.sdk.drafting.questions import CONTROLS, METHODS
 from ledgerfed.sdk.drafts import FieldError, SavedDraft, offered_settings
 from ledgerfed.sdk.toml_text import toml_text
-from ledgerfed.tasks.statistics.plans.planning import _KEYS
+from ledgerfed.tasks.statistics.kinds.table import kinds_by_name
 
 DEAD, RELAPSE, SMOKES = Event("status", "dead"), Event("status", "relapse"), Event("smoker", "yes")
 AGE, SEX, ARM = Term("age"), Term("sex", reference="female"), Term("arm", reference=ODD)
@@ -135,7 +135,7 @@ def test_the_questions_reach_every_kind_and_argument_of_a_plan():
         keys = {"treatment": "propensity", "predictors": "formula"}
         asked = {keys.get(question.key, question.key) for question in method.questions}
         reached.setdefault(method.fixed["kind"], set()).update(asked, method.fixed)
-    unreached = {kind: {*keys} - reached[kind] for kind, keys in _KEYS.items()}
+    unreached = {name: {*kind.keys[name]} - reached[name] for name, kind in kinds_by_name().items()}
     assert {kind: keys for kind, keys in unreached.items() if keys} == {"cox": {"site_effects"}}  # a synonym
     of_rows = {"subset", "id_col", "cluster_col", "visit_col", "visit"}
     assert {question.key for question in CONTROLS} | of_rows == offered_settings("statistics").keys()

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from itertools import pairwise
@@ -390,6 +390,46 @@ class Regression(Sparse):
 Analysis = Describe | Curves | Regression | Validation
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Kind:
+    """What a plan says of a kind of analysis. Consensus, results and the task each have a table `kinds`, too.
+
+    Attributes:
+        field: the plan's field that lists such analyses.
+        subject: what a sentence calls them.
+        sums: what they take from a site's rows; its people read that before they approve a plan.
+    """
+
+    field: str
+    subject: str
+    sums: str
+
+
+KINDS: Final[Mapping[type, Kind]] = {
+    Describe: Kind(
+        field="describe",
+        subject="Table 1",
+        sums="counts by group, level and bin, and each column's sum and sum of squares",
+    ),
+    Curves: Kind(
+        field="curves",
+        subject="curves",
+        sums="the events and the censored by group and time bin",
+    ),
+    Regression: Kind(
+        field="regressions",
+        subject="a model",
+        sums="sums of products of its terms and outcome, gradients and matrices",
+    ),
+    Validation: Kind(
+        field="validations",
+        subject="a validation",
+        sums="sums of outcomes, risks, errors and ranks in each group of patients",
+    ),
+}
+"""`Ask.analysis` counts a plan's analyses in this order, so a new kind comes last."""
+
+
 @dataclass(frozen=True, slots=True)
 class AnalysisPlan(Sparse, Document):
     """What the members compute, bound by the genesis transcript before anybody sees a result.
@@ -500,7 +540,12 @@ class AnalysisPlan(Sparse, Document):
     @property
     def analyses(self) -> tuple[Analysis, ...]:
         """All analyses, in the order that `Ask.analysis` counts."""
-        return (*self.describe, *self.curves, *self.regressions, *self.validations)
+        return tuple(analysis for kind in KINDS.values() for analysis in getattr(self, kind.field))
+
+    @property
+    def kinds(self) -> tuple[Kind, ...]:
+        """The kinds of which it has an analysis."""
+        return tuple(kind for kind in KINDS.values() if getattr(self, kind.field))
 
     @property
     def models(self) -> tuple[Regression, ...]:

@@ -44,6 +44,11 @@ def name_column(column: str) -> Wording:
     return Wording(column, OF_A_MODEL[column]) if column in OF_A_MODEL else column_name(column)
 
 
+def grouping_in_words(by: str | None) -> str:
+    """Return such as ", by arm"; nothing for an analysis without groups."""
+    return "" if by is None else compose(", by {}", name_column(by))
+
+
 def methods_in_words(fit: Regression) -> Iterator[str]:
     """Yield a phrase for each method that shapes a regression's coefficients or errors."""
     methods = fit.methods

@@ -56,3 +56,8 @@ def flow_of(analysis: Analysis, table: Table) -> Part:
         remaining -= removed
         rows.append((step, removed, remaining))
     return Part(FLOW, "Flow of patients", ("step", "removed", "remaining"), tuple(rows))
+
+
+def flow_if_filtered(analysis: Analysis, table: Table) -> tuple[Part, ...]:
+    """Return the table of how many rows each filter removed; none for an analysis without filters."""
+    return (flow_of(analysis, table),) if analysis.subset else ()

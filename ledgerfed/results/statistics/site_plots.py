@@ -18,15 +18,13 @@ from collections.abc import Iterator
 from typing import Final
 
 from ledgerfed.consensus.totals.statistics.named_sites import SITES
-from ledgerfed.protocol.statistics.analysis_plan import Regression
-from ledgerfed.results.statistics.analysis import AnalysisResult
+from ledgerfed.results.statistics.kinds.table import compared_terms, labels_of
 from ledgerfed.results.statistics.parts import Part
-from ledgerfed.results.statistics.sites import SITE_SUMMARY, is_ratio, scale_name
-from ledgerfed.results.statistics.text import labels_of, with_interval
+from ledgerfed.results.statistics.result import AnalysisResult
+from ledgerfed.results.statistics.sites import SITE_SUMMARY
+from ledgerfed.results.statistics.text import with_interval
 from ledgerfed.results.value import Estimate, ForestPlot, Grid
 
-_REFERENCES: Final = {"auroc": 0.5, "intercept": 0.0, "slope": 1.0}
-"""Where the line stands for each measure of a validation: at chance, or at perfect calibration."""
 _CAPTION_OF_SITES: Final = "Each site's estimate from its own rows, with its 95 % interval."
 _CAPTION_OF_SUMMARY: Final = (
     "Below them are the random-effects mean, and the 95 % prediction interval for a new site."
@@ -35,10 +33,12 @@ _CAPTION_OF_SUMMARY: Final = (
 
 def site_forests(result: AnalysisResult) -> Iterator[ForestPlot]:
     """Yield a plot for each term or measure with named sites: their estimates, and below any summary."""
+    compared = compared_terms(result.analysis)
     sites_part, summary_part = result.part(SITES), result.part(SITE_SUMMARY)
-    sites = sites_part.records() if sites_part else []
+    if compared is None or sites_part is None:
+        return
+    sites = sites_part.records()
     summaries = summary_part.records() if summary_part else []
-    is_regression = isinstance(result.analysis, Regression)
     labels = labels_of(result)  # readable names of a regression's terms
     terms_in_order = dict.fromkeys(row["term"] for row in sites)
     for term in terms_in_order:
@@ -55,25 +55,25 @@ def site_forests(result: AnalysisResult) -> Iterator[ForestPlot]:
                 Estimate("A new site", mean, summary["prediction_lower"], summary["prediction_upper"]),
             ]
 
-        scale = scale_name(result.analysis, term)
-        title = f"By site: {scale} of {labels.get(term, term)}" if is_regression else f"By site: {scale}"
+        title = f"By site: {compared.describe(term, labels.get(term, term))}"
         caption = f"{title}. {_CAPTION_OF_SITES}"
         if pooled:
             caption += f" {_CAPTION_OF_SUMMARY}"
         yield ForestPlot(
             title=title,
-            x_title=scale,
+            x_title=compared.scale_name(term),
             estimates=[*site_estimates, *pooled],
             caption=caption,
-            of_ratios=is_ratio(result.analysis, term),
-            reference=None if is_regression else _REFERENCES[term],  # None puts the line at no effect
+            of_ratios=compared.is_ratio(term),
+            reference=compared.reference(term),
             summaries=len(pooled),
         )
 
 
 def site_grid(result: AnalysisResult, part: Part) -> Grid | None:
     """Return the named estimates or their summary with each cell as a text; None for another part."""
-    if part.name not in (SITES, SITE_SUMMARY):
+    compared = compared_terms(result.analysis)
+    if compared is None or part.name not in (SITES, SITE_SUMMARY):
         return None
     site_column = part.header[1]  # the site's name, or in the summary the number of sites
     header = ["measure", site_column, "estimate (95 % CI)"]
@@ -81,10 +81,8 @@ def site_grid(result: AnalysisResult, part: Part) -> Grid | None:
         header.append("at a new site (95 % prediction interval)")
     rows = []
     for row in part.records():
-        scale = scale_name(result.analysis, row["term"])
-        measure = f"{scale} of {row['term']}" if isinstance(result.analysis, Regression) else scale
         cells = [
-            measure,
+            compared.describe(row["term"], row["term"]),
             str(row[site_column]),
             with_interval(row["estimate"], row["lower"], row["upper"]),
         ]

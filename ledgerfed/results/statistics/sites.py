@@ -23,18 +23,16 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from math import exp, floor, log10, sqrt
-from typing import Final
+from typing import Final, Protocol
 
 import numpy as np
 
 from ledgerfed.consensus.totals.statistics.named_sites import SITES
 from ledgerfed.display.wording import compose
-from ledgerfed.protocol.statistics.analysis_plan import Analysis, AnalysisPlan, Regression
-from ledgerfed.results.statistics.disclosure.regressions import redacted_terms
-from ledgerfed.results.statistics.fits import ratio_name
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.results.statistics.parts import Part
 from ledgerfed.results.statistics.validation.spread import MEASURE_NAMES, student_95
 from ledgerfed.results.statistics.words import Z_95, Row, Table, min_sites_words
@@ -42,11 +40,35 @@ from ledgerfed.results.statistics.words import Z_95, Row, Table, min_sites_words
 SITE_SUMMARY: Final = "site_summary"
 """The name of the further table (`Part`) with the summaries; that with the estimates is called SITES."""
 AUROC: Final = MEASURE_NAMES["auroc"]
-COEFFICIENT: Final = "coefficient"
 _FEWEST_SUMMARISED: Final = 3
 """A prediction interval has two degrees of freedom fewer than there are sites."""
 _LARGEST_EXPONENT: Final = 700
 """`exp` overflows a float a little above 709."""
+
+
+class ComparedTerms(Protocol):
+    """The terms or measures of one analysis on which its sites are compared."""
+
+    def name_term(self, line: Table, /) -> str:
+        """Return the name of the term, or the measure, that a line is about."""
+
+    def scale_name(self, term: str, /) -> str:
+        """Return what the estimates of a term are, such as "odds ratio"."""
+
+    def describe(self, term: str, label: str, /) -> str:
+        """Return the same for a table or a plot, such as "odds ratio of age"; `label` stands for the term."""
+
+    def is_ratio(self, term: str, /) -> bool:
+        """Return whether the estimates of a term are shown as ratios."""
+
+    def reference(self, term: str, /) -> float | None:
+        """Return where a plot draws its line; None puts it at no effect."""
+
+    def find_blank(self, table: Table, plan: AnalysisPlan, /) -> Collection[int]:
+        """Return the positions of the terms that a release leaves blank."""
+
+    def gives_cross_table(self, table: Table, /) -> bool:
+        """Return whether the pooled result gives away a cross table of counts (rule 3)."""
 
 
 def add_summaries(table: Table) -> Table:
@@ -81,7 +103,7 @@ def _add_summary(line: Table) -> Table:
     return {**line, **{key: str(value) for key, value in figures.items()}}
 
 
-def redact_sites(analysis: Analysis, table: Table, plan: AnalysisPlan) -> Table:
+def redact_sites(compared: ComparedTerms, table: Table, plan: AnalysisPlan) -> Table:
     """Return the table with only those estimates, and those summaries of them, that may be released.
 
     A term that the release leaves blank loses its whole line. A line with the key `sites` gains
@@ -89,12 +111,12 @@ def redact_sites(analysis: Analysis, table: Table, plan: AnalysisPlan) -> Table:
     """
     if "heterogeneity" not in table:
         return table
-    blank_terms = redacted_terms(analysis, table, plan) if isinstance(analysis, Regression) else ()
+    blank_terms = compared.find_blank(table, plan)
     lines = [dict(line) for line in table["heterogeneity"] if line.get("term") not in blank_terms]
     for line in lines:
         if SITES not in line:
             continue
-        releasable = _select_releasable_sites(analysis, table, line, plan)
+        releasable = _select_releasable_sites(compared, table, line, plan)
         line["is_redacted"] = len(releasable) < len(line[SITES])
         line[SITES] = releasable
         if releasable:
@@ -108,12 +130,12 @@ def redact_sites(analysis: Analysis, table: Table, plan: AnalysisPlan) -> Table:
 
 
 def _select_releasable_sites(
-    analysis: Analysis, table: Table, line: Table, plan: AnalysisPlan
+    compared: ComparedTerms, table: Table, line: Table, plan: AnalysisPlan
 ) -> list[Table]:
     """Return the estimates without a small cell, or none if they give a hidden one away (rules 2, 3)."""
     large_sites = [site for site in line[SITES] if not site["is_small"]]
     sites_in_totals = max(line["members"], len(line[SITES]))
-    if plan.min_cell > 1 and _gives_cross_table(analysis, table):
+    if plan.min_cell > 1 and compared.gives_cross_table(table):
         # The table's own `members` are all sites with rows, also those without an estimate.
         sites_in_totals = max(sites_in_totals, table["members"])
     all_are_named = len(large_sites) == sites_in_totals
@@ -121,18 +143,7 @@ def _select_releasable_sites(
     return large_sites if all_are_named or enough_are_hidden else []
 
 
-def _gives_cross_table(analysis: Analysis, table: Table) -> bool:
-    """Return whether the analysis is a regression in which every term but the intercept is binary."""
-    if not isinstance(analysis, Regression):
-        return False
-    # `cross` lists by position the slopes that count as binary, which a number with two values can be.
-    binary_slopes = table.get("cross", {}).get("terms", ())
-    return all(
-        term.is_indicator or position in binary_slopes for position, term in enumerate(analysis.slopes)
-    )
-
-
-def round_site_part(analysis: Analysis, part: Part) -> Part:
+def round_site_part(compared: ComparedTerms, part: Part) -> Part:
     """Return a table of `site_parts` with its figures rounded (rule 4); any other table stays as it is."""
     if part.name not in (SITES, SITE_SUMMARY):
         return part
@@ -145,7 +156,7 @@ def round_site_part(analysis: Analysis, part: Part) -> Part:
             error = (row["estimate"] - row["lower"]) / Z_95
             if column in ("coef", "se"):
                 error = row["se"]
-            elif is_ratio(analysis, row["term"]):  # a ratio must not be rounded to 0
+            elif compared.is_ratio(row["term"]):  # a ratio must not be rounded to 0
                 error = min(error, row[column])
             decimals = 1 - floor(log10(error or 1))
             rounded[column] = round(row[column], decimals) or 0.0  # never -0.0
@@ -153,7 +164,7 @@ def round_site_part(analysis: Analysis, part: Part) -> Part:
     return replace(part, rows=tuple(rows))
 
 
-def site_parts(analysis: Analysis, table: Table, names: Mapping[int, str]) -> Iterator[Part]:
+def site_parts(compared: ComparedTerms, table: Table, names: Mapping[int, str]) -> Iterator[Part]:
     """Yield a table of the named estimates and one of their summaries, each only if it has rows.
 
     `estimate` and the 95 % intervals are on the scale of `scale_name`; `coef` and `se` stay on that of the
@@ -162,13 +173,13 @@ def site_parts(analysis: Analysis, table: Table, names: Mapping[int, str]) -> It
     site_rows: list[Row] = []
     summary_rows: list[Row] = []
     for line in table.get("heterogeneity", ()):
-        term = _name_term(analysis, line)
+        term = compared.name_term(line)
         for site in line.get(SITES, ()):
             coefficient, error = float(site["coef"]), float(site["se"])
-            interval = _make_interval(analysis, term, coefficient, Z_95 * error)
+            interval = _make_interval(compared, term, coefficient, Z_95 * error)
             site_rows.append((term, names[site["member"]], *interval, coefficient, error))
         if line.get(SITES) and line["coef"] is not None:
-            summary_rows.append(_make_summary_row(analysis, term, line))
+            summary_rows.append(_make_summary_row(compared, term, line))
 
     if site_rows:
         site_header = ("term", "site", "estimate", "lower", "upper", "coef", "se")
@@ -178,50 +189,26 @@ def site_parts(analysis: Analysis, table: Table, names: Mapping[int, str]) -> It
         yield Part(SITE_SUMMARY, "Random-effects summary of the sites", header, tuple(summary_rows))
 
 
-def _make_summary_row(analysis: Analysis, term: str, line: Table) -> Row:
+def _make_summary_row(compared: ComparedTerms, term: str, line: Table) -> Row:
     """Return the mean, and the interval for a new site (Higgins, Thompson and Spiegelhalter 2009)."""
     mean, variance = float(line["coef"]), float(line["variance"])
     half_width = student_95(line["members"] - 2) * sqrt(variance + float(line["tau2"]))
-    _, *prediction_interval = _make_interval(analysis, term, mean, half_width)
-    mean_with_interval = _make_interval(analysis, term, mean, Z_95 * sqrt(variance))
+    _, *prediction_interval = _make_interval(compared, term, mean, half_width)
+    mean_with_interval = _make_interval(compared, term, mean, Z_95 * sqrt(variance))
     return term, line["members"], *mean_with_interval, *prediction_interval
 
 
-def scale_name(analysis: Analysis | None, term: str) -> str:
-    """Return what the estimates of a regression's term or a validation's measure are, such as "odds ratio".
-
-    A term of a spline means nothing alone, so it stays a coefficient, like the terms of a linear model.
-    """
-    if not isinstance(analysis, Regression):
-        return MEASURE_NAMES[term]
-    if any(analysis.terms[position].name == term for position in analysis.spline_terms):
-        return COEFFICIENT
-    return ratio_name(analysis) or COEFFICIENT
-
-
-def is_ratio(analysis: Analysis | None, term: str) -> bool:
-    """Return whether the estimates of a term are shown as ratios."""
-    return isinstance(analysis, Regression) and scale_name(analysis, term) != COEFFICIENT
-
-
-def _make_interval(analysis: Analysis, term: str, value: float, half_width: float) -> list[float]:
+def _make_interval(compared: ComparedTerms, term: str, value: float, half_width: float) -> list[float]:
     """Return a value and the ends of its interval, on the scale on which they are shown."""
     figures = [value, value - half_width, value + half_width]
     exponentials = [exp(min(figure, _LARGEST_EXPONENT)) for figure in figures]
-    if scale_name(analysis, term) == AUROC:  # the sites' AUROCs are compared as logits
+    if compared.scale_name(term) == AUROC:  # the sites' AUROCs are compared as logits
         return [odds / (1 + odds) for odds in exponentials]
-    return exponentials if is_ratio(analysis, term) else figures
-
-
-def _name_term(analysis: Analysis, line: Table) -> str:
-    """Return the name of the term, or the measure, that a line is about."""
-    if isinstance(analysis, Regression):
-        return str(analysis.terms[line["term"]].name)
-    return str(line["measure"])
+    return exponentials if compared.is_ratio(term) else figures
 
 
 def site_notes(
-    analysis: Analysis, table: Table, plan: AnalysisPlan, consenting: Mapping[int, str]
+    compared: ComparedTerms, table: Table, plan: AnalysisPlan, consenting: Mapping[int, str]
 ) -> Iterator[str]:
     """Yield why sites are not named, once for all terms with the same reason.
 
@@ -230,14 +217,14 @@ def site_notes(
     """
     terms_by_note: dict[str, list[str]] = {}
     for line in table.get("heterogeneity", ()):
-        for note in _note_unnamed_sites(analysis, table, line, plan, consenting):
-            terms_by_note.setdefault(note, []).append(_name_term(analysis, line))
+        for note in _note_unnamed_sites(compared, table, line, plan, consenting):
+            terms_by_note.setdefault(note, []).append(compared.name_term(line))
     for note, terms in terms_by_note.items():
         yield f"for {', '.join(terms)}, {note}"
 
 
 def _note_unnamed_sites(
-    analysis: Analysis, table: Table, line: Table, plan: AnalysisPlan, consenting: Mapping[int, str]
+    compared: ComparedTerms, table: Table, line: Table, plan: AnalysisPlan, consenting: Mapping[int, str]
 ) -> Iterator[str]:
     if not line["members"]:
         yield "no site is named, since none has an estimate of its own"
@@ -265,7 +252,7 @@ def _note_unnamed_sites(
     # The members learn which sites are missing, and which ones a release will leave out.
     if without_estimate := sorted(consenting.keys() - {site["member"] for site in sites}):
         yield f"the rows of {', '.join(consenting[member] for member in without_estimate)} give no estimate"
-    releasable = _select_releasable_sites(analysis, table, line, plan)
+    releasable = _select_releasable_sites(compared, table, line, plan)
     small_sites = ", ".join(consenting[site["member"]] for site in sites if site["is_small"])
     if small_sites and releasable:
         yield f"a release leaves out {small_sites}, for too few patients or a small cell"

@@ -1,4 +1,4 @@
-"""What the rows and notes of all analyses share, and the one line of an analysis that failed.
+"""What the rows and notes of all analyses share.
 
 A statistics study adds up its members' totals in secure *sums*; a regression needs several, one after the
 other. The outcome of each analysis is its *certified table*, here a `Table`: a JSON object with
@@ -25,14 +25,10 @@ from ledgerfed.display.notes import Note, weight_of_loss
 from ledgerfed.display.wording import Wording, column_name, compose, setting_value
 from ledgerfed.protocol.statistics.analysis_plan import (
     COX,
-    Analysis,
     AnalysisPlan,
-    Curves,
-    Describe,
     Regression,
 )
 from ledgerfed.protocol.statistics.fit_methods import COMMON, FIXED
-from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.results.risk.odds_ratios import normal_quantile
 from ledgerfed.results.value import NO_FIGURE
 
@@ -42,9 +38,6 @@ Z_95: Final = normal_quantile(95)
 """A 95 % interval reaches so many standard errors to each side: 1.96."""
 ROUGH: Final = "rough"
 """The status of a fit whose estimate stands, though the sums ran out before it had fully converged."""
-_HAVE_RESULTS: Final = ("done", ROUGH)
-_FALSE_SUMS: Final = ". Usually the data cause this; false sums can too"
-"""Ends the message on a failed fit, where no member's influence on it is opened that could show a lie."""
 
 Cell = str | int | float | None
 """One entry of a result's table; None where there is no figure."""
@@ -99,142 +92,29 @@ def rows_left_out(table: Table, needed: str) -> Iterator[str]:
         yield Note(text, "rows left out", weight_of_loss(count, total))
 
 
-def problem_of(analysis: Analysis, table: Table, plan: AnalysisPlan) -> str | None:
-    """Return why a finished analysis has no result, with value and remedy; None if it has one."""
-    status, about = table["status"], table["about"]
-    # An old plan, which does not open all cells, fails where a cell has fewer rows than `min_cell`. A later
-    # one fails only where a cell has none, and can even be "done" without any row.
-    opens_all_cells = plan.rule_set.opens_all_cells
-    if status in _HAVE_RESULTS:
-        if table["rows"] or not opens_all_cells:
-            return None
-        passes = " and passes the filters" if analysis.subset else ""
-        return f"no row is complete{passes}; check its columns"
-
-    # A propensity model, which gives the rows their weights, is fitted first and has a table of its own. If
-    # that has no coefficients (`params`), the failure is the propensity model's.
-    propensity = analysis.propensity if isinstance(analysis, Curves | Regression) else None
-    if propensity is not None and "propensity" in table and "params" not in table["propensity"]:
-        return compose("in the propensity model, {}", problem_of(propensity, table["propensity"], plan))
-
-    if status == "too-few-sites":
-        return compose(
-            "{} members have rows, and a random intercept or errors by site would show the own figures of "
-            "fewer than {}; use {} and {}, or lower {}",
-            table["members"],
-            min_sites_words(plan.min_sites),
-            FIXED_SITES,
-            ROBUST_ERRORS,
-            Wording("min_sites", "that limit"),
-        )
-    if status == "too-few":
-        if isinstance(analysis, Validation):
-            of_all_patients = table["strata"][0]
-            return _explain_too_few_to_validate(analysis, of_all_patients)
-        return _explain_too_few(analysis, about, least=1 if opens_all_cells else plan.min_cell)
-    if status == "inconsistent" or not isinstance(analysis, Regression):
-        return (
-            f"no rows can give the totals of {analysis.name!r}, so a member has answered falsely or from "
-            "changing rows; have all members check their installation and data, and run the plan anew"
-        )
-    return _explain_failed_fit(analysis, table, plan)
-
-
-def _explain_failed_fit(fit: Regression, table: Table, plan: AnalysisPlan) -> str:
-    """Return the message on a failure that only a regression can have."""
-    status, about = table["status"], table["about"]
-    if status == "too-many-columns":
-        terms = len(fit.terms)
-        site_intercepts = table.get("members", 0) if fit.methods.site_effects == FIXED else 0
-        # The plan asks for so many rows a term, and any fit needs more rows than it has coefficients.
-        rows_needed = max(plan.rows_per_column * terms, terms + site_intercepts + 1)
-        return compose(
-            "{} terms need {:,} complete rows, and there are {:,}; drop terms, or lower {}",
-            terms,
-            rows_needed,
-            table["rows"],
-            Wording(
-                f"rows_per_column = {plan.rows_per_column}",
-                f"the plan's {plan.rows_per_column} rows for each term",
-            ),
-        )
-    if status == "collinear":
-        return _explain_collinearity(fit, about)
-    other_cause = _FALSE_SUMS if plan.rule_set.hides_pulls else ""
-    if status == "separation":
-        return compose(
-            "separation: the coefficient of {} grows without end, because that term predicts the outcome "
-            "(almost) perfectly; drop it, merge its rare levels, or look for an extreme value in it{}",
-            quote_term(about),
-            other_cause,
-        )
-    return compose(
-        "no convergence after {} sums{}; drop rare or nearly collinear terms, or take the logarithm of "
-        "skewed ones{}",
-        table["sums"],
-        compose(", least of all for {}", quote_term(about)) if about else "",
-        other_cause,
-    )
-
-
-def _explain_too_few_to_validate(analysis: Validation, counts: Table) -> str:
-    if counts["unfollowed"] and not counts["rows"]:
-        return f"none of the {counts['unfollowed']:,} rows was followed to the horizon, so lower the horizon"
-    remedy = f"check the column {analysis.outcome!r} and any filter"
-    if counts["censored"] and counts["non_events"] < counts["events"]:
-        remedy = f"{counts['censored']:,} rows are censored before the horizon, so lower the horizon"
-    if counts["unfollowed"]:  # rows of sites that followed nobody up to the time that the risk refers to
-        remedy = (
-            f"{counts['unfollowed']:,} rows are of sites that followed nobody so long, so lower the horizon"
-        )
-    elif counts["left_out"]:
-        remedy += f", and why {counts['left_out']:,} rows are incomplete"
-    return (
-        f"a validation needs 2 patients with an event and 2 without, and there are {counts['events']:,} and "
-        f"{counts['non_events']:,}; {remedy}"
-    )
-
-
-def _explain_too_few(analysis: Describe | Curves | Regression, about: str, least: int) -> str:
-    """Return the message on a count below `least`.
-
-    `about` is the group that has too few, or empty for all rows. For a regression it is what was counted:
-    "rows with …" a level or a term, or else something of the outcome.
-    """
-    with_group = f" with {about}" if about else ""
-    if isinstance(analysis, Describe):
-        what = f"rows{with_group}"
-        remedy = "merge or drop that group" if about else "add rows"
-    elif isinstance(analysis, Curves):
-        what = f"events{with_group}"
-        remedy = f"check the event column {analysis.event!r}"
-        if about:
-            remedy += ", merge or drop that group"
-    else:
-        what = about
-        if about.startswith("rows with "):
-            remedy = "merge levels or drop the term"
-        else:
-            remedy = f"check the column {analysis.event or analysis.outcome.name!r}"
-    if least <= 1:
+def too_few_words(what: str, remedy: str, plan: AnalysisPlan) -> str:
+    """Return the message on a count that is too small; `what` was counted, such as "rows with arm = A"."""
+    # A plan with flags fails where a cell has fewer rows than `min_cell`, and a later one where it has none.
+    if plan.rule_set.opens_all_cells or plan.min_cell <= 1:
         return f"there are no {what}; {remedy}"
     return compose(
         "too few {}: no sum shows {} of them (spread over small members, it takes several times as many); "
         "{}, or {}",
         what,
-        min_cell_words(least),
+        min_cell_words(plan.min_cell),
         remedy,
         LOWER_MIN_CELL,
     )
 
 
-def _explain_collinearity(fit: Regression, about: str) -> str:
-    if about == fit.outcome.name:
-        return (
-            f"the terms give the outcome {about!r} exactly, or it is constant; drop the term that repeats "
-            "it, or narrow the outcome's range if that is far too wide"
-        )
-    return compose("the term {} {}", quote_term(about), explain_aliased_term(fit))
+def by_group_words(by: str | None) -> str:
+    """Return such as " by arm" for a title; nothing for an analysis without groups."""
+    return "" if by is None else compose(" by {}", column_name(by))
+
+
+def without_left_out(table: Table) -> Table:
+    """Return a table whose notes do not give the exact number of incomplete rows, for a release."""
+    return {**table, "left_out": 0}
 
 
 def explain_aliased_term(fit: Regression) -> str:

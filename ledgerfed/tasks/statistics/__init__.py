@@ -5,6 +5,9 @@ The route of a statistics plan. Paths are under this package, or else under ledg
 Under the scheme `sum`, the same rows answer one question after another, and every sum has all members (ADR
 73).
 
+Steps 1, 5, 8, 9 and 10 differ by the kind of analysis. They look it up in their layer's table: `kinds/`,
+`consensus/totals/statistics/kinds/` or `results/statistics/kinds/`.
+
 1. The founder's plan and codebook become the basis. Formulas and filters are parsed, never run as code, and
    each member derives the terms again (`plans/plan_file.py`, `plans/formula.py`, `plans/expressions.py`,
    `plans/planning.py`, `protocol/statistics/analysis_plan.py`). A simulation takes its codebook from the rows

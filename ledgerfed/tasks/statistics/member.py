@@ -9,7 +9,8 @@ from pathlib import Path
 from ledgerfed.errors import NotFoundError
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.results.statistics.analysis import AnalysisResult, build_results
+from ledgerfed.results.statistics.analysis import build_results
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.value import RUNNING
 from ledgerfed.tasks.statistics.pulls import with_own_pulls
 from ledgerfed.tasks.statistics.results import StatisticsResult, result_of

@@ -25,7 +25,8 @@ from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import DeclaredSize, progress_of
-from ledgerfed.results.statistics.analysis import AnalysisResult, build_result
+from ledgerfed.results.statistics.analysis import build_result
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.tasks.statistics.codebook import Use, column_of, entry_of, uses_in
 from ledgerfed.tasks.statistics.columns import without_missing_words
 from ledgerfed.tasks.statistics.model_rows import rows_of_cases

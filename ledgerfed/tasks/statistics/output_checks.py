@@ -22,10 +22,11 @@ from operator import attrgetter
 from typing import Final
 
 from ledgerfed.display.wording import Wording, compose
-from ledgerfed.protocol.statistics.analysis_plan import ROUND_TO, AnalysisPlan
-from ledgerfed.results.statistics.analysis import NEAR, AnalysisResult
+from ledgerfed.protocol.statistics.analysis_plan import ROUND_TO, Analysis, AnalysisPlan
+from ledgerfed.results.statistics.result import NEAR, AnalysisResult
 from ledgerfed.results.value import RUNNING
-from ledgerfed.tasks.statistics.row_sets import Definition, RowSet, conditions_of, row_sets
+from ledgerfed.tasks.statistics.kinds.table import kind_of
+from ledgerfed.tasks.statistics.row_sets import Condition, Definition, RowSet, conditions_of
 
 USUAL_MIN_CELL: Final = 5
 _LABELS: Final = ("column", "level", "group", "term", "time")
@@ -75,7 +76,18 @@ def reasons_to_check(
 
 
 def _output(study: str | None, result: AnalysisResult) -> _Output:
-    return _Output(study, result, sorted((rows for rows in row_sets(result) if rows.size), key=_SIZE))
+    analysis, plan = result.analysis, result.plan
+    if analysis is None or plan is None or not result.rows:  # it shows no figures
+        return _Output(study, result, [])
+    whole = RowSet(
+        size=result.table["rows"], conditions=_conditions(analysis, plan), columns=frozenset(), is_whole=True
+    )
+    sets = kind_of(analysis).row_sets(analysis, result.table, plan, whole)
+    return _Output(study, result, sorted((rows for rows in sets if rows.size), key=_SIZE))
+
+
+def _conditions(analysis: Analysis, plan: AnalysisPlan) -> frozenset[Condition]:
+    return conditions_of(analysis.subset, kind_of(analysis).weights(analysis), plan)
 
 
 def _weakened_redaction(plan: AnalysisPlan) -> Iterator[str]:
@@ -101,7 +113,7 @@ def _unfinished_neighbours(
     if result.analysis is None or not result.rows:
         return
     for other in running:
-        if other.analysis and conditions_of(other.analysis, plan) != conditions_of(result.analysis, plan):
+        if other.analysis and _conditions(other.analysis, plan) != _conditions(result.analysis, plan):
             yield f"{other.name!r} has other filters and is not finished, so the two cannot be compared yet."
 
 

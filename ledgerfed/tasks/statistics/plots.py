@@ -18,22 +18,16 @@ from ledgerfed.display.numbers import readable
 from ledgerfed.display.text import without_middle
 from ledgerfed.protocol.statistics.analysis_plan import Curves, Regression
 from ledgerfed.protocol.statistics.validation import Validation
-from ledgerfed.results.statistics.analysis import AnalysisResult
 from ledgerfed.results.statistics.fits import ratio_name
 from ledgerfed.results.statistics.incidence import estimate_name
+from ledgerfed.results.statistics.kinds.curves import by_group, curve_of
+from ledgerfed.results.statistics.kinds.regression import forest_terms, spline_charts
+from ledgerfed.results.statistics.kinds.table import labels_of
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.site_plots import site_forests
 from ledgerfed.results.statistics.survival import AT_TIMES
-from ledgerfed.results.statistics.tables import curve_of, forest_terms, spline_charts
-from ledgerfed.results.statistics.text import (
-    basis_of,
-    by_group,
-    count_text,
-    grid_of,
-    label_of,
-    labels_of,
-    marking_of,
-    with_interval,
-)
+from ledgerfed.results.statistics.tables import basis_of, grid_of
+from ledgerfed.results.statistics.text import count_text, label_of, marking_of, with_interval
 from ledgerfed.results.statistics.validation.charts import validation_charts
 from ledgerfed.results.statistics.validation.headline import headline
 from ledgerfed.results.value import CalibrationPlot, Curve
@@ -146,7 +140,8 @@ def sites_figure(shown: AnalysisResult) -> Figure:
 
 def splines_figure(shown: AnalysisResult) -> Figure:
     """Return the curve of each spline, one above the other."""
-    fit, curves = cast("Regression", shown.analysis), [*spline_charts(shown)]
+    fit = cast("Regression", shown.analysis)
+    curves = list(spline_charts(shown, fit))
     label, style = _lettering([shown.title, *(one.x_title for one in curves)])
     figure = Figure(figsize=(8, 1 + 3.5 * len(curves)), layout="constrained")
     for chart, one in zip(figure.subplots(len(curves), squeeze=False)[:, 0], curves, strict=True):

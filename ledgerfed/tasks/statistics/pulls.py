@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from math import ceil, sqrt
+from math import ceil
 from pathlib import Path
 
 import numpy as np
 
-from ledgerfed.membership.scored_cases import input_doubts
 from ledgerfed.node.runtime.storage.directory import own_signer, require_founded
-from ledgerfed.protocol.statistics.validation import Validation
-from ledgerfed.results.statistics.analysis import AnalysisResult
 from ledgerfed.results.statistics.fits import large_pulls
 from ledgerfed.results.statistics.methods import is_overdispersed
-from ledgerfed.results.statistics.validation.doubts import on_reversed_site
-from ledgerfed.results.statistics.words import Z_95
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.tasks.statistics.own_rows import SNAPSHOT
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
@@ -39,29 +35,22 @@ def with_pulls(shown: AnalysisResult, sites: Mapping[str, SiteAnswers], *, are_a
 def with_own_checks(
     shown: AnalysisResult, sites: Mapping[str, SiteAnswers], *, are_all: bool
 ) -> AnalysisResult:
-    """Return a result with the pulls of the sites whose rows are here, and the notes on their units."""
-    index = [analysis.name for analysis in shown.plan.analyses].index(shown.name) if shown.plan else 0
-    reassurance = "" if are_all else ". No other member sees this"
-    units = [
-        note + reassurance
-        for name, site in sites.items()
-        for note in unit_notes(shown, index, site, f"at {name}, the" if are_all else "your")
-    ]
-    shown = replace(shown, notes=(*units, *shown.notes), own_doubts=tuple(_own_doubts(shown, sites)))
+    """Return a result with the pulls, the notes on units and the doubts of the sites whose rows are here."""
+    plan = shown.plan
+    notes: list[str] = []
+    doubts: list[str] = []
+    if plan is not None and shown.rows:
+        index = [analysis.name for analysis in plan.analyses].index(shown.name)
+        reassurance = "" if are_all else ". No other member sees this"
+        for name, site in sites.items():
+            answers = site.of_analysis(index)
+            if plan.rule_set.checks_units:
+                whose = f"at {name}, the" if are_all else "your"
+                comparisons = answers.compare_means(shown.table)
+                notes += [note + reassurance for note in unit_notes(comparisons, plan, whose)]
+            doubts += answers.find_doubts(shown, name)
+    shown = replace(shown, notes=(*notes, *shown.notes), own_doubts=tuple(doubts))
     return with_pulls(shown, sites, are_all=are_all)
-
-
-def _own_doubts(shown: AnalysisResult, sites: Mapping[str, SiteAnswers]) -> Iterator[str]:
-    """Yield what these sites' rows say against the inputs of a validation."""
-    if not isinstance(shown.analysis, Validation) or not shown.rows:
-        return
-    for name, site in sites.items():
-        if shown.inputs:
-            yield from (f"{doubt.removesuffix('.')} at {name}." for doubt in input_doubts(site.notes))
-        if (auroc := site.validation_answers(shown.analysis).own_estimates[0]) is not None:
-            logit, variance = auroc
-            if logit + Z_95 * sqrt(variance) < 0:
-                yield on_reversed_site(name, shown.analysis)
 
 
 def with_own_pulls(tables: Sequence[AnalysisResult], home: Path) -> tuple[AnalysisResult, ...]:

@@ -21,16 +21,17 @@ from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.statistics.analysis_plan import INTERCEPT, Regression
 from ledgerfed.results.csv_tables import Tabular, csv_of
 from ledgerfed.results.statistics import methods as study_methods
-from ledgerfed.results.statistics.analysis import AnalysisResult
 from ledgerfed.results.statistics.curves import LogRank
 from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.results.statistics.estimable import reasons
 from ledgerfed.results.statistics.fits import covariance_of
+from ledgerfed.results.statistics.kinds.regression import forest_terms
 from ledgerfed.results.statistics.parts import FLOW, flow_of
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.sites import SITE_SUMMARY
 from ledgerfed.results.statistics.splines import SPLINE_CURVES, SPLINE_TESTS
 from ledgerfed.results.statistics.survival import AT_TIMES, MEDIANS
-from ledgerfed.results.statistics.tables import forest_terms, table_of
+from ledgerfed.results.statistics.tables import table_of
 from ledgerfed.results.statistics.validation.cells import CALIBRATION, NET_BENEFIT
 from ledgerfed.results.statistics.validation.headline import headline
 from ledgerfed.results.value import RUNNING

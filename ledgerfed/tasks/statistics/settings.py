@@ -5,34 +5,26 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from decimal import Decimal
 from typing import Any, ClassVar, Final, Self
 
-from ledgerfed.display.wording import Wording, compose, join, plain_of
+from ledgerfed.display.wording import Wording, compose, plain_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.sum_plan import SumSettings
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.statistics.analysis_plan import (
     Analysis,
     AnalysisPlan,
-    Curves,
-    Describe,
-    Regression,
     Variable,
     read_plan,
     release_in_words,
 )
 from ledgerfed.protocol.statistics.plan_words import (
-    curves_in_words,
-    methods_in_words,
     name_column,
-    tests_in_words,
-    validation_in_words,
 )
-from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.protocol.versions import RULES, RULES_8
-from ledgerfed.tasks.statistics.plans.formula import parse
+from ledgerfed.tasks.statistics.kinds.table import kind_of
+from ledgerfed.tasks.statistics.plans.variables import written
 
 _RULES: Final = "rules"
 _OF_ROWS: Final = ("id_col", "visit_col", "visit")
@@ -81,44 +73,10 @@ def analysis_in_words(analysis: Analysis) -> str:
 
 
 def _method_in_words(analysis: Analysis) -> str:
-    what: str
-    if isinstance(analysis, Describe):
-        counted = "".join(f", {name} counted by level" for name in analysis.categorical)
-        columns = join(", ", map(name_column, analysis.columns))
-        what = compose("Table 1 of {}{}{}", columns, _grouped(analysis.by), counted)
-    elif isinstance(analysis, Curves):
-        kind = "Kaplan-Meier curves" if analysis.competing is None else "cumulative incidence"
-        time, event = name_column(analysis.time), name_column(analysis.event)
-        what = compose("{} of {} with the event {}{}", kind, time, event, _grouped(analysis.by))
-        what = join(", ", [what, *curves_in_words(analysis)])
-    elif isinstance(analysis, Validation):
-        what = compose("validation of {}", validation_in_words(analysis))
-        if analysis.trained is not None:
-            what = compose("{}, training patients marked by {}", what, name_column(analysis.trained))
-        what = compose("{}, net benefit at {}", what, ", ".join(map(_number, analysis.thresholds)))
-    else:
-        what = _regression_in_words(analysis)
-        if analysis.event:
-            what = compose("{} with the event {}", what, name_column(analysis.event))
-        what = join(", ", [what, *methods_in_words(analysis), *tests_in_words(analysis)])
+    words = kind_of(analysis).in_words(analysis)
     if not analysis.subset:
-        return what
-    return compose("{}; only rows with {}", what, " and ".join(map(_bracketed, analysis.subset)))
-
-
-def _regression_in_words(fit: Regression) -> str:
-    """Return a regression with its formula; a page names its columns, and has that among the settings."""
-    kind = "Fine-Gray" if fit.methods.competing else "Cox" if fit.event else fit.family
-    written = f"{kind} regression {fit.formula}"
-    try:
-        formula = parse(fit.formula)
-    except InvalidValueError:  # another member's plan, which must still be shown
-        return written
-    predictors = dict.fromkeys(factor.column for factor in formula.factors)
-    columns = join(", ", map(name_column, predictors)) if predictors else "no predictor"
-    plain_kind = {"binomial": "logistic", "gaussian": "linear", "poisson": "Poisson"}.get(kind, kind)
-    plain = compose("{} regression of {} on {}", plain_kind, name_column(formula.outcome.column), columns)
-    return Wording(written, plain)
+        return words
+    return compose("{}; only rows with {}", words, " and ".join(map(_bracketed, analysis.subset)))
 
 
 def _bracketed(condition: str) -> str:
@@ -154,7 +112,7 @@ def plan_in_words(plan: AnalysisPlan) -> dict[str, str]:
     """Return a plan's analyses, columns and controls by subject."""
     words = {f"analysis {analysis.name}": _method_in_words(analysis) for analysis in plan.analyses}
     words |= {
-        f"times of {curves.name}": ", ".join(map(_number, curves.times or curves.edges[1:]))
+        f"times of {curves.name}": ", ".join(map(written, curves.times or curves.edges[1:]))
         for curves in plan.curves
     }
     if plan.risk_model is not None:
@@ -165,10 +123,8 @@ def plan_in_words(plan: AnalysisPlan) -> dict[str, str]:
             traits.append("skewed")
         words[compose("column {}", name_column(variable.name))] = "; ".join(traits)
     controls = {"min_cell": plan.min_cell, "round_to": plan.round_to, "rows_per_column": plan.rows_per_column}
-    controls |= {
-        key: getattr(plan, key)
-        for key in sorted(plan.chosen() - {"round_to", "risk_model", "validations", _RULES})
-    }
+    told_elsewhere = {"round_to", "risk_model", _RULES, *(kind.field for kind in plan.kinds)}
+    controls |= {key: getattr(plan, key) for key in sorted(plan.chosen() - told_elsewhere)}
     return words | {key: str(value) for key, value in controls.items() if value is not None}
 
 
@@ -176,10 +132,6 @@ def _without_rules(document: object) -> object:
     if isinstance(document, dict) and document.get(_RULES) in range(RULES_8.version, RULES.version + 1):
         return {key: value for key, value in document.items() if key != _RULES}
     return document
-
-
-def _grouped(by: str | None) -> str:
-    return "" if by is None else compose(", by {}", name_column(by))
 
 
 def _values(variable: Variable) -> Iterator[str]:
@@ -190,10 +142,6 @@ def _values(variable: Variable) -> Iterator[str]:
     if variable.is_date:
         yield "a date"
     elif variable.low is not None and variable.high is not None:
-        yield f"{_number(variable.low)} to {_number(variable.high)} {variable.measured_in or ''}".rstrip()
+        yield f"{written(variable.low)} to {written(variable.high)} {variable.measured_in or ''}".rstrip()
     if variable.levels:
         yield ", ".join(variable.levels)
-
-
-def _number(millionths: int) -> str:
-    return f"{Decimal(f'{millionths}e-6'):f}".rstrip("0").rstrip(".")

@@ -28,8 +28,8 @@ from ledgerfed.display.text import is_formula, visible
 from ledgerfed.results.csv_tables import csv_of, file_stems
 from ledgerfed.results.statistics.analysis import build_result, build_results
 from ledgerfed.results.statistics.curves import chi_square_tail
-from ledgerfed.results.statistics.tables import table_of
-from ledgerfed.results.statistics.text import basis_of, grid_of, numbers_at_risk
+from ledgerfed.results.statistics.kinds.curves import numbers_at_risk
+from ledgerfed.results.statistics.tables import basis_of, grid_of, table_of
 
 FLAGS = {"round_to": None}
 """A plan of rules 7 has all that one without flags shows, and merged cells and public pulls besides."""

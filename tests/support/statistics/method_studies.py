@@ -13,7 +13,8 @@ from scipy.special import expit
 import ledgerfed as lf
 from benchmarks.statistics.statistics_runs import Run, run_plan
 from ledgerfed.protocol.statistics.analysis_plan import read_plan
-from ledgerfed.results.statistics.analysis import AnalysisResult, build_result
+from ledgerfed.results.statistics.analysis import build_result
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.tasks.statistics.plans.planning import make_plan
 
 COLUMNS = {

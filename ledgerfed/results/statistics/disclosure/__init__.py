@@ -4,7 +4,7 @@ Read `release` first, which states the rules. Then, by analysis:
 
 - Table 1 and flows of patients: `counts`.
 - Survival curves: `curves`, `risk_sets`, `rounded_estimates`.
-- Regressions: `regressions`, `small_cells`.
+- Regressions: `coefficients`, `regressions`, `small_cells`.
 - Validations: `results.statistics.validation.release`.
 
 Internal: it may change in any release.

@@ -29,8 +29,8 @@ from typing import Any, Final
 
 from ledgerfed.consensus.totals.statistics.quartile_search import FEW_VALUES
 from ledgerfed.display.notes import routine
-from ledgerfed.results.statistics.analysis import AnalysisResult
 from ledgerfed.results.statistics.parts import Part
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.words import Row
 
 Count = int | None

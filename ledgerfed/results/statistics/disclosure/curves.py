@@ -30,13 +30,13 @@ from ledgerfed.display.notes import routine
 from ledgerfed.display.numbers import decimals_for_size, share_decimals
 from ledgerfed.display.wording import Wording
 from ledgerfed.protocol.statistics.analysis_plan import Curves
-from ledgerfed.results.statistics.analysis import AnalysisResult
 from ledgerfed.results.statistics.curves import LogRank, estimate_of, note_adjustment
 from ledgerfed.results.statistics.disclosure.counts import Count, Rule
 from ledgerfed.results.statistics.disclosure.risk_sets import risk_sets_of
 from ledgerfed.results.statistics.disclosure.rounded_estimates import RoundedEstimate, estimate_bins
 from ledgerfed.results.statistics.incidence import estimate_name
 from ledgerfed.results.statistics.parts import Part
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.survival import AT_TIMES, MEDIANS
 from ledgerfed.results.statistics.words import Cell, Row
 
@@ -71,10 +71,10 @@ class _Curve:
     estimates: Sequence[RoundedEstimate] = ()
 
 
-def release_curves(bare: AnalysisResult, exact: AnalysisResult, rule: Rule) -> AnalysisResult:
+def release_curves(
+    bare: AnalysisResult, exact: AnalysisResult, analysis: Curves, rule: Rule
+) -> AnalysisResult:
     """Return `bare`, a result without figures, with the curves of the groups that are large enough."""
-    analysis = exact.analysis
-    assert isinstance(analysis, Curves)
     records_by_group = {
         group: list(records) for group, records in groupby(exact.records(), lambda record: record["group"])
     }

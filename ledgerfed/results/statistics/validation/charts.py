@@ -17,8 +17,8 @@ from itertools import takewhile
 from typing import Final
 
 from ledgerfed.protocol.statistics.validation import Validation
-from ledgerfed.results.statistics.analysis import AnalysisResult
 from ledgerfed.results.statistics.parts import Part
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.validation.cells import CALIBRATION, NET_BENEFIT
 from ledgerfed.results.statistics.validation.groups import leading_record
 from ledgerfed.results.statistics.validation.text import label_strategies

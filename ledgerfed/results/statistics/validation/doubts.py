@@ -18,8 +18,8 @@ from typing import Final
 from ledgerfed.consensus.totals.statistics.named_sites import SITES
 from ledgerfed.protocol.statistics.certified_model import PredictorsRead
 from ledgerfed.protocol.statistics.validation import Validation
-from ledgerfed.results.statistics.analysis import AnalysisResult
 from ledgerfed.results.statistics.methods import HETEROGENEITY
+from ledgerfed.results.statistics.result import AnalysisResult
 
 _SIGNIFICANCE_LEVEL: Final = 0.001
 """For the test that the sites differ; strict, since small sites give a wide tau by chance, and a doubt

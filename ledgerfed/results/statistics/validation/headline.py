@@ -23,8 +23,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from ledgerfed.protocol.statistics.validation import Validation
-from ledgerfed.results.statistics.analysis import AnalysisResult
 from ledgerfed.results.statistics.methods import HETEROGENEITY
+from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.validation.censoring import (
     CENSORED_BY_RISK,
     MOST_UNFOLLOWED,

@@ -31,11 +31,12 @@ from math import ceil, floor, log10
 from typing import Any, Final
 
 from ledgerfed.display.notes import routine
+from ledgerfed.display.wording import compose
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.statistics.validation import Validation
-from ledgerfed.results.statistics.analysis import NEAR, AnalysisResult
 from ledgerfed.results.statistics.disclosure.counts import Rule, with_three_digits
 from ledgerfed.results.statistics.parts import FLOW, exactly
+from ledgerfed.results.statistics.result import NEAR, AnalysisResult
 from ledgerfed.results.statistics.validation import cells
 from ledgerfed.results.statistics.validation.censoring import (
     CENSORED_BY_RISK,
@@ -56,9 +57,13 @@ from ledgerfed.results.statistics.validation.groups import (
 from ledgerfed.results.statistics.validation.notes import notes_of
 from ledgerfed.results.statistics.validation.rounding import RoundedGroup
 from ledgerfed.results.statistics.validation.spread import spread_part
-from ledgerfed.results.statistics.words import Table
+from ledgerfed.results.statistics.words import Table, min_cell_words
 from ledgerfed.results.value import DONE
 
+_WHY_VALIDATION_IS_WITHHELD: Final = (
+    "its figures could show a count below {}: of events or non-events, in all or at some of the "
+    "risks; add patients, or merge the rare values of a risk that has only a few"
+)
 _LEAST_STEP: Final = 3
 """With a step of 2, the released count 2 would stand for no other."""
 _BINS_OF: Final = {"auroc": (0, "bins"), "against": (1, "against_bins")}
@@ -77,22 +82,24 @@ _RELEASED_KEYS: Final = (
 censoring."""
 
 
-def is_too_small_validation(exact: AnalysisResult, rule: Rule) -> bool:
-    """Return whether a result is a validation in which even the group of all patients is redacted."""
-    if not isinstance(exact.analysis, Validation) or "strata" not in exact.table:
-        return False
-    return not _is_safe_to_release(exact.table["strata"][0], "auroc", _widen_step(rule))
+def why_validation_is_withheld(
+    exact: AnalysisResult, _analysis: Validation, _plan: AnalysisPlan, rule: Rule
+) -> str | None:
+    """Return the reason if even the group of all patients is redacted."""
+    if "strata" not in exact.table:  # it is running, or has failed before its counts
+        return None
+    if _is_safe_to_release(exact.table["strata"][0], "auroc", _widen_step(rule)):
+        return None
+    return compose(_WHY_VALIDATION_IS_WITHHELD, min_cell_words(rule.min_cell))
 
 
 def release_validation(
-    bare: AnalysisResult, exact: AnalysisResult, plan: AnalysisPlan, rule: Rule
+    bare: AnalysisResult, exact: AnalysisResult, analysis: Validation, plan: AnalysisPlan, rule: Rule
 ) -> AnalysisResult:
-    """Return the release of a validation that is not too small (`is_too_small_validation`).
+    """Return the release of a validation that is not withheld.
 
     `exact` is the members' result. `bare` is a copy of it without any figure, and gets those that are shown.
     """
-    analysis = exact.analysis
-    assert isinstance(analysis, Validation)
     rule = _widen_step(rule)
     if rule.round_to == 1:  # the plan neither redacts nor rounds
         return replace(

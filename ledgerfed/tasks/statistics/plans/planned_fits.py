@@ -179,6 +179,15 @@ def _structure(text: str, model: Model, codebook: Codebook, rules: int | None) -
     }
 
 
+def grouping_of(entry: Entry, codebook: Codebook) -> str | None:
+    """Return the column `by`, if there is one; InvalidValueError: it has no levels."""
+    if "by" not in entry:
+        return None
+    by = text_of(entry, "by")
+    require_levels(find(codebook, by), "by")
+    return by
+
+
 def competing_of(entry: Entry, codebook: Codebook) -> str | None:
     """Return the column of the competing event, if there is one; InvalidValueError: it cannot be that."""
     if "competing" not in entry:

@@ -5,14 +5,19 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from ledgerfed.protocol.statistics.analysis_plan import ROUND_TO, Analysis, AnalysisPlan, Curves
+from ledgerfed.protocol.statistics.analysis_plan import ROUND_TO, AnalysisPlan, Curves
 from ledgerfed.tasks.statistics.plans.entries import written_analysis, written_column
 from ledgerfed.tasks.statistics.plans.plan_file import CONTROLS, WrittenPlan
 from ledgerfed.tasks.statistics.plans.planned_fits import default_edges
+from ledgerfed.tasks.statistics.plans.variables import as_number
 
 
 def as_written(plan: AnalysisPlan) -> WrittenPlan:
     """Return what `finished` turns into this plan, or into the same without flags."""
+    analyses = {analysis.name: written_analysis(analysis) for analysis in plan.analyses}
+    if not plan.rule_set.has_fine_time_bins:
+        for curves in plan.curves:
+            analyses[curves.name] |= _find_asked_times(curves)
     return WrittenPlan(
         min_cell=plan.min_cell,
         round_to=plan.round_to or ROUND_TO,
@@ -24,7 +29,7 @@ def as_written(plan: AnalysisPlan) -> WrittenPlan:
         visit=plan.visit,
         risk_model=plan.risk_model,
         columns={variable.name: written_column(variable) for variable in plan.variables},
-        analysis=[written_analysis(one) | _times(plan, one) for one in plan.analyses],
+        analysis=list(analyses.values()),
     )
 
 
@@ -47,10 +52,9 @@ def with_changes(earlier: WrittenPlan, document: dict[str, Any]) -> WrittenPlan:
     return replace(earlier, columns=columns, analysis=[*analyses.values(), *added], **controls)
 
 
-def _times(plan: AnalysisPlan, analysis: Analysis) -> dict[str, Any]:
-    """Return the times that were asked of curves with flags, which had no other edges."""
-    if plan.rule_set.has_fine_time_bins or not isinstance(analysis, Curves):
+def _find_asked_times(curves: Curves) -> dict[str, Any]:
+    """Return the key `times` of curves with flags, which had the asked times as their only edges."""
+    has_default_edges = set(curves.edges[1:-1]) == set(default_edges(curves.edges[-1])) - {0}
+    if has_default_edges:
         return {}
-    if {*analysis.edges[1:-1]} == {*default_edges(analysis.edges[-1])} - {0}:
-        return {}
-    return {"times": written_analysis(replace(analysis, times=analysis.edges[1:]))["times"]}
+    return {"times": [as_number(edge) for edge in curves.edges[1:]]}

@@ -208,3 +208,9 @@ def _levels(name: str, given: object) -> tuple[str, ...]:
             )
         seen[label(level)] = str(level)
     return tuple(seen.values())
+
+
+def as_number(millionths: int) -> int | float:
+    """Return millionths as a person writes them into a plan: a whole number if they are one."""
+    exact = Decimal(written(millionths))
+    return int(exact) if exact == exact.to_integral_value() else float(exact)

@@ -5,17 +5,20 @@ Where no range bounds an answer, it ends with a count: 1 if the site has scaled 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import islice
 from typing import Final
 
 import numpy as np
 
+from ledgerfed.consensus.totals.quantities import UNIT_BITS
 from ledgerfed.consensus.totals.statistics.closing import PARTS
-from ledgerfed.consensus.totals.statistics.fits import starts_at_zero
+from ledgerfed.consensus.totals.statistics.fits import PROPENSITY, starts_at_zero
+from ledgerfed.consensus.totals.statistics.narrowing import narrowable_terms
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, COX, POISSON
+from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, COX, POISSON, Regression
 from ledgerfed.protocol.statistics.fit_methods import CLUSTER, COMMON, FIXED
-from ledgerfed.protocol.totals import Quantity
+from ledgerfed.protocol.totals import Ask, Quantity
 from ledgerfed.tasks.statistics.site_sums.cases import Cases
 from ledgerfed.tasks.statistics.site_sums.counts import Sums, triangle
 from ledgerfed.tasks.statistics.site_sums.cross_answers import cross_sums, patient_sums, value_sums
@@ -208,3 +211,25 @@ FIT_STEPS: Final[Mapping[str, Callable[[SiteModel, Floats, _Asked], Sums]]] = {
     "leverage": leverage_sums,
     "pull": _pull,
 }
+
+
+def is_fit_step(ask: Ask) -> bool:
+    """Return whether an ask is a step of a model's fit, or of that of its propensity model."""
+    return ask.step.removeprefix(PROPENSITY) in FIT_STEPS
+
+
+def answer_fit_step(ask: Ask, model: SiteModel, numbers: Iterable[int]) -> Sums:
+    """Return the sums of such a step; `numbers` are those of the ask that do not define the model."""
+    compute_sums = FIT_STEPS[ask.step.removeprefix(PROPENSITY)]
+    with np.errstate(all="ignore"):  # far from any fit; what is not finite is held or refused
+        return compute_sums(model, read_reals(numbers), ask.quantities)
+
+
+def read_ranges(fit: Regression, numbers: Iterator[int]) -> list[int]:
+    """Take the ends of the narrowed ranges from an ask's numbers; before they are known, it has none left."""
+    return list(islice(numbers, 2 * len(narrowable_terms(fit))))
+
+
+def read_reals(numbers: Iterable[int]) -> Floats:
+    """Return the real numbers for which an ask has fixed-point integers."""
+    return np.array([number / (1 << UNIT_BITS) for number in numbers])

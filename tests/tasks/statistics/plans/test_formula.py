@@ -123,8 +123,11 @@ def test_names_and_levels_that_look_like_code_stay_text(tmp_path, monkeypatch):
 
 def test_the_task_has_no_way_to_evaluate_text():
     banned = {"eval", "exec", "query", "__import__", "ast", "patsy", "formulaic", "formula_api", "pickle"}
-    for name in ("formula", "terms", "guards", "design", "planning", "variables", "levels", "answers"):
-        tree = ast.parse(Path(formula_module.__file__).with_name(f"{name}.py").read_text(encoding="utf-8"))
+    task = Path(formula_module.__file__).parents[1]
+    of_plans = [f"plans/{name}" for name in ("formula", "terms", "design", "planning", "variables")]
+    of_kinds = [f"kinds/{path.stem}" for path in (task / "kinds").glob("*.py")]
+    for name in (*of_plans, *of_kinds, "guards", "levels", "site_sums/answers"):
+        tree = ast.parse((task / f"{name}.py").read_text(encoding="utf-8"))
         for node in ast.walk(tree):
             used = (getattr(node, field, None) for field in ("id", "attr", "module", "name"))
             assert banned.isdisjoint(str(one).partition(".")[0] for one in used), name

@@ -1,0 +1,56 @@
+"""The sums of generalised linear models and of Cox models.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from ledgerfed.consensus.totals.statistics.closing import Sample, closing_sizes
+from ledgerfed.consensus.totals.statistics.fits import first_quantities, fit_steps
+from ledgerfed.consensus.totals.statistics.kinds.kind import PLENTY, Kind
+from ledgerfed.consensus.totals.statistics.life_tables import BASELINE_BINS, MOST_PARTS, SPLITS, Counting
+from ledgerfed.consensus.totals.statistics.linear import triangle_size
+from ledgerfed.consensus.totals.statistics.mixed import mixed_quantities
+from ledgerfed.consensus.totals.statistics.narrowing import narrowable_terms, ranges_quantity
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Regression
+from ledgerfed.protocol.statistics.fit_methods import COMMON, RANDOM
+from ledgerfed.protocol.totals import COUNT, REAL, Quantity
+
+
+def _widest_asks(plan: AnalysisPlan, fit: Regression) -> Iterator[Sequence[Quantity]]:
+    if fit.propensity is not None:
+        yield from widest_asks_of_model(plan, fit.propensity, nuisance=0)
+
+    methods, groups = fit.methods, plan.baselines(fit)
+    nuisance = 0  # the parameters of a common baseline, beside the terms
+    if methods.baseline == COMMON:
+        bins = 2 * BASELINE_BINS if fit.is_weighted else BASELINE_BINS
+        nuisance = max(bins, 4 * groups)
+    if methods.needs_life_table:
+        cells = max(MOST_PARTS, len(fit.edges))
+        yield Counting(0, groups, methods.entry is not None).ask("split", [(0, 1)] * cells).quantities
+    if nuisance and fit.is_weighted:
+        yield [Quantity(REAL, 4 * groups * (len(fit.edges) + SPLITS * MOST_PARTS))]
+
+    yield from widest_asks_of_model(plan, fit, nuisance=nuisance)
+    if methods.site_effects == RANDOM:
+        yield mixed_quantities(fit)
+    sample = Sample(0, PLENTY, [PLENTY] * len(methods.heterogeneity), plan.min_sites)
+    yield [Quantity(REAL, size) for size in closing_sizes(fit, sample, nuisance).values() if size]
+
+
+def widest_asks_of_model(
+    plan: AnalysisPlan, fit: Regression, *, nuisance: int
+) -> Iterator[Sequence[Quantity]]:
+    """Yield the wide asks that a propensity model has too."""
+    yield first_quantities(plan, fit, nuisance)
+    if narrowable_terms(fit):
+        yield [ranges_quantity(fit)]
+    if plan.cluster_col is not None and plan.rule_set.counts_patients_by_outcome:
+        yield [Quantity(COUNT, 3 * triangle_size(len(fit.slopes) + 1))]
+
+
+KIND: Final[Kind[Regression]] = Kind(steps=fit_steps, widest_asks=_widest_asks)

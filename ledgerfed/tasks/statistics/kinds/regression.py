@@ -1,0 +1,313 @@
+"""Generalised linear models and Cox models, as the task plans, answers and checks them.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from functools import cached_property
+from itertools import islice, product
+from typing import Any, Final
+
+import numpy as np
+
+from ledgerfed.consensus.totals.statistics.cross_counts import numeric_columns
+from ledgerfed.consensus.totals.statistics.fits import PROPENSITY
+from ledgerfed.consensus.totals.statistics.life_tables import blocks_with_events, cells_from_numbers
+from ledgerfed.consensus.totals.statistics.linear import symmetric
+from ledgerfed.consensus.totals.statistics.named_sites import SITES
+from ledgerfed.display.wording import Wording, compose, join
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.statistics.analysis_plan import (
+    COX,
+    GAUSSIAN,
+    MILLION,
+    AnalysisPlan,
+    Regression,
+)
+from ledgerfed.protocol.statistics.fit_methods import CHOICES, COMMON
+from ledgerfed.protocol.statistics.plan_words import (
+    methods_in_words,
+    name_column,
+    tests_in_words,
+)
+from ledgerfed.protocol.totals import Ask
+from ledgerfed.results.statistics.result import AnalysisResult
+from ledgerfed.results.statistics.words import Table
+from ledgerfed.tasks.statistics.kinds.kind import DO_NOT_TAKE_PART, Kind, PlanContext
+from ledgerfed.tasks.statistics.plans.formula import Factor, parse, parse_factor, spelled_column
+from ledgerfed.tasks.statistics.plans.planned_fits import (
+    COX_KEYS,
+    GLM_KEYS,
+    Entry,
+    regression_of,
+)
+from ledgerfed.tasks.statistics.plans.terms import is_category
+from ledgerfed.tasks.statistics.row_sets import Condition, RowSet, define_column, list_groups, sources_of
+from ledgerfed.tasks.statistics.rows import Rows
+from ledgerfed.tasks.statistics.site_sums.cases import Cases, cases_of, columns_of
+from ledgerfed.tasks.statistics.site_sums.common_baseline import PooledTimes
+from ledgerfed.tasks.statistics.site_sums.counts import (
+    Sums,
+)
+from ledgerfed.tasks.statistics.site_sums.fit_answers import (
+    answer_fit_step,
+    is_fit_step,
+    read_ranges,
+    read_reals,
+)
+from ledgerfed.tasks.statistics.site_sums.follow_up import FollowUp
+from ledgerfed.tasks.statistics.site_sums.named_answers import fill_slots, regression_estimates
+from ledgerfed.tasks.statistics.site_sums.site_model import SiteModel
+from ledgerfed.tasks.statistics.unit_check import Compared
+
+_Cell = tuple[tuple[Condition, ...], int]
+"""The levels that select some rows, and the number of these."""
+
+
+def _plan(name: str, entry: Entry, subset: tuple[str, ...], context: PlanContext) -> Regression:
+    has_flags = context.described is not None
+    return regression_of(
+        name,
+        entry,
+        subset,
+        context.codebook,
+        context.described,
+        rules=None if has_flags else context.rules,
+        by_patient=context.by_patient,
+    )
+
+
+def _written(fit: Regression) -> dict[str, Any]:
+    methods = fit.methods
+    keys: dict[str, Any] = {"formula": fit.formula}
+    if fit.family == COX:
+        keys["event"] = fit.event
+    else:
+        keys["family"] = fit.family
+
+    chosen = methods.chosen()
+    # Such a model has robust errors by default, so other errors must be written out.
+    if fit.propensity or methods.competing or methods.by_patient:
+        chosen.add("cov_type")
+    keys |= {key: getattr(methods, key) for key in CHOICES if key in chosen}
+
+    if fit.offset is not None:
+        keys["offset"] = fit.offset.name
+    if fit.weights is not None:
+        keys[_name_weights_key(fit)] = fit.weights.name
+    keys["strata"] = list(methods.strata)
+    keys["entry"] = methods.entry
+    keys["competing"] = methods.competing
+    keys["heterogeneity"] = [fit.terms[position].name for position in methods.heterogeneity]
+    if fit.propensity is not None:
+        keys["propensity"] = fit.propensity.formula
+    return keys
+
+
+def _name_weights_key(fit: Regression) -> str:
+    """Return the name that lifelines or statsmodels has for such weights."""
+    if fit.family == COX:
+        return "weights_col"
+    return "freq_weights" if fit.methods.frequencies else "var_weights"
+
+
+def _require_derivable(fit: Regression, _plan: AnalysisPlan, make_again: Callable[[], Regression]) -> None:
+    if make_again() != fit:
+        raise InvalidValueError(f"its terms or guards do not follow from {fit.formula!r}; {DO_NOT_TAKE_PART}")
+
+
+def _in_words(fit: Regression) -> str:
+    words = _formula_in_words(fit)
+    if fit.event:
+        words = compose("{} with the event {}", words, name_column(fit.event))
+    return join(", ", [words, *methods_in_words(fit), *tests_in_words(fit)])
+
+
+def _formula_in_words(fit: Regression) -> str:
+    """Return a regression with its formula; a page names its columns, and has that among the settings."""
+    kind = fit.family
+    if fit.methods.competing:
+        kind = "Fine-Gray"
+    elif fit.event:
+        kind = "Cox"
+    with_formula = f"{kind} regression {fit.formula}"
+    try:
+        formula = parse(fit.formula)
+    except InvalidValueError:  # another member's plan, which must still be shown
+        return with_formula
+    predictors = dict.fromkeys(factor.column for factor in formula.factors)
+    columns = join(", ", map(name_column, predictors)) if predictors else "no predictor"
+    plain_kind = {"binomial": "logistic", "gaussian": "linear", "poisson": "Poisson"}.get(kind, kind)
+    plain = compose("{} regression of {} on {}", plain_kind, name_column(formula.outcome.column), columns)
+    return Wording(with_formula, plain)
+
+
+class _Answers:
+    """Holds a site's cases, and the model of the last ask, which most later asks have too."""
+
+    def __init__(self, plan: AnalysisPlan, fit: Regression, rows: Rows) -> None:
+        self._plan, self._fit, self._rows = plan, fit, rows
+        self._last_model: tuple[object, SiteModel] | None = None
+
+    @cached_property
+    def _cases(self) -> Cases:
+        return cases_of(self._plan, self._fit, self._rows)
+
+    def answer(self, ask: Ask) -> Sums | None:
+        numbers = map(int, ask.numbers)
+        if is_fit_step(ask):
+            model = self._read_model(ask, numbers)
+            return answer_fit_step(ask, model, numbers)
+        if ask.step == SITES:
+            model = self._read_model(ask, numbers)
+            with np.errstate(all="ignore"):  # the site's own fit may have no finite estimate
+                estimates = regression_estimates(self._plan, model, read_reals(numbers))
+                return fill_slots(estimates, ask.quantities)
+        if ask.step in ("life", "split"):
+            return [FollowUp.of_cases(self._plan, self._fit, self._cases).fates(list(numbers))]
+        return None
+
+    def _read_model(self, ask: Ask, numbers: Iterator[int]) -> SiteModel:
+        """Return the model that an ask is about, and take what defines it from the start of its numbers."""
+        fit, cases = self._fit, self._cases
+        if ask.step.startswith(PROPENSITY) and fit.propensity is not None and cases.treatment is not None:
+            return SiteModel(fit.propensity, cases.treatment, ranges=read_ranges(fit.propensity, numbers))
+
+        # Each of these is there only if the model has it, and they come in this order.
+        propensity: list[int] = []
+        if fit.propensity is not None:
+            propensity = list(islice(numbers, len(fit.propensity.terms)))
+        life_table = []
+        if fit.methods.needs_life_table:
+            life_table = cells_from_numbers(numbers, self._plan.baselines(fit))
+        hazard: list[int] = []
+        if fit.methods.baseline == COMMON and fit.is_weighted:
+            hazard = list(islice(numbers, 2 * blocks_with_events(life_table)))
+        ranges = read_ranges(fit, numbers)
+
+        definition = propensity, life_table, hazard, ranges
+        if self._last_model is None or self._last_model[0] != definition:
+            if propensity:
+                cases = cases.weighted(read_reals(propensity), fit.methods.estimand)
+            pooled_times = PooledTimes(life_table, hazard) if life_table else None
+            self._last_model = definition, SiteModel(fit, cases, pooled_times, ranges)
+        return self._last_model[1]
+
+    def compare_means(self, table: Table, /) -> Iterator[Compared]:
+        """Yield the terms, and the outcome, that are a numeric column of the codebook as it is."""
+        if "means" not in table:
+            return
+        fit, design = self._fit, self._cases.design
+        first_slope = 1 if fit.has_intercept else 0
+        terms = (*fit.slopes, fit.outcome)
+        scaled_columns = [*design.z[:, first_slope:].T, design.response]
+        for position, scaled_mean in zip(numeric_columns(fit), table["means"], strict=True):
+            term = terms[position]
+            variable = self._plan.codebook.get(term.name)
+            if variable is None or variable.levels:
+                continue
+            if (term.low, term.high) != (variable.low, variable.high):
+                continue
+            # The design maps a term's range to that from -1 to 1.
+            middle = (term.low + term.high) / (2 * MILLION)
+            half_width = (term.high - term.low) / (2 * MILLION)
+            values = middle + half_width * scaled_columns[position]
+            yield Compared(term.name, values, middle + half_width * float(scaled_mean), table["rows"])
+
+    def find_doubts(self, _result: AnalysisResult, _site: str, /) -> Iterable[str]:
+        return ()
+
+
+def _row_sets(fit: Regression, table: Table, plan: AnalysisPlan, whole: RowSet) -> Iterator[RowSet]:
+    """Yield all rows, and those of each level and of each cell of an interaction."""
+    outcome = parse(fit.formula).outcome.column
+    if fit.family == GAUSSIAN:
+        whole = replace(whole, mean_of=define_column(outcome, plan))
+    yield replace(whole, columns=sources_of(modelled_columns(fit), plan))
+    of_outcome = replace(whole, columns=sources_of([outcome, fit.event], plan))
+    sizes = dict(_guarded_cells(fit, table, plan)) | dict(_crossed_cells(fit, table, plan))
+    for cell, size in sizes.items():
+        yield of_outcome.in_cell(cell, size)
+
+
+def modelled_columns(fit: Regression) -> list[str | None]:
+    """Return the columns of which a model's figures tell, with None for each method that it lacks."""
+    methods = fit.methods
+    columns = [*parse(fit.formula).columns, fit.event, methods.competing, methods.entry, *methods.strata]
+    if fit.offset is not None:
+        columns.append(parse_factor(fit.offset.name).column)
+    if fit.propensity is not None:
+        columns += modelled_columns(fit.propensity)
+    return columns
+
+
+def _guarded_cells(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[_Cell]:
+    """Yield the levels of a model's covariates, and the cells of their interactions, that guards count."""
+    sizes = dict(zip(fit.guards, table.get("cells", ()), strict=False))
+    for term in parse(fit.formula).terms:
+        names = [factor.column for factor in term]
+        cells = {}
+        if all(is_category(factor, plan.codebook) for factor in term):
+            for groups in product(*(list_groups(name, plan) for name in names)):
+                cells[" and ".join(f"{group.subject.text} = {group.level}" for group in groups)] = groups
+        elif len(names) == 1 and _is_flag(names[0], fit, table, plan):
+            for end, level in (("below 1", "0"), ("above 0", "1")):
+                cells[f"{spelled_column(names[0])} {end}"] = (
+                    Condition(define_column(names[0], plan), level),
+                )
+        for having, groups in cells.items():
+            if (size := sizes.get(f"rows with {having}")) is not None:
+                yield groups, size
+
+
+def _crossed_cells(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[_Cell]:
+    """Yield the cells in which a number of 0 and 1 interacts with a second factor, from the cross counts."""
+    if "cross" not in table or plan.cluster_col is not None:  # those of patients are only lower bounds
+        return
+    terms = [None, *(fit.slopes[at].name for at in table["cross"]["terms"])]
+    counts = np.array(symmetric(table["cross"]["rows"], len(terms)))
+    units = dict(zip(terms, np.eye(len(terms), dtype=int), strict=True))
+
+    def indicators(factor: Factor) -> dict[Condition, Any]:
+        """Return each level's indicator as a sum of the counted terms; the first of these is 1."""
+        column = define_column(factor.column, plan)
+        if factor.name in units and _is_flag(factor.column, fit, table, plan):
+            ones = units[factor.name]
+            return {Condition(column, "0"): units[None] - ones, Condition(column, "1"): ones}
+        category = next((known for known in fit.categories if known.column == factor.column), None)
+        if category is None or not is_category(factor, plan.codebook):
+            return {}
+        others = [units[fit.terms[own[0]].name] for own in category.terms]
+        levels = (Condition(column, level) for level in category.levels)
+        return dict(zip(levels, [units[None] - sum(others), *others], strict=True))
+
+    for term in parse(fit.formula).terms:
+        if len(term) == 2:
+            for (first, left), (second, right) in product(*(indicators(factor).items() for factor in term)):
+                yield (first, second), int(left @ counts @ right)
+
+
+def _is_flag(name: str, fit: Regression, table: Table, plan: AnalysisPlan) -> bool:
+    """Return whether a covariate is a number of 0 and 1, by the codebook or by the cross counts."""
+    variable = plan.variable(name)
+    crossed = {fit.slopes[at].name for at in table.get("cross", {}).get("terms", ())}
+    is_two_valued = (
+        bool(variable.levels) or define_column(name, plan).is_piecewise or spelled_column(name) in crossed
+    )
+    return is_two_valued and (variable.low, variable.high) == (0, MILLION)
+
+
+KIND: Final[Kind[Regression]] = Kind(
+    keys={"glm": GLM_KEYS, COX: COX_KEYS},
+    plan=_plan,
+    written=_written,
+    require_derivable=_require_derivable,
+    columns=columns_of,
+    weights=lambda fit: fit.weights,
+    in_words=_in_words,
+    answers=_Answers,
+    row_sets=_row_sets,
+)
