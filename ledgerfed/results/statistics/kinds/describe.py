@@ -13,6 +13,7 @@ from typing import Final
 from ledgerfed.display.numbers import share_decimals, tell_apart
 from ledgerfed.display.wording import compose
 from ledgerfed.protocol.statistics.analysis_plan import (
+    ROUND_TO,
     AnalysisPlan,
     Describe,
 )
@@ -87,7 +88,7 @@ def _release(
     return replace(release, notes=(*release.notes, *notes))
 
 
-def _format_table_one(result: AnalysisResult, _analysis: Describe) -> Grid:
+def _format_table_one(result: AnalysisResult, analysis: Describe) -> Grid:
     """Return Table 1 with a column for each group, and last the standardised mean difference (SMD)."""
     lines: list[tuple[str, ...]] = []
     smd_by_line: dict[int, float | None] = {}
@@ -104,7 +105,7 @@ def _format_table_one(result: AnalysisResult, _analysis: Describe) -> Grid:
 
     groups = [row["group"] for row in first_level]
     header = ("variable", *groups)
-    sizes = ("n", *map(count_text, result.table["groups"][: len(groups)]))
+    sizes = (_label_sizes(result, analysis), *map(count_text, result.table["groups"][: len(groups)]))
     if "smd" not in result.header or len(groups) <= 2:  # it takes two groups beside that of all rows
         return Grid(header, (sizes, *lines))
     lines_with_smd: list[tuple[str, ...]] = [(*sizes, "")]
@@ -112,6 +113,18 @@ def _format_table_one(result: AnalysisResult, _analysis: Describe) -> Grid:
         smd = format_number(smd_by_line[position], ".3f") if position in smd_by_line else ""
         lines_with_smd.append((*line, smd))
     return Grid((*header, "SMD"), tuple(lines_with_smd))
+
+
+def _label_sizes(result: AnalysisResult, analysis: Describe) -> str:
+    """Return what the line of sizes is called; it says why a released total is not the number of patients."""
+    if not result.is_released or result.plan is None:
+        return "n"
+    round_to = result.plan.round_to or ROUND_TO
+    if round_to == 1:
+        return "n"
+    if analysis.by is None:
+        return f"n, rounded to {round_to}"
+    return f"n, groups rounded to {round_to} and added up"
 
 
 def _format_level(label: str, rows: Sequence[Record]) -> Iterator[tuple[str, ...]]:

@@ -1,8 +1,11 @@
 """A released Table 1 is right at any range, and a model's cells count patients by their outcome."""
 
+import re
+
 import numpy as np
 import pandas as pd
 import pytest
+from support.statistics.method_studies import cohort, study_of
 
 import ledgerfed as lf
 from benchmarks.statistics.statistics_runs import run_plan
@@ -91,4 +94,13 @@ def test_patients_count_at_each_of_their_visits():
         .release()
         .params.notna()
         .all()
+    )
+
+
+def test_a_released_total_has_the_reason_beside_it_why_it_is_not_the_number_of_patients():
+    rows = cohort().iloc[:186].assign(arm=["control", "treated"] * 93)
+    table = study_of(rows).describe(["age"], by="arm")
+    assert re.search(r"^n +93 +93 +186", table.summary(), re.MULTILINE)
+    assert re.search(
+        r"^n, groups rounded to 5 and added up +95 +95 +190", table.release().summary(), re.MULTILINE
     )
