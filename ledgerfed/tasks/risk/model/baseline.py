@@ -39,35 +39,47 @@ def intercept_terms(basis: RiskBasis, since_entry: Floats | None, cases: int) ->
     """
     if not basis.knots:
         return None
-    began = np.zeros(cases) if since_entry is None else since_entry
-    knots, time = np.log(np.array(basis.knots) / KNOTS_A_HORIZON), np.log(began[:, None] + middles(basis))
-    ramps = np.clip((time[:, :, None] - knots[:-1]) / np.diff(knots), 0, 1)
-    later = np.eye(basis.parts, basis.intervals - len(basis.knots), k=-1)
+    if since_entry is None:
+        since_entry = np.zeros(cases)
     shape = cases, basis.parts
-    return np.dstack([np.broadcast_to(later, (*shape, later.shape[1])), ramps, np.ones(shape)])
+
+    # Each change of the baseline hazard is a ramp from 0 at one knot to 1 at the next.
+    log_knots = np.log(np.array(basis.knots) / KNOTS_A_HORIZON)
+    log_times = np.log(since_entry[:, None] + middles(basis))
+    ramps = np.clip((log_times[:, :, None] - log_knots[:-1]) / np.diff(log_knots), 0, 1)
+
+    # The intervals after the first may have intercepts of their own, which are the same for all cases.
+    indicators = np.eye(basis.parts, basis.intervals - len(basis.knots), k=-1)
+    later_intervals = np.broadcast_to(indicators, (*shape, indicators.shape[1]))
+    common_intercept = np.ones(shape)
+    return np.dstack([later_intervals, ramps, common_intercept])
 
 
 def nearness(rows: RiskRows, basis: RiskBasis) -> Floats:
     """Return the share of each knot in the log odds of each case and interval, [n, K, knots]."""
     if rows.terms is None:
         return np.zeros((*rows.events.shape, 0))
-    return -np.diff(rows.terms[:, :, -len(basis.knots) : -1], prepend=1, append=0)
+    # A knot's share is the ramp that leads to it, less the ramp that leads on from it.
+    ramps = rows.terms[:, :, -len(basis.knots) : -1]
+    return -np.diff(ramps, prepend=1, append=0)
 
 
 def shown_terms(rows: RiskRows, unit: Codes, basis: RiskBasis) -> Floats | None:
     """Return the intercepts' terms with those held constant that only a few cases or units set apart.
 
     Their cross-products with the features would be the rows of those few, such as the longest survivor's.
-    `unit` [n] numbers each case's patient or machine.
+    `unit` [n] numbers each case's subject.
     """
     if rows.terms is None:
         return None
     shown = rows.terms.copy()
-    for k in range(basis.intervals - len(basis.knots), basis.intervals - 1):
+    first_ramp = basis.intervals - len(basis.knots)
+    for ramp in range(first_ramp, basis.intervals - 1):
+        # The few may be those below a ramp's top, 1, or those above its foot, 0.
         for usual in (1.0, 0.0):
-            apart = ((rows.terms[:, :, k] != usual) & (rows.at_risk > 0)).any(1)
-            if apart.sum() < basis.min_events or len(np.unique(unit[apart])) < basis.min_units:
-                shown[:, :, k] = usual
+            is_apart = ((rows.terms[:, :, ramp] != usual) & (rows.at_risk > 0)).any(1)
+            if is_apart.sum() < basis.min_events or len(np.unique(unit[is_apart])) < basis.min_units:
+                shown[:, :, ramp] = usual
     return shown
 
 
@@ -77,12 +89,19 @@ def first_residuals(rows: RiskRows) -> Floats:
     A Newton step from a constant hazard overshoots where the hazard is high, and falls short where it is low.
     One pass cannot make up for that, so the residuals lead to the batch's own baseline hazard in one step.
     """
-    plain = rows.events - rows.at_risk / 2
+    at_one_half = rows.events - rows.at_risk / 2
     if rows.terms is None:
-        return plain
-    alone = replace(rows, X=rows.X[:, :0])
-    log_odds = alone.log_odds(alone.fit(0.0))
-    hazard, level = expit(log_odds), np.average(log_odds, weights=rows.at_risk)
-    rate = np.average(hazard, weights=rows.at_risk)
-    found = rows.events - rows.at_risk * (hazard - rate * (1 - rate) * (log_odds - level))
-    return np.asarray(found + rows.at_risk * (plain.sum() - found.sum()) / rows.at_risk.sum())
+        return at_one_half
+
+    # The batch's own baseline hazard, without any feature.
+    null_rows = replace(rows, X=rows.X[:, :0])
+    log_odds = null_rows.log_odds(null_rows.fit(0.0))
+    hazard = expit(log_odds)
+    mean_log_odds = np.average(log_odds, weights=rows.at_risk)
+    mean_hazard = np.average(hazard, weights=rows.at_risk)
+
+    # A step from the mean hazard expects the hazard to change by this, if it arrives at those log odds.
+    linear_change = mean_hazard * (1 - mean_hazard) * (log_odds - mean_log_odds)
+    residuals = rows.events - rows.at_risk * (hazard - linear_change)
+    shift = rows.at_risk * (at_one_half.sum() - residuals.sum()) / rows.at_risk.sum()
+    return np.asarray(residuals + shift)

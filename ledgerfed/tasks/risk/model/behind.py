@@ -23,10 +23,19 @@ from ledgerfed.data.modalities.withdrawn import short_hash
 from ledgerfed.tasks.risk.model.cohort import Cohort
 
 _CASE: Final = struct.Struct("<8s8s8s?")
+_HASHED_DECIMALS: Final = 4
+"""Values are rounded, since running sums may differ in their last bits once a table has grown."""
 
 
 class Case(NamedTuple):
-    """Short hashes of a case's unit, of unit and time, and of its values; and whether it had an event."""
+    """A case as short hashes.
+
+    Attributes:
+        unit: the hash of its subject's id.
+        key: the hash of that id and the case's time. A corrected case keeps its key.
+        values: the hash of its features and its follow-up.
+        event: whether it had an event.
+    """
 
     unit: bytes
     key: bytes
@@ -43,12 +52,12 @@ class Behind:
     @classmethod
     def of(cls, cohort: Cohort) -> Behind:
         """Return the hashes of a cohort's cases."""
-        return cls(frozenset(_hashed(cohort)))
+        return cls(frozenset(_hash_cases(cohort)))
 
     @classmethod
     def as_written(cls, cohort: Cohort) -> Behind:
         """Return them as earlier releases kept them, by the ids as they are written."""
-        return cls(frozenset(_hashed(cohort, str)))
+        return cls(frozenset(_hash_cases(cohort, spell=str)))
 
     def to_bytes(self) -> bytes:
         """Return the same bytes for the same cases."""
@@ -62,9 +71,11 @@ class Behind:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Present:
-    """The hashes of a cohort's `cases`, in its order.
+    """The hashes of the cases that a member has now.
 
-    `renamed` maps the key of a case by its id as written, as an earlier release kept it, to unit and key.
+    Attributes:
+        cases: the hashes, in the order of the cohort.
+        renamed: each case's unit and key, by the key that an earlier release made of its id as written.
     """
 
     cases: Sequence[Case]
@@ -73,33 +84,44 @@ class Present:
     @classmethod
     def of(cls, cohort: Cohort) -> Present:
         """Return the hashes of a cohort's cases."""
-        hashed = _hashed(cohort)
-        return cls(hashed, {old.key: new[:2] for old, new in zip(_hashed(cohort, str), hashed, strict=True)})
+        cases = _hash_cases(cohort)
+        as_written = _hash_cases(cohort, spell=str)
+        renamed = {old.key: (new.unit, new.key) for old, new in zip(as_written, cases, strict=True)}
+        return cls(cases, renamed)
 
     def named(self, earlier: Behind) -> frozenset[Case]:
         """Return the cases behind an earlier update under the present spelling of their ids."""
-        keys = {case.key for case in self.cases}
-        named = (
-            case if case.key in keys else Case(*self.renamed.get(case.key, case[:2]), *case[2:])
-            for case in earlier.cases
-        )
-        return frozenset(_told_apart(named))
+        present_keys = {case.key for case in self.cases}
+        cases = []
+        for case in earlier.cases:
+            if case.key not in present_keys and case.key in self.renamed:
+                unit, key = self.renamed[case.key]
+                cases.append(Case(unit, key, case.values, case.event))
+            else:
+                cases.append(case)
+        return frozenset(_distinguish_repeats(cases))
 
     def retract(self, earlier: Behind, *, is_log: bool) -> bool:
-        """Return whether a case behind an earlier update has been removed or corrected since.
-
-        A unit that is gone counts even if another has its values, so that the journal shows it is out.
-        In an event log, a case without an event gets other values whenever its unit is followed for longer.
-        That is a new outcome, and no correction.
-        """
+        """Return whether a case behind an earlier update has been removed or corrected since."""
         before = self.named(earlier)
-        if {case.unit for case in before} - {case.unit for case in self.cases}:
+
+        # A unit that is gone counts even if another has its values, so that the journal shows it is out.
+        removed_units = {case.unit for case in before} - {case.unit for case in self.cases}
+        if removed_units:
             return True
+
         _, gone = changes(frozenset(self.cases), before)
         if not is_log:
             return bool(gone)
-        values = {case.key: case.values for case in self.cases}
-        return any(case.event or values.get(case.key, case.values) == case.values for case in gone)
+
+        # In an event log, a case without an event gets other values whenever its unit is followed for longer.
+        # That is a new outcome, and no correction.
+        present_values = {case.key: case.values for case in self.cases}
+        for case in gone:
+            has_other_values = case.key in present_values and present_values[case.key] != case.values
+            if case.event or not has_other_values:
+                return True
+        return False
 
     def seed(self) -> bytes:
         """Return a hash that changes with any of the cases."""
@@ -108,38 +130,53 @@ class Present:
 
 def changes(now: frozenset[Case], before: frozenset[Case]) -> tuple[list[Case], list[Case]]:
     """Return the cases that came and those that are gone, without pairs that cancel."""
-    came, gone = sorted(now - before), sorted(before - now)
-    return _unmatched(came, gone), _unmatched(gone, came)
+    came = sorted(now - before)
+    gone = sorted(before - now)
+    return _drop_matched(came, others=gone), _drop_matched(gone, others=came)
 
 
-def _unmatched(cases: Sequence[Case], others: Sequence[Case]) -> list[Case]:
+def _drop_matched(cases: Sequence[Case], others: Sequence[Case]) -> list[Case]:
     """Return the cases that are left when each of the others takes one with its values and outcome."""
-    free, left = Counter(case[2:] for case in others), []
+    free_matches = Counter((case.values, case.event) for case in others)
+    unmatched = []
     for case in cases:
-        free[case[2:]] -= 1
-        if free[case[2:]] < 0:
-            left.append(case)
-    return left
+        content = case.values, case.event
+        if free_matches[content] > 0:
+            free_matches[content] -= 1
+        else:
+            unmatched.append(case)
+    return unmatched
 
 
-def _told_apart(cases: Iterable[Case]) -> list[Case]:
+def _distinguish_repeats(cases: Iterable[Case]) -> list[Case]:
     """Return the cases, each repetition with another hash of its values: it counts again in an update."""
-    found: dict[Case, None] = {}
+    distinct: dict[Case, None] = {}  # a set that keeps its order
     for case in cases:
-        apart = case
-        while apart in found:
-            apart = apart._replace(values=short_hash(apart.values))
-        found[apart] = None
-    return [*found]
+        candidate = case
+        while candidate in distinct:
+            candidate = candidate._replace(values=short_hash(candidate.values))
+        distinct[candidate] = None
+    return list(distinct)
 
 
-def _hashed(cohort: Cohort, spelled: Callable[[str], str] = plain) -> list[Case]:
-    # rounded, since running sums may differ in their last bits once a table has grown
-    since_entry = () if cohort.cases.since_entry is None else (cohort.cases.since_entry,)
-    values = np.column_stack([cohort.design.X, cohort.followed, *since_entry]).round(4) + 0.0
-    units = (spelled(unit).encode() for unit in cohort.cases.units)
-    cases = zip(units, cohort.cases.times, values, cohort.y, strict=True)
-    return _told_apart(
-        Case(short_hash(unit), short_hash(time.tobytes() + unit), short_hash(row.tobytes()), bool(y))
-        for unit, time, row, y in cases
-    )
+def _hash_cases(cohort: Cohort, spell: Callable[[str], str] = plain) -> list[Case]:
+    """Return the cohort's cases in its order; `spell` gives the spelling in which an id is hashed."""
+    columns = [cohort.design.X, cohort.followed]
+    if cohort.cases.since_entry is not None:
+        columns.append(cohort.cases.since_entry)
+    # Adding 0.0 turns -0.0, which has other bytes, into 0.0.
+    values = np.column_stack(columns).round(_HASHED_DECIMALS) + 0.0
+
+    cases = []
+    for written_id, time, row, y in zip(
+        cohort.cases.units, cohort.cases.times, values, cohort.y, strict=True
+    ):
+        unit = spell(written_id).encode()
+        case = Case(
+            unit=short_hash(unit),
+            key=short_hash(time.tobytes() + unit),
+            values=short_hash(row.tobytes()),
+            event=bool(y),
+        )
+        cases.append(case)
+    return _distinguish_repeats(cases)

@@ -49,12 +49,20 @@ _NO_WORK: Final = Work()
 
 @dataclass(frozen=True, eq=False)
 class Cohort:
-    """Cases with their `design`, outcome `y` [n], and the share of the horizon that each was `followed`.
+    """A member's n cases, with their features and outcomes.
 
-    `left_out` are the variables that this member seems to record in other units; they count as missing.
-    `recorded` is then the design with them, in which no case depends on another patient's values.
-    `confirmed` are the values whose units the member vouches for, and `rules` those of its federation.
-    The `suspected` variables may be in other units too, but are used as they are.
+    Attributes:
+        cases: each case's id and time.
+        design: the features in shared units.
+        y: the outcomes [n], 1 for an event.
+        followed: the share of the horizon [n] for which each case was followed.
+        left_out: the variables that this member seems to record in other units. They count as missing.
+        notes: what the member should know about its data.
+        recorded: the design with the variables that are left out; None if there are none. In it, no case
+            depends on another subject's values.
+        confirmed: the values whose units the member vouches for.
+        rules: the rules of its federation.
+        suspected: the variables that may be in other units too, but are used as they are.
     """
 
     cases: Cases
@@ -78,7 +86,7 @@ class Cohort:
             design=self.design[chosen],
             y=self.y[chosen],
             followed=self.followed[chosen],
-            recorded=self.recorded and self.recorded[chosen],
+            recorded=None if self.recorded is None else self.recorded[chosen],
         )
 
     @property
@@ -93,19 +101,19 @@ class Cohort:
 
     @cached_property
     def unit(self) -> npt.NDArray[np.intp]:
-        """The number of each case's patient or machine, from 0."""
+        """The number of each case's id as it is written, from 0; the privacy rules count `patients`."""
         return np.unique(self.cases.units.astype(str), return_inverse=True)[1]
 
     @property
     def units(self) -> int:
-        """The number of patients or machines."""
+        """The number of subjects."""
         return int(self.unit.max(initial=-1)) + 1
 
     @cached_property
     def patients(self) -> Texts:
-        """Each case's patient or machine for the privacy rules: the first spelling of its id, ascending."""
-        first = {unit: group[0] for group in spellings(self.cases.units).values() for unit in group}
-        return np.array([first[unit] for unit in self.cases.units], dtype=object)
+        """Each case's subject for the privacy rules: the first spelling of its id, ascending."""
+        first_spelling = {unit: group[0] for group in spellings(self.cases.units).values() for unit in group}
+        return np.array([first_spelling[unit] for unit in self.cases.units], dtype=object)
 
     @cached_property
     def cluster(self) -> npt.NDArray[np.intp]:
@@ -114,7 +122,7 @@ class Cohort:
 
     @property
     def clusters(self) -> int:
-        """The number of these."""
+        """The number of different values of `cluster`."""
         return int(self.cluster.max(initial=-1)) + 1
 
     @cached_property
@@ -124,8 +132,11 @@ class Cohort:
 
     def folds_by(self, turns: npt.NDArray[np.intp]) -> npt.NDArray[np.intp]:
         """Return such folds, which the clusters take in the order of their `turns` [clusters]."""
-        order = np.lexsort((turns, np.bincount(self.cluster, self.y) == 0))
-        return np.argsort(order)[self.cluster] % FOLDS
+        # The clusters with events are dealt out first, so that they go round the folds evenly.
+        has_no_event = np.bincount(self.cluster, self.y) == 0
+        order = np.lexsort((turns, has_no_event))
+        rank_of_cluster = np.argsort(order)
+        return rank_of_cluster[self.cluster] % FOLDS
 
     def rows(self, basis: RiskBasis, X: Floats | None = None) -> RiskRows:
         """Return the cases as rows of the likelihood, with other features `X` if they are given."""
@@ -134,15 +145,21 @@ class Cohort:
 
     def as_seen_by(self, member: Cohort, basis: RiskBasis) -> Cohort:
         """Return these cases without the modalities that a member has for none of its own."""
-        has = np.asarray(member.design.present.any(0))
-        if has.all():
+        member_has = np.asarray(member.design.present.any(0))
+        if member_has.all():
             return self
-        names = {name for name, is_there in zip(basis.modalities, has, strict=True) if is_there}
-        design, seen = self.design, np.array([column.modalities <= names for column in basis.columns])
-        recorded = None if design.recorded is None else np.where(seen, design.recorded, np.nan)
-        return replace(
-            self, design=replace(design, X=design.X * seen, present=design.present & has, recorded=recorded)
+        modalities = {name for name, is_there in zip(basis.modalities, member_has, strict=True) if is_there}
+        is_seen = np.array([column.modalities <= modalities for column in basis.columns])
+        recorded = self.design.recorded
+        if recorded is not None:
+            recorded = np.where(is_seen, recorded, np.nan)
+        design = replace(
+            self.design,
+            X=self.design.X * is_seen,
+            present=self.design.present & member_has,
+            recorded=recorded,
         )
+        return replace(self, design=design)
 
     def flipped(self) -> Cohort:
         """Return the cohort with every outcome reversed, as a Byzantine member would train on it."""
@@ -151,7 +168,14 @@ class Cohort:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class EncodedCases:
-    """A member's `data` and `tables` as they were read, with the `outcomes` and features of its cases."""
+    """What a cohort is made from, before its features are in shared units.
+
+    Attributes:
+        data: the member's sources.
+        tables: the table of each modality, without withdrawn subjects.
+        outcomes: the cases with their outcomes.
+        encoded: the cases' features, by modality.
+    """
 
     data: RiskData
     tables: Tables
@@ -160,13 +184,15 @@ class EncodedCases:
 
     def cohort(self, basis: RiskBasis, rules: Rules = RULES_10) -> Cohort:
         """Return the cases in shared units, in the same order."""
-        data, tables, outcomes, encoded = self.data, self.tables, self.outcomes, self.encoded
-        origins = {name: table.origin for name, table in tables.items()}
-        if not data.has_ids:
+        encoded = self.encoded
+        origins = {name: table.origin for name, table in self.tables.items()}
+        outcomes = self.outcomes
+        # The privacy rules must know a subject again, and a row's number changes with the table's order.
+        if not self.data.has_ids:
             outcomes = by_content(outcomes, *encoded.values())
-        cohort = cohort_of(basis, outcomes, encoded, origins, data.confirmed, rules)
-        leaking = (*follow_up_notes(basis, outcomes, encoded, origins), *leaks(outcomes, encoded, origins))
-        notes = (*outcomes.notes, *notes_of(encoded), *leaking, *cohort.notes)
+        cohort = cohort_of(basis, outcomes, encoded, origins, confirmed=self.data.confirmed, rules=rules)
+        leak_notes = (*follow_up_notes(basis, outcomes, encoded, origins), *leaks(outcomes, encoded, origins))
+        notes = (*outcomes.notes, *notes_of(encoded), *leak_notes, *cohort.notes)
         return replace(cohort, notes=notes)
 
 
@@ -205,17 +231,22 @@ def cohort_of(
 
     No unit is doubted of the variables that the member has `confirmed`.
     """
-    known = {(name, one.variable) for name in encoded for one in encoded[name].features}
-    vouched = {variable for variable in known if plain(variable[1]) in confirmed}
-    asked = levels(basis, without(encoded, vouched), outcomes.cases.units)
-    wrong = counted_as_missing(asked, rules)
-    left_out = frozenset(one.variable for one in wrong)
-    used = [one for one in asked if one.variable not in left_out and is_suspected(one)]
+    variables = {
+        (modality, feature.variable) for modality in encoded for feature in encoded[modality].features
+    }
+    vouched = {(modality, name) for modality, name in variables if plain(name) in confirmed}
+
+    # Of the other variables, some count as missing, and some only get a question.
+    checked = levels(basis, without(encoded, vouched), outcomes.cases.units)
+    in_other_units = counted_as_missing(checked, rules)
+    left_out = frozenset(level.variable for level in in_other_units)
+    suspected = [level for level in checked if level.variable not in left_out and is_suspected(level)]
+
     notes = [
-        *questions(wrong, origins, AS_MISSING),
-        *questions(used, origins, "Until then it is used as it is"),
+        *questions(in_other_units, origins, AS_MISSING),
+        *questions(suspected, origins, "Until then it is used as it is"),
     ]
-    if merged := merged_note(outcomes.cases.units, "patient or machine"):
+    if merged := merged_note(outcomes.cases.units, "subject"):
         notes.append(f"{outcomes.origin}: {merged}")
     return Cohort(
         cases=outcomes.cases,
@@ -227,5 +258,5 @@ def cohort_of(
         recorded=design_of(basis, encoded, len(outcomes.y)) if left_out else None,
         confirmed=confirmed_ranges(encoded, vouched),
         rules=rules,
-        suspected=frozenset(level.variable for level in used),
+        suspected=frozenset(level.variable for level in suspected),
     )

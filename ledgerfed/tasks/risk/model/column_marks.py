@@ -20,23 +20,42 @@ from ledgerfed.tasks.risk.model.units import Design, modality_of_columns, standa
 
 FEWEST_RECORDED: Final = 10
 """A column with gaps is judged by its recorded values only if so many of each outcome have one."""
+_NO_OUTCOME: Final = 0
 
 
 def column_marks(design: Design, rows: RiskRows, basis: RiskBasis, least: int) -> tuple[int, ...]:
     """Return each column's mark; `rows` give the outcomes, and fewer than `least` cases count as none."""
-    outcomes = np.asarray(EVENTS * rows.events.any(1) + NON_EVENTS * (rows.at_risk > rows.events).any(1))
+    # Each case's outcomes as bits. A case that passes an interval before its event has both.
+    has_event = rows.events.any(1)
+    has_non_event = (rows.at_risk > rows.events).any(1)
+    outcomes = np.where(has_event, EVENTS, 0) | np.where(has_non_event, NON_EVENTS, 0)
+
     present = design.present[:, modality_of_columns(basis)]
-    sides = dict(_of_flags(design.X, present, outcomes, basis, least))
-    cut, marks = at_limit(design.X, basis).sum(0), []
-    for j, (column, has) in enumerate(zip(design.X.T.copy(), present.T.copy(), strict=True)):
-        values, kind = column[has], Values.AS_THEY_ARE
-        if not (differing := int((values != quantiles(values, 0.5)).sum()) if len(values) else 0):
+    sides_of_flags = dict(_find_sides_of_flags(design.X, present, outcomes, basis, least))
+    cut_counts = at_limit(design.X, basis).sum(0)
+    marks = []
+    for j, (column, is_present) in enumerate(zip(design.X.T.copy(), present.T.copy(), strict=True)):
+        values = column[is_present]
+        differing = 0
+        if len(values):
+            differing = int((values != quantiles(values, 0.5)).sum())
+
+        if not differing:
             kind = Values.UNIFORM
-        elif cut[j] >= least:
-            kind = Values.MOSTLY_CUT if 2 * cut[j] > differing else Values.CUT
-        if j not in sides:
-            sides[j] = _of_threshold(values, outcomes[has], least) if differing else (0, 0)
-        marks.append(mark_of(kind, *sides[j]))
+        elif cut_counts[j] < least:  # a mark must not tell of so few cases
+            kind = Values.AS_THEY_ARE
+        elif 2 * cut_counts[j] > differing:
+            kind = Values.MOSTLY_CUT
+        else:
+            kind = Values.CUT
+
+        if j in sides_of_flags:
+            upper, lower = sides_of_flags[j]
+        elif differing:
+            upper, lower = _find_sides_of_threshold(values, outcomes[is_present], least)
+        else:
+            upper, lower = _NO_OUTCOME, _NO_OUTCOME
+        marks.append(mark_of(kind, upper, lower))
     return tuple(marks)
 
 
@@ -46,32 +65,54 @@ def at_limit(X: Floats, basis: RiskBasis) -> Flags:
     return np.asarray((np.abs(X) >= (basis.limit or np.inf)) & is_linear)
 
 
-def _of_flags(
+def _find_sides_of_flags(
     X: Floats, present: Flags, outcomes: Counts, basis: RiskBasis, least: int
 ) -> Iterator[tuple[int, tuple[int, int]]]:
+    """Yield each flag's position, with the outcomes of the cases that have it and of those that do not."""
     limit = basis.limit or np.inf
-    for places in levels_of(basis):
-        ends = np.array([standardised(basis.columns[j], np.array([1.0, 0.0])) for j in places])
-        has, lacks = (present[:, places] & (X[:, places] == end) for end in ends.clip(-limit, limit).T)
-        is_category = has.sum(1).max(initial=0) <= 1
-        for k, j in enumerate(places):
-            lower = lacks.all(1) if is_category else lacks[:, k]
-            yield j, (_seen(outcomes[has[:, k]], least), _seen(outcomes[lower], least))
+    for positions in levels_of(basis):  # the flags of one variable
+        ends = np.array([standardised(basis.columns[j], np.array([1.0, 0.0])) for j in positions])
+        value_if_set, value_if_unset = ends.clip(-limit, limit).T
+        is_set = present[:, positions] & (X[:, positions] == value_if_set)
+        is_unset = present[:, positions] & (X[:, positions] == value_if_unset)
+        # A category's level is compared with the reference level, whose cases have none of the flags.
+        is_category = is_set.sum(1).max(initial=0) <= 1
+        for level, j in enumerate(positions):
+            is_reference = is_unset.all(1) if is_category else is_unset[:, level]
+            upper = _unite_outcomes(outcomes[is_set[:, level]], least)
+            lower = _unite_outcomes(outcomes[is_reference], least)
+            yield j, (upper, lower)
 
 
-def _seen(outcomes: Counts, least: int) -> int:
-    return int(np.bitwise_or.reduce(outcomes)) if len(outcomes) >= least else 0
+def _unite_outcomes(outcomes: Counts, least: int) -> int:
+    """Return which outcomes occur among some cases; none, if they are too few to be told of."""
+    if len(outcomes) < least:
+        return _NO_OUTCOME
+    return int(np.bitwise_or.reduce(outcomes))
 
 
-def _of_threshold(values: Floats, outcomes: Counts, least: int) -> tuple[int, int]:
+def _find_sides_of_threshold(values: Floats, outcomes: Counts, least: int) -> tuple[int, int]:
     """Return the outcomes above and below a threshold; cases on it may have both."""
-    recorded, of_kind = values != 0, [outcomes & kind > 0 for kind in (EVENTS, NON_EVENTS)]
-    for chosen, fewest in ((True, least), (recorded, max(least, FEWEST_RECORDED))):
-        ones, zeros = (values[chosen & has] for has in of_kind)
-        if min(len(ones), len(zeros)) < fewest:
-            return (BOTH, BOTH) if chosen is recorded else (0, 0)
-        if ones.min() >= zeros.max() and ones.max() > zeros.min():
-            return EVENTS, NON_EVENTS
-        if zeros.min() >= ones.max() and zeros.max() > ones.min():
-            return NON_EVENTS, EVENTS
+    of_events = values[(outcomes & EVENTS) > 0]
+    of_non_events = values[(outcomes & NON_EVENTS) > 0]
+    if min(len(of_events), len(of_non_events)) < least:
+        return _NO_OUTCOME, _NO_OUTCOME
+    sides = _find_separation(of_events, of_non_events)
+    if sides != (BOTH, BOTH):
+        return sides
+
+    # Missing values are 0 whatever the outcome, and can hide that the recorded ones separate.
+    of_events = of_events[of_events != 0]
+    of_non_events = of_non_events[of_non_events != 0]
+    if min(len(of_events), len(of_non_events)) < max(least, FEWEST_RECORDED):
+        return BOTH, BOTH
+    return _find_separation(of_events, of_non_events)
+
+
+def _find_separation(of_events: Floats, of_non_events: Floats) -> tuple[int, int]:
+    """Return the outcome with the higher values and that with the lower; BOTH twice if the values overlap."""
+    if of_events.min() >= of_non_events.max() and of_events.max() > of_non_events.min():
+        return EVENTS, NON_EVENTS
+    if of_non_events.min() >= of_events.max() and of_non_events.max() > of_events.min():
+        return NON_EVENTS, EVENTS
     return BOTH, BOTH

@@ -1,4 +1,4 @@
-"""Decides which cases may stand behind an update, so that no single patient or machine is published.
+"""Decides which cases may stand behind an update, so that no single subject is published.
 
 An update holds the sum of the rows with an event, and the difference of two updates that of the cases which
 changed. Rules:
@@ -37,17 +37,21 @@ from ledgerfed.tasks.risk.model.row_identity import is_row
 DRAWS: Final = 20
 """A draw fails if it takes a unit with most of the events, or cases that cancel against new ones with the
 same values. Every second draw holds back one case more."""
+_LARGEST_MINIMUM: Final = 1 << 20
+"""A `RiskBasis` refuses a larger `min_events` or `min_units`."""
 
 
 def shortage(cohort: Cohort, basis: RiskBasis) -> str | None:
     """Return the line for a member that may send no update; None if it has cases enough."""
-    for value, kind in ((1, "event"), (0, "non-event")):
-        chosen = cohort.y == value
-        units = [unit for unit, _ in {*zip(cohort.patients[chosen], cohort.cases.times[chosen], strict=True)}]
-        if len(units) < basis.min_events or len({*units}) < basis.min_units:
+    for outcome, kind in ((1, "event"), (0, "non-event")):
+        has_outcome = cohort.y == outcome
+        # A subject's rows for one time are one case, however often the table repeats them.
+        cases = set(zip(cohort.patients[has_outcome], cohort.cases.times[has_outcome], strict=True))
+        units = {unit for unit, _ in cases}
+        if len(cases) < basis.min_events or len(units) < basis.min_units:
             return (
-                f"{counted(len(units), kind)} from {counted(len({*units}), 'unit')}, and an update needs "
-                f"{basis.min_events} from {basis.min_units} patients or machines, or it would disclose them: "
+                f"{counted(len(cases), kind)} from {counted(len(units), 'unit')}, and an update needs "
+                f"{basis.min_events} from {basis.min_units} subjects, or it would disclose them: "
                 "this member receives the model but sends nothing until it has more"
             )
     return None
@@ -61,104 +65,167 @@ def sendable(
     `before` are the cases behind the earlier updates, the newest last. `secret` must outlast restarts, and
     stay with the member.
     """
-    if short := shortage(cohort, basis):
-        return None, short
+    if why := shortage(cohort, basis):
+        return None, why
+    # A first update has no difference to another.
     if not before:
         return cohort, None
+
     present = Present.of(cohort)
-    history = _History(
-        present, before, _without_ids(basis, present, before) if is_row(cohort.patients[0]) else basis
-    )
-    sent = next((one for one in history.choices(secret) if not shortage(cohort[one], basis)), None)
-    if sent is not None and sent.all():
-        return cohort, None
-    return None if sent is None else cohort[sent], history.in_words(sent)
+    basis_for_differences = basis
+    if is_row(cohort.patients[0]):  # the table has no ids
+        basis_for_differences = _raise_minimums(basis, present, before)
+    history = _History(present, before, basis_for_differences)
+
+    for sent in history.list_choices(secret):
+        # What is left after holding back must itself be enough for an update.
+        if shortage(cohort[sent], basis):
+            continue
+        if sent.all():
+            return cohort, None
+        return cohort[sent], history.explain(sent)
+    return None, history.explain(None)
 
 
-def _without_ids(basis: RiskBasis, present: Present, before: Sequence[Behind]) -> RiskBasis:
-    """Return higher limits, up to double, where a vanished case and a new one may be one corrected row."""
-    twice = 2 * max(min(map(len, changes(frozenset(present.cases), present.named(one)))) for one in before)
-    events, units = (min(limit + min(limit, twice), 1 << 20) for limit in (basis.min_events, basis.min_units))
-    return replace(basis, min_events=events, min_units=units)
+def _raise_minimums(basis: RiskBasis, present: Present, before: Sequence[Behind]) -> RiskBasis:
+    """Return the basis with a higher `min_events` and `min_units`, up to double, for a table without ids."""
+    # Without ids, a vanished case and a new one may be one corrected row. The two would count as changes,
+    # though most of their values cancel.
+    most_pairs = 0
+    for earlier in before:
+        came, gone = changes(frozenset(present.cases), present.named(earlier))
+        pairs = min(len(came), len(gone))
+        most_pairs = max(most_pairs, pairs)
+    doubtful_cases = 2 * most_pairs
+
+    min_events = min(basis.min_events + doubtful_cases, 2 * basis.min_events, _LARGEST_MINIMUM)
+    min_units = min(basis.min_units + doubtful_cases, 2 * basis.min_units, _LARGEST_MINIMUM)
+    return replace(basis, min_events=min_events, min_units=min_units)
 
 
 class _History:
     """A member's present cases beside those of its earlier updates; flags say which present ones are sent."""
 
     def __init__(self, present: Present, before: Sequence[Behind], basis: RiskBasis) -> None:
-        self._present, self._cases, self._basis = present, present.cases, basis
+        self._present = present
+        self._cases = present.cases
+        self._basis = basis
         self._before = [present.named(earlier) for earlier in before]
         self._changes = [changes(frozenset(present.cases), earlier) for earlier in self._before]
-        self._corrected = {case.key for case in self._changes[-1][1]}
+        _, gone_since_last = self._changes[-1]
+        # The keys of the last update's cases that have been corrected, or removed.
+        self._corrected_keys = {case.key for case in gone_since_last}
 
-    def choices(self, secret: bytes) -> Iterator[Flags]:
+    def list_choices(self, secret: bytes) -> Iterator[Flags]:
         """Yield what may be sent, the best first."""
-        everything = np.ones(len(self._cases), np.bool_)
-        repeats = [self._without(came) for came, gone in self._changes if not gone]
-        if any(one.all() for one in repeats) or self._is_covered(everything):
-            yield everything
-        if not self._corrected:
-            yield repeats[-1]
-        yield from self._with_new_values()
-        yield from sorted((*repeats, *self._drawn(secret)), key=lambda sent: -int(sent.sum()))
+        # An earlier update can be repeated if none of its cases is gone. That shows nothing new.
+        repeats = [self._select_all_but(came) for came, gone in self._changes if not gone]
 
-    def in_words(self, sent: Flags | None) -> str:
+        # 1. All cases, if they repeat an update or differ enough from all of them.
+        everything = np.ones(len(self._cases), np.bool_)
+        is_repeat = any(repeat.all() for repeat in repeats)
+        if is_repeat or self._hides_changes(everything):
+            yield everything
+
+        # 2. The last update again, while the new cases wait.
+        if not self._corrected_keys:
+            yield repeats[-1]
+
+        # 3. The cases of the last update with their present values, if enough of these have changed.
+        with_new_values = self._select_last_with_new_values()
+        if with_new_values is not None:
+            yield with_new_values
+
+        # 4. An older update again, or all but some drawn units: whichever sends more cases.
+        fallbacks = list(repeats)
+        drawn = self._hold_back_drawn_units(secret)
+        if drawn is not None:
+            fallbacks.append(drawn)
+        yield from sorted(fallbacks, key=lambda sent: -int(sent.sum()))
+
+    def explain(self, sent: Flags | None) -> str:
         """Return how many cases are not sent, why, and until when."""
         until = f"until {self._basis.min_events} events and as many non-events are new"
         if sent is None:
             return (
-                f"{counted(len(self._corrected), 'case')} of the last update: corrected or removed, and "
+                f"{counted(len(self._corrected_keys), 'case')} of the last update: corrected or removed, and "
                 f"too few others are left to hide them among; nothing is sent {until}, and the model is "
                 "fitted without this member"
             )
-        held = [*compress(self._cases, ~sent & self._groups.were_sent)]
-        if not held:
-            return f"{(~sent).sum()} new cases wait {until}, or the difference of two updates would show them"
-        units = len({case.unit for case in compress(self._cases, ~sent)})
+        unsent = ~sent
+        only_new_cases_wait = not (unsent & self._groups.were_sent).any()
+        if only_new_cases_wait:
+            return f"{unsent.sum()} new cases wait {until}, or the difference of two updates would show them"
+        units = len({case.unit for case in compress(self._cases, unsent)})
         return (
-            f"{(~sent).sum()} of {len(sent)} cases, from {counted(units, 'unit')}, are held back {until}, or "
-            "the difference of two updates would show a corrected or removed patient or machine"
+            f"{unsent.sum()} of {len(sent)} cases, from {counted(units, 'unit')}, are held back {until}, or "
+            "the difference of two updates would show a corrected or removed subject"
         )
 
     @cached_property
     def _groups(self) -> Groups:
         return Groups(self._cases, self._before)
 
-    def _with_new_values(self) -> Iterator[Flags]:
-        """Yield the cases of the last update, if all are left and enough have values that were never sent."""
-        sent = self._without(case for case in self._changes[-1][0] if case.key not in self._corrected)
-        never_sent = set(compress(self._cases, sent)).intersection(*(came for came, _ in self._changes))
-        are_all_left = self._corrected <= {case.key for case in self._cases}
-        if are_all_left and sent.sum() == len(self._before[-1]) and _are_enough(never_sent, self._basis):
-            yield sent
+    def _select_last_with_new_values(self) -> Flags | None:
+        """Return the last update's cases, if all are left and enough have values that were never sent."""
+        came_since_last, _ = self._changes[-1]
+        new_cases = [case for case in came_since_last if case.key not in self._corrected_keys]
+        sent = self._select_all_but(new_cases)
 
-    def _drawn(self, secret: bytes) -> Iterator[Flags]:
-        """Yield the cases without some units, if any draw hides the changes; corrected units come last."""
-        seed, basis = hmac.digest(secret, self._present.seed(), "sha256"), self._basis
-        corrected = {case.unit for case in self._cases if case.key in self._corrected}
+        # A removed case would stand alone in the difference to the last update.
+        are_all_left = self._corrected_keys <= {case.key for case in self._cases}
+        if not are_all_left or sent.sum() != len(self._before[-1]):
+            return None
+
+        # Values that an older update had would cancel in the difference to that one.
+        never_sent = set(compress(self._cases, sent))
+        for came, _ in self._changes:
+            never_sent.intersection_update(came)
+        return sent if _are_enough(never_sent, self._basis) else None
+
+    def _hold_back_drawn_units(self, secret: bytes) -> Flags | None:
+        """Return the cases without some units; None if no draw hides the changes."""
+        seed = hmac.digest(secret, self._present.seed(), "sha256")
         units = {case.unit for case in self._cases}
+        corrected_units = {case.unit for case in self._cases if case.key in self._corrected_keys}
         for draw in range(DRAWS):
             lots = {unit: hmac.digest(seed, bytes([draw]) + unit, "sha256") for unit in units}
-            order = [unit for *_, unit in sorted((unit in corrected, lots[unit], unit) for unit in units)]
-            sent = self._groups.without_some(order, basis.min_events + draw // 2, basis.min_units)
-            if self._is_covered(sent):
-                yield sent
-                return
+            # Corrected units are held back last, since False sorts before True.
+            ranked = sorted((unit in corrected_units, lots[unit], unit) for unit in units)
+            sent = self._groups.without_some(
+                order=[unit for _, _, unit in ranked],
+                cases=self._basis.min_events + draw // 2,
+                units=self._basis.min_units,
+            )
+            if self._hides_changes(sent):
+                return sent
+        return None
 
-    def _is_covered(self, sent: Flags) -> bool:
+    def _hides_changes(self, sent: Flags) -> bool:
+        """Return whether enough cases stand behind every combination of these with the earlier updates."""
         if any(self._groups.lacking(sent, self._basis.min_events, self._basis.min_units)):
             return False
-        # the cover does not see that a new case and a held-back one with the same values cancel
-        differences = (changes(frozenset(compress(self._cases, sent)), earlier) for earlier in self._before)
-        return all(_are_enough([*came, *gone], self._basis) for came, gone in differences)
+        # The cover does not see that a new case and a held-back one with the same values cancel.
+        sent_cases = frozenset(compress(self._cases, sent))
+        for earlier in self._before:
+            came, gone = changes(sent_cases, earlier)
+            if not _are_enough([*came, *gone], self._basis):
+                return False
+        return True
 
-    def _without(self, cases: Iterable[Case]) -> Flags:
-        left_out = {*cases}
+    def _select_all_but(self, cases: Iterable[Case]) -> Flags:
+        left_out = set(cases)
         return np.array([case not in left_out for case in self._cases], np.bool_)
 
 
 def _are_enough(changed: Iterable[Case], basis: RiskBasis) -> bool:
-    """Return whether both classes have enough cases and units; a corrected case counts once."""
-    distinct = {case.key: case for case in sorted(changed, key=lambda case: case.event)}
-    by_class = ([case.unit for case in distinct.values() if case.event is kind] for kind in (True, False))
-    return all(len(units) >= basis.min_events and len({*units}) >= basis.min_units for units in by_class)
+    """Return whether the events and the non-events each have enough cases and units."""
+    # A corrected case has come and gone under one key, and counts once: as an event, if it was or is one.
+    events_last = sorted(changed, key=lambda case: case.event)
+    case_by_key = {case.key: case for case in events_last}
+    for is_event in (True, False):
+        cases = [case for case in case_by_key.values() if case.event is is_event]
+        units = {case.unit for case in cases}
+        if len(cases) < basis.min_events or len(units) < basis.min_units:
+            return False
+    return True

@@ -31,6 +31,8 @@ weight and a huge working response, on which plain Newton steps overshoot. The s
 BASELINE_PRIOR: Final = 1 / 32
 """The precision that each member adds about the changes of the baseline hazard. They stay finite where a
 time has no event, and zero where nobody was followed."""
+_STANDARD_ERRORS: Final = 3
+"""By so many, beyond the gap, a member's log odds must be off before it takes an intercept of its own."""
 
 
 def open_gap(rules: Rules) -> float:
@@ -46,11 +48,20 @@ def site_intercept(
     Without `site_intercepts`, a member still takes one under a ridge if its log odds are off by more than
     the `gap` and by three standard errors. Otherwise its step would be about its event rate alone.
     """
-    log_odds, variance = rows.log_odds(theta), SITE_VARIANCE
-    if not basis.site_intercepts:
-        found, precision = rows.offset(log_odds, INTERCEPT_RIDGE)
-        variance = max(0.0, found**2 - gap**2 - 9 / min(precision, units)) if basis.is_penalised else 0.0
-    return (rows.offset(log_odds, 1 / variance)[0], variance) if variance else (0.0, 0.0)
+    log_odds = rows.log_odds(theta)
+    if basis.site_intercepts:
+        variance = SITE_VARIANCE
+    elif basis.is_penalised:
+        offset, precision = rows.offset(log_odds, INTERCEPT_RIDGE)
+        # The cases of one unit err alike, so the precision is at most the number of units.
+        sampling_allowance = _STANDARD_ERRORS**2 / min(precision, units)
+        variance = max(0.0, offset**2 - gap**2 - sampling_allowance)
+    else:
+        variance = 0.0
+    if not variance:
+        return 0.0, 0.0
+    intercept, _ = rows.offset(log_odds, 1 / variance)
+    return intercept, variance
 
 
 def calibration_of(
@@ -59,11 +70,12 @@ def calibration_of(
     """Return the events that `theta` expects of the rows; None if no member may have its own intercept."""
     if not basis.is_penalised and not basis.site_intercepts:
         return None
-    shifted = rows.log_odds(theta) + (np.array(OFFSETS) / ONE)[:, None, None]
-    expected = (rows.at_risk * expit(shifted)).sum(2).mean(1).tolist()
+    shifted = rows.log_odds(theta) + (np.array(OFFSETS) / ONE)[:, None, None]  # [offsets, n, K]
+    expected_rates = (rows.at_risk * expit(shifted)).sum(2).mean(1).tolist()
+    _, site_variance = site_intercept(rows, basis, theta, units, gap)
     return Calibration(
-        tuple(round(ONE * min(1.0, share)) for share in expected),
-        own_intercept=bool(site_intercept(rows, basis, theta, units, gap)[1]),
+        expected=tuple(round(ONE * min(1.0, rate)) for rate in expected_rates),
+        own_intercept=bool(site_variance),
     )
 
 
@@ -83,33 +95,50 @@ def newton_step(
     Only the `shown` part of `rows.terms` meets the features in the information. The gradient is whole, so the
     fit converges to the same model.
     """
+    # 1. Choose the point about which the log likelihood is approximated.
     about = np.zeros(rows.width) if theta is None else theta.copy()
+    site_offset = 0.0
+    site_variance = 0.0
     if theta is None and not basis.site_intercepts:
-        about[-1], own, variance = rows.offset(rows.log_odds(about), 1 / SITE_VARIANCE)[0], 0.0, 0.0
+        about[-1], _ = rows.offset(rows.log_odds(about), 1 / SITE_VARIANCE)
     else:
-        own, variance = site_intercept(rows, basis, about, units, gap)
-    residuals, weights = rows.residuals(rows.log_odds(about) + own)
+        site_offset, site_variance = site_intercept(rows, basis, about, units, gap)
+
+    # 2. Weigh the rows so that the step does not overshoot.
+    residuals, weights = rows.residuals(rows.log_odds(about) + site_offset)
     if theta is None:
-        rate = about[-1] + own
-        weights = rows.at_risk * (np.tanh(rate / 2) / (2 * rate) if rate else 0.25)
+        level = about[-1] + site_offset
+        bound = np.tanh(level / 2) / (2 * level) if level else 0.25  # a quarter is its limit at 0
+        weights = rows.at_risk * bound
     elif basis.is_penalised:
         weights = np.maximum(weights, np.abs(residuals) / FARTHEST)
-    information, gradient = _information(rows, weights, shown), rows.summed(residuals)
-    ones = information[-1].copy()
-    information += JITTER * np.eye(rows.width) - np.outer(ones, ones) * variance / (1 + variance * ones[-1])
+    information = _compute_information(rows, weights, shown)
+    gradient = rows.summed(residuals)
+
+    # 3. Eliminate the site intercept, by the Schur complement. Its column is that of the common intercept.
+    intercept_row = information[-1].copy()
+    absorbed = (
+        np.outer(intercept_row, intercept_row) * site_variance / (1 + site_variance * intercept_row[-1])
+    )
+    information += JITTER * np.eye(rows.width) - absorbed
     moment = information @ about + gradient
+
+    # 4. This prior is centred on zero, so it is added after the moment has been taken.
     if basis.knots:
-        between = np.arange(rows.width - basis.intervals, rows.width - 1)
-        information[between, between] += BASELINE_PRIOR
+        of_time = np.arange(rows.width - basis.intervals, rows.width - 1)
+        information[of_time, of_time] += BASELINE_PRIOR
     return Step(information, moment)
 
 
-def _information(rows: RiskRows, weights: Floats, shown: Floats | None) -> Floats:
+def _compute_information(rows: RiskRows, weights: Floats, shown: Floats | None) -> Floats:
+    """Return the information [d, d], in which only the `shown` part of the terms meets the features."""
     if shown is None or rows.terms is None:
         return rows.information(weights)
-    information, features = replace(rows, terms=shown).information(weights), rows.X.shape[1]
-    rest = replace(rows, X=rows.X[:, :0], terms=rows.terms - shown)
-    information[features:, features:] += rest.information(weights)
+    information = replace(rows, terms=shown).information(weights)
+    # The rest of the terms enters without any feature, so it shows no case's values.
+    hidden_rows = replace(rows, X=rows.X[:, :0], terms=rows.terms - shown)
+    features = rows.X.shape[1]
+    information[features:, features:] += hidden_rows.information(weights)
     return information
 
 

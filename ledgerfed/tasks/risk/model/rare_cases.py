@@ -34,17 +34,34 @@ def without_rare(cohort: Cohort, config: FederationConfig) -> Cohort:
     basis = config.risk
     if basis is None or basis.is_penalised or not rules_of(config).marks_columns:
         return cohort
-    left, fewest = cohort, (1 - MOST_LEFT_OUT) * len(cohort)
+
+    fewest_cases = (1 - MOST_LEFT_OUT) * len(cohort)
+    # Leaving cases out can make another value rare, so the search begins again each time.
     while True:
-        tried = (left[~rare] for rare in _rare_values(left, basis) if (~rare).sum() >= fewest)
-        if (fewer := next((one for one in tried if shortage(one, basis) is None), None)) is None:
-            return left
-        left = fewer
+        smaller = _drop_rarest_value(cohort, basis, fewest_cases)
+        if smaller is None:
+            return cohort
+        cohort = smaller
 
 
-def _rare_values(cohort: Cohort, basis: RiskBasis) -> list[Flags]:
-    """Return the cases [n] that each column would recode; a measurement that becomes missing is none."""
-    design, sent = cohort.design, masked_design(cohort, basis)
-    is_known = (sent.X != 0) | np.array([column.flag for column in basis.columns])
-    recoded = (design.X != sent.X) & is_known & sent.present[:, modality_of_columns(basis)]
-    return sorted((cases for cases in recoded.T if cases.any()), key=np.count_nonzero)
+def _drop_rarest_value(cohort: Cohort, basis: RiskBasis, fewest_cases: float) -> Cohort | None:
+    """Return the cohort without the cases of the rarest value that it can spare; None if there is none."""
+    for has_rare_value in _list_rare_values(cohort, basis):
+        is_kept = ~has_rare_value
+        if is_kept.sum() < fewest_cases:
+            continue
+        smaller = cohort[is_kept]
+        if shortage(smaller, basis) is None:
+            return smaller
+    return None
+
+
+def _list_rare_values(cohort: Cohort, basis: RiskBasis) -> list[Flags]:
+    """Return for each column with a rare value the cases [n] that masking would recode, the fewest first."""
+    sent = masked_design(cohort, basis)
+    # A measurement that is sent as 0, or without its modality, has become missing. That is no recoding.
+    is_flag = np.array([column.flag for column in basis.columns])
+    is_known = (sent.X != 0) | is_flag
+    has_modality = sent.present[:, modality_of_columns(basis)]
+    is_recoded = (cohort.design.X != sent.X) & is_known & has_modality
+    return sorted((cases for cases in is_recoded.T if cases.any()), key=np.count_nonzero)

@@ -23,10 +23,17 @@ def last_with(
     manifests: Sequence[Manifest], index: int | None, had_it: Callable[[int], bool]
 ) -> Manifest | None:
     """Return the last of the rounds that admitted a member's update which `had_it`, by the round's number."""
-    return next((one for one in reversed(manifests) if has_update_of(one, index) and had_it(one.round)), None)
+    for manifest in reversed(manifests):
+        if has_update_of(manifest, index) and had_it(manifest.round):
+            return manifest
+    return None
 
 
 def first_refit(manifests: Sequence[Manifest], after: Manifest) -> Manifest | None:
     """Return the first refit `after` the last round with the case; None if there is none yet."""
-    later = [one for one in manifests if one.round > after.round]
-    return next((one for one in later[1:] if one.fit is not None and one.fit.converged), None)
+    later = [manifest for manifest in manifests if manifest.round > after.round]
+    # The first of these still starts from the model with the case, and has its ridge from those updates.
+    for manifest in later[1:]:
+        if manifest.fit is not None and manifest.fit.converged:
+            return manifest
+    return None

@@ -18,17 +18,8 @@ from ledgerfed.results.risk.step_scores import (
     step_scores,
 )
 
-__all__ = ["score_steps"]
-__all__ += [
-    "GRADIENT",
-    "INFORMATION",
-    "MAD",
-    "MANY",
-    "REFITS",
-    "REFUSED",
-    "UNUSUAL",
-    "shares",
-]  # released here
+# The constants and `shares` were released under this module's name.
+__all__ = ["GRADIENT", "INFORMATION", "MAD", "MANY", "REFITS", "REFUSED", "UNUSUAL", "score_steps", "shares"]
 
 
 @lru_cache(maxsize=2)

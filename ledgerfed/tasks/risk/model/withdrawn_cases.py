@@ -1,4 +1,4 @@
-"""Takes the patients or machines that a member has withdrawn out of its cases and tables.
+"""Takes the subjects that a member has withdrawn out of its cases and tables.
 
 Internal: it may change in any release.
 """
@@ -21,13 +21,18 @@ if TYPE_CHECKING:
 
 def for_training(tables: Tables, outcomes: Outcomes, withdrawn: Withdrawn) -> tuple[Tables, Outcomes]:
     """Return the tables and outcomes of the others; the outcomes' notes say how many cases are left out."""
-    if (gone := withdrawn.among(outcomes.cases.units)).any():
-        note = f"{outcomes.origin}: {_left_out(int(gone.sum()))}"
-        outcomes = replace(outcomes[~gone], notes=(*outcomes.notes, note))
-        # a modality that only they had is now one that the member lacks
-        of_others = theirs(tables, outcomes.cases)
-        tables = {n: t for n, t in tables.items() if n in of_others or not withdrawn.among(t.units).any()}
-    return _of_others(tables, withdrawn), outcomes
+    is_withdrawn = withdrawn.among(outcomes.cases.units)
+    if is_withdrawn.any():
+        note = f"{outcomes.origin}: {_note_left_out(int(is_withdrawn.sum()))}"
+        outcomes = replace(outcomes[~is_withdrawn], notes=(*outcomes.notes, note))
+        # A modality that only withdrawn subjects had is now one that the member lacks.
+        tables_of_others = theirs(tables, outcomes.cases)
+        tables = {
+            name: table
+            for name, table in tables.items()
+            if name in tables_of_others or not withdrawn.among(table.units).any()
+        }
+    return _drop_withdrawn_rows(tables, withdrawn), outcomes
 
 
 def for_prediction(
@@ -38,21 +43,30 @@ def for_prediction(
     Raises:
         InvalidValueError: all cases are of withdrawn units.
     """
-    if not (gone := withdrawn.among(cases.units)).any():
-        return _of_others(tables, withdrawn) or tables, cases, frame, ()
-    if gone.all():
-        raise InvalidValueError(
-            f"{cases.units[0]!r} has been withdrawn, and gets no prediction; ask for other cases"
-        )
-    return _of_others(tables, withdrawn) or tables, cases[~gone], frame[~gone], (_left_out(int(gone.sum())),)
+    is_withdrawn = withdrawn.among(cases.units)
+    notes: tuple[str, ...] = ()
+    if is_withdrawn.any():
+        if is_withdrawn.all():
+            raise InvalidValueError(
+                f"{cases.units[0]!r} has been withdrawn, and gets no prediction; ask for other cases"
+            )
+        cases = cases[~is_withdrawn]
+        frame = frame[~is_withdrawn]
+        notes = (_note_left_out(int(is_withdrawn.sum())),)
+
+    tables_of_others = _drop_withdrawn_rows(tables, withdrawn)
+    if not tables_of_others:  # no row is of a case that is left, so none is used
+        return tables, cases, frame, notes
+    return tables_of_others, cases, frame, notes
 
 
-def _of_others(tables: Tables, withdrawn: Withdrawn) -> Tables:
+def _drop_withdrawn_rows(tables: Tables, withdrawn: Withdrawn) -> Tables:
+    """Return the tables without the rows of withdrawn subjects; a table that has no others is left out."""
     if not withdrawn.marks:
         return tables
-    kept = {name: ~withdrawn.among(table.units) for name, table in tables.items()}
-    return {name: table[kept[name]] for name, table in tables.items() if kept[name].any()}
+    is_kept = {name: ~withdrawn.among(table.units) for name, table in tables.items()}
+    return {name: table[is_kept[name]] for name, table in tables.items() if is_kept[name].any()}
 
 
-def _left_out(cases: int) -> str:
-    return f"left out {counted(cases, 'case')} of withdrawn patients or machines"
+def _note_left_out(cases: int) -> str:
+    return f"left out {counted(cases, 'case')} of withdrawn subjects"
