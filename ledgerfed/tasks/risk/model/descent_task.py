@@ -61,19 +61,25 @@ class DescentSums:
 
     def lacks(self, start: SumStart) -> str | None:
         """Return why the member has no answer now; None if it has one."""
-        cohort, descent = self.read(), standing(start.before)
+        cohort = self.read()
+        descent = standing(start.before)
         if totals_are_due(start.before):
             return totals_lacks(cohort, start)
+
+        # What the fit's rules allow this member.
         if start.index in descent.rejected:
             return "this member's direction pointed against the others'; check how its outcome is coded"
         if not descent.is_open_to(start.index):
             return Awaited("this fit has gone on without this member, which receives the model")
         if descent.stage is Stage.TEST and start.tested is None:
             return "this member has lost the direction that it must prove; it joins the next fit"
-        patients, least = self.patients(start), start.before.privacy.min_cases
+
+        # What its patients' earlier uses allow.
+        patients = self.patients(start)
         if patients.is_in_doubt:
             return Awaited("this directory cannot tell who is in the fit under way; it joins the next fit")
-        if not patients.answers and 2 * len(patients.retired) > len(patients.present):
+        is_joining = not patients.answers
+        if is_joining and 2 * len(patients.retired) > len(patients.present):
             retired = f"{len(patients.retired)} of {counted(len(patients.present), 'unit')}"
             return Awaited(
                 f"{retired} have been in {MOST_FITS} fits, and enter no more: this member receives the "
@@ -81,71 +87,67 @@ class DescentSums:
             )
         if patients.answers >= MOST_ANSWERS:
             return f"this member has answered {patients.answers} sums of one fit, and answers no more"
-        if len(patients.chosen) < least:
-            found = f"{counted(len(patients.chosen), 'unit')} with outcomes may be used"
-            return Awaited(f"{found}, and a fit needs {least}: this member receives the model")
+        min_cases = start.before.privacy.min_cases
+        if len(patients.chosen) < min_cases:
+            usable = f"{counted(len(patients.chosen), 'unit')} with outcomes may be used"
+            return Awaited(f"{usable}, and a fit needs {min_cases}: this member receives the model")
         return None
 
     def summand(self, start: SumStart) -> Summand:
         """Return the next answer; InvalidValueError: there is none."""
         if why := self.lacks(start):
             raise InvalidValueError(why)
-        before, cohort = start.before, self.read()
+        before = start.before
+        cohort = self.read()
+
         if totals_are_due(before):
             summand = totals_summand(cohort, start, self.secret)
-            spans = tuple(Span(span.subject, 0, 0) for span in summand.spends)
-            return Summand(summand.values, summand.cases, spans)
-        descent, patients = standing(before), self.patients(start)
-        basis, converted = self._in_units(cohort, before.sums.totals)
-        used = converted[cases_of(cohort, patients.chosen)]
+            # The totals are noted as number 0, which is no fit. So their patients still enter the fits.
+            spends = tuple(Span(span.subject, first=0, last=0) for span in summand.spends)
+            return Summand(values=summand.values, cases=summand.cases, spends=spends)
+
+        # From here on, only the cases of this fit's patients are used.
+        descent = standing(before)
+        patients = self.patients(start)
+        basis, converted = self._convert_units(cohort, before.sums.totals)
+        in_fit = converted[cases_of(cohort, patients.chosen)]
         if descent.limit:
-            used, basis = widened(used, basis, descent.limit)
-        rows, seed, whitening = used.rows(basis), self._seed(descent, patients), Whitening.of(basis, descent)
-        most = before.config.most_cases(start.index)
+            in_fit, basis = widened(in_fit, basis, descent.limit)
+        seed = self._derive_seed(descent, patients)
+
         if descent.stage is Stage.DIRECTIONS:
-            values, votes = direction_of(used, rows, basis, seed, whitening)
-            of_columns = _votes_on_columns(used, basis) if asks_about_columns(before) else ()
-            return Summand(values, min(len(used), most), patients.spends(), (*votes, *of_columns))
-        cases = descent.cases_of(start.index)
+            whitening = Whitening.of(basis, descent)
+            values, votes = direction_of(in_fit, in_fit.rows(basis), basis, seed, whitening)
+            column_votes = _vote_on_columns(in_fit, basis) if asks_about_columns(before) else ()
+            return Summand(
+                values=values,
+                cases=min(len(in_fit), before.config.most_cases(start.index)),
+                spends=patients.spends(),
+                votes=(*votes, *column_votes),
+            )
+
+        declared_cases = descent.cases_of(start.index)
         if descent.stage is Stage.SKETCH:
-            return Summand(tuple(sketch_numbers(used, basis, descent, cases, seed)), cases, patients.spends())
-        allowed = Allowance.of(descent, cases)
-        theta = np.ldexp(np.array(descent.theta, np.float64), -before.base.theta.scale)
-        true_cases = len(used) if len(used) > most else cases
-        share = allowed.cases / true_cases
-        values = gradient_of(
-            used,
-            rows,
-            basis,
-            theta=theta,
-            share=share,
-            allowed=allowed,
-            members=len(descent.members),
-            seed=seed,
-            whitening=whitening,
-        )
-        events = events_of(used, seed if descent.number > 1 else None) if is_last_step(before) else 0
-        events = round(events * cases / true_cases)
-        level = (level_of(descent, start.tested),) if descent.stage is Stage.TEST and start.tested else ()
-        averaged = descent.steps - (before.privacy.steps or 1) // 2
-        if averaged > 0:  # the model will be this mean, with one more step in it
-            theta = np.ldexp(np.array(descent.later, np.float64), -before.base.theta.scale) / averaged
-        excess = (
-            excess_of(used, rows, basis, theta=theta, share=share, radius=block.radius, seed=seed)
-            for block in excess_block(before, cases)
-        )
-        return Summand((*values, events, *excess), cases, patients.spends(), level)
+            sketch = sketch_numbers(in_fit, basis, descent, declared_cases, seed)
+            return Summand(values=tuple(sketch), cases=declared_cases, spends=patients.spends())
+
+        values = _answer_step(in_fit, basis, start, descent, seed)
+        agreement_votes: tuple[int, ...] = ()
+        if descent.stage is Stage.TEST and start.tested:
+            agreement_votes = (level_of(descent, start.tested),)
+        return Summand(values=values, cases=declared_cases, spends=patients.spends(), votes=agreement_votes)
 
     def everything(self) -> tuple[Span, ...]:
-        """Return what a journal in doubt notes: that it is, and each of the member's patients or machines."""
-        return tuple(map(Span, (DOUBTS, *sorted({*self.read().patients}))))
+        """Return what a journal in doubt notes: that it is, and each of the member's subjects."""
+        patients = sorted(set(self.read().patients))
+        return Span(DOUBTS), *(Span(patient) for patient in patients)
 
     def patients(self, start: SumStart) -> FitPatients:
         """Return the member's patients in the fit that the next sum belongs to."""
-        present, fit = tuple({*self.read().patients}), standing(start.before).number
-        return FitPatients(present, start.spent, fit)
+        present = tuple(set(self.read().patients))
+        return FitPatients(present=present, spent=start.spent, fit=standing(start.before).number)
 
-    def _in_units(self, cohort: Cohort, totals: tuple[int, ...]) -> tuple[RiskBasis, Cohort]:
+    def _convert_units(self, cohort: Cohort, totals: tuple[int, ...]) -> tuple[RiskBasis, Cohort]:
         """Return the basis in force and the cohort in its units; the newest is kept for the next sum."""
         if (cohort, totals) not in self._converted:
             basis = refined(self.basis, totals)
@@ -153,23 +155,73 @@ class DescentSums:
             self._converted[cohort, totals] = basis, in_units(cohort, basis)
         return self._converted[cohort, totals]
 
-    def _seed(self, descent: Descent, patients: FitPatients) -> bytes:
-        # without the commitments, which a simulation lacks
-        question = [descent.number, patients.answers, [*descent.members], [*descent.theta]]
-        if patients.doubts:  # its count of answers may have begun again
+    def _derive_seed(self, descent: Descent, patients: FitPatients) -> bytes:
+        """Return the secret seed of the next answer's noise."""
+        # The state of the fit goes in without the commitments, which a simulation lacks.
+        question = [descent.number, patients.answers, list(descent.members), list(descent.theta)]
+        # After a doubt, the count of answers may have begun again, and would repeat a seed.
+        if patients.doubts:
             question.append(patients.doubts)
         return hmac.digest(self.secret, b"noise " + canonical_json({"question": question}), "sha256")
 
 
-def _votes_on_columns(cohort: Cohort, basis: RiskBasis) -> tuple[int, int]:
+def _answer_step(
+    cohort: Cohort, basis: RiskBasis, start: SumStart, descent: Descent, seed: bytes
+) -> tuple[int, ...]:
+    """Return a member's numbers in a step of the descent: gradient, events, and any excess of events."""
+    before = start.before
+    rows = cohort.rows(basis)
+    declared_cases = descent.cases_of(start.index)
+    allowed = Allowance.of(descent, declared_cases)
+
+    # A member above its agreed size has declared that size. All its cases enter, each for less.
+    is_above_size = len(cohort) > before.config.most_cases(start.index)
+    true_cases = len(cohort) if is_above_size else declared_cases
+    share = allowed.cases / true_cases
+
+    theta = np.ldexp(np.array(descent.theta, np.float64), -before.base.theta.scale)
+    gradient = gradient_of(
+        cohort,
+        rows,
+        basis,
+        theta=theta,
+        share=share,
+        allowed=allowed,
+        members=len(descent.members),
+        seed=seed,
+        whitening=Whitening.of(basis, descent),
+    )
+
+    events = 0
+    if is_last_step(before):
+        # Only the first fit's total is exact: the difference of two would be the events of a few patients.
+        noise_seed = seed if descent.number > 1 else None
+        events = round(events_of(cohort, noise_seed) * declared_cases / true_cases)
+    values = [*gradient, events]
+
+    # The model will be the mean of the later half of the steps, so the excess is taken at that mean so far.
+    averaged_steps = descent.steps - (before.privacy.steps or 1) // 2
+    if averaged_steps > 0:
+        theta = np.ldexp(np.array(descent.later, np.float64), -before.base.theta.scale) / averaged_steps
+    for block in excess_block(before, declared_cases):  # one block or none
+        excess = excess_of(cohort, rows, basis, theta=theta, share=share, radius=block.radius, seed=seed)
+        values.append(excess)
+    return tuple(values)
+
+
+def _vote_on_columns(cohort: Cohort, basis: RiskBasis) -> tuple[int, int]:
     """Return the limit that a member needs, and whether its columns are correlated at that limit."""
     cohort, basis = widened(cohort, basis)
-    return basis.limit, int(is_correlated(completed_alone(cohort.design, basis), basis))
+    X = completed_alone(cohort.design, basis)
+    return basis.limit, int(is_correlated(X, basis))
 
 
 def level_of(descent: Descent, values: Sequence[int]) -> int:
     """Return the highest level of agreement that a member with these values in the last sum can prove."""
+    # The direction is the first block of the values. Twice it less the total is it less the others' sum.
     pairs = zip(values, descent.directions, strict=False)
-    square = sum((2 * own - total) ** 2 for own, total in pairs)
-    levels = range(agreement.HIGHEST, agreement.LOWEST, -1)
-    return next((one for one in levels if square <= agreement.radius_at(descent, one) ** 2), agreement.LOWEST)
+    squared_distance = sum((2 * value - total) ** 2 for value, total in pairs)
+    for level in range(agreement.HIGHEST, agreement.LOWEST, -1):
+        if squared_distance <= agreement.radius_at(descent, level) ** 2:
+            return level
+    return agreement.LOWEST

@@ -1,7 +1,7 @@
-"""Which of a member's patients or machines go into a fit by descent, and how often.
+"""Which of a member's subjects go into a fit by descent, and how often.
 
-The journal has a span for each use of a patient, whose seconds are the numbers of fits; 0 stands for the
-totals of the shared units. Rules:
+The journal has a `Span` for each use of a patient. Its `first` and `last` are no times here, but the numbers
+of fits; 0 stands for the totals of the shared units. Rules:
 - the patients of a fit are fixed by the member's first answer. One that is withdrawn or removed is in no
   later sum, and a new one waits for the next fit;
 - a patient is in MOST_FITS fits at most. Noise averages out over fits. Its uses follow it to another
@@ -26,15 +26,21 @@ from ledgerfed.tasks.risk.model.row_identity import Use, carried_uses
 MOST_FITS: Final = 6
 MOST_ANSWERS: Final = 48
 ANSWERS: Final = "\0answers"
-"""The subject whose spans count a member's answers, one for each, by the number of their fit."""
+"""The `Span.subject` under which each of a member's answers is noted, with the number of its fit."""
 DOUBTS: Final = "\0doubts"
-"""The subject with a span for each time that the journal came into doubt, over the fits until then."""
+"""The `Span.subject` under which each doubt about the journal is noted, over the fits until then."""
 COUNTERS: Final = frozenset({ANSWERS, DOUBTS})
 
 
 @dataclass(frozen=True, eq=False)
 class FitPatients:
-    """The `present` patients of a member, before its next answer in the `fit`."""
+    """A member's patients before its next answer in a fit.
+
+    Attributes:
+        present: the ids in the member's data now.
+        spent: the uses that its journal has noted.
+        fit: the number of the fit, from 1.
+    """
 
     present: tuple[str, ...]
     spent: Spent
@@ -43,54 +49,74 @@ class FitPatients:
     @cached_property
     def answers(self) -> int:
         """How many sums of this fit the member has answered."""
-        return sum(span.first == self.fit for span in self._spans(ANSWERS))
+        return sum(span.first == self.fit for span in self._get_spans(ANSWERS))
 
     @property
     def doubts(self) -> int:
         """How often the journal has come into doubt."""
-        return len(self._spans(DOUBTS))
+        return len(self._get_spans(DOUBTS))
 
     @property
     def is_in_doubt(self) -> bool:
         """Whether the journal may lack the first answer in this fit."""
-        return not self.answers and any(span.last >= self.fit for span in self._spans(DOUBTS))
+        if self.answers:
+            return False
+        return any(span.last >= self.fit for span in self._get_spans(DOUBTS))
 
     @property
     def has_lost_one(self) -> bool:
         """Whether a patient of this fit is no longer present."""
-        gone = self.spent.spans.keys() - COUNTERS - {*map(plain, self.present)}
-        return any(span.first == self.fit == span.last for name in gone for span in self.spent.spans[name])
+        present = {plain(patient) for patient in self.present}
+        gone = self.spent.spans.keys() - COUNTERS - present
+        return any(self._has_this_fit(self.spent.spans[patient]) for patient in gone)
 
     @cached_property
     def retired(self) -> tuple[str, ...]:
-        """Those that earlier fits have used as often as is allowed."""
-        return tuple(patient for patient in self.present if len(self._earlier_fits(patient)) >= MOST_FITS)
+        """The patients that earlier fits have used as often as is allowed."""
+        return tuple(
+            patient for patient in self.present if len(self._find_earlier_fits(patient)) >= MOST_FITS
+        )
 
     @cached_property
     def chosen(self) -> tuple[str, ...]:
-        """Those behind the next answer."""
-        if self.answers:
-            return tuple(one for one in self.present if self._is_in_fit(one))
-        return tuple(sorted({*self.present} - {*self.retired}))
+        """The patients behind the next answer."""
+        if self.answers:  # the first answer has fixed who is in the fit
+            return tuple(patient for patient in self.present if self._has_this_fit(self._get_spans(patient)))
+        return tuple(sorted(set(self.present) - set(self.retired)))
 
     def spends(self) -> tuple[Span, ...]:
-        """Return what the journal notes before the next answer leaves; a new name gets its earlier uses."""
-        patients = () if self.answers else self.chosen
-        renamed = (one for one in patients if one in self._carried)
-        carried = (Span(one, fit, fit) for one in renamed for fit in sorted(self._earlier_fits(one)))
-        return *(Span(subject, self.fit, self.fit) for subject in (ANSWERS, *patients)), *carried
+        """Return what the journal notes before the next answer leaves."""
+        spans = [Span(ANSWERS, self.fit, self.fit)]
+        if self.answers:  # the patients were noted with the first answer
+            return tuple(spans)
+
+        spans += [Span(patient, self.fit, self.fit) for patient in self.chosen]
+        # A new name carries uses only while it has no span of its own. So these are now noted under it.
+        for patient in self.chosen:
+            if patient in self._carried_uses:
+                spans += [Span(patient, fit, fit) for fit in sorted(self._find_earlier_fits(patient))]
+        return tuple(spans)
 
     @cached_property
-    def _carried(self) -> dict[str, set[Use]]:
-        spans = {name: own for name, own in self.spent.spans.items() if name not in COUNTERS}
-        return carried_uses(spans, self.present)
+    def _carried_uses(self) -> dict[str, set[Use]]:
+        spans_of_patients = {name: spans for name, spans in self.spent.spans.items() if name not in COUNTERS}
+        return carried_uses(spans_of_patients, self.present)
 
-    def _spans(self, subject: str) -> tuple[Span, ...]:
+    def _get_spans(self, subject: str) -> tuple[Span, ...]:
         return self.spent.spans.get(plain(subject), ())
 
-    def _is_in_fit(self, patient: str) -> bool:
-        return any(span.first == self.fit == span.last for span in self._spans(patient))
+    def _has_this_fit(self, spans: tuple[Span, ...]) -> bool:
+        """Return whether a span is of this fit alone; one over several fits only stems from a doubt."""
+        return any(span.first == self.fit == span.last for span in spans)
 
-    def _earlier_fits(self, subject: str) -> set[int]:
-        uses = self._carried.get(subject) or {(span.first, span.last) for span in self._spans(subject)}
-        return {fit for first, last in uses for fit in range(max(1, first), min(self.fit, last + 1))}
+    def _find_earlier_fits(self, patient: str) -> set[int]:
+        """Return the numbers of the fits before this one that have used a patient, under any name."""
+        uses = self._carried_uses.get(patient)
+        if not uses:
+            uses = {(span.first, span.last) for span in self._get_spans(patient)}
+        fits: set[int] = set()
+        for first, last in uses:
+            first_fit = max(1, first)  # the totals, which have the number 0, are no fit
+            last_fit = min(last, self.fit - 1)
+            fits.update(range(first_fit, last_fit + 1))
+        return fits

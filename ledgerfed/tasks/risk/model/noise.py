@@ -29,6 +29,8 @@ from ledgerfed.tasks.risk.model.units import decimal
 DELTA: Final = 1e-6
 RANGES: Final = {"epsilon": (0.1, 32.0), "delta": (1e-12, 1e-3)}
 MARGIN: Final = 1 - 2**-20
+_SCALE_STEP: Final = 1 << 6
+"""The standard deviation of the noise is searched in steps of this size."""
 _CUT: Final = 1 << 23
 """Up to 2^16 squares of numbers this large have a sum in int64."""
 
@@ -40,16 +42,22 @@ def noise_terms(epsilon: float, delta: float | None = None) -> Noise:
         InvalidValueError: a value is no number, or out of range.
         ConfigurationError: OpenDP is not installed.
     """
-    texts = _checked("epsilon", epsilon), _checked("delta", DELTA if delta is None else delta)
-    _opendp()
-    return Noise(*texts, _least_scale(*map(float, texts)))
+    if delta is None:
+        delta = DELTA
+    epsilon_text = _check_and_spell("epsilon", epsilon)
+    delta_text = _check_and_spell("delta", delta)
+    _import_opendp()  # a cached scale would not notice that OpenDP is missing
+    # The scale is found for the texts, since those are what the members check.
+    scale = _find_least_scale(float(epsilon_text), float(delta_text))
+    return Noise(epsilon=epsilon_text, delta=delta_text, scale=scale)
 
 
 @lru_cache(maxsize=64)
-def _least_scale(epsilon: float, delta: float) -> int:
+def _find_least_scale(epsilon: float, delta: float) -> int:
     """Return the least standard deviation that gives both; each look at a proposal asks for it again."""
-    scales = range(LEAST_SCALE, MOST_SCALE + 1, 1 << 6)
-    return scales[bisect_left(scales, True, key=lambda s: epsilon_of(s, delta) <= epsilon)]
+    scales = range(LEAST_SCALE, MOST_SCALE + 1, _SCALE_STEP)
+    first_sufficient = bisect_left(scales, True, key=lambda scale: epsilon_of(scale, delta) <= epsilon)
+    return scales[first_sufficient]
 
 
 def require_guarantee(noise: Noise) -> None:
@@ -59,26 +67,30 @@ def require_guarantee(noise: Noise) -> None:
         InvalidValueError: they state a value out of range.
         ConfigurationError: they do not give it, or OpenDP is not installed.
     """
-    _checked("epsilon", float(noise.epsilon))
-    _checked("delta", float(noise.delta))
-    if (found := epsilon_of(noise.scale, float(noise.delta))) > float(noise.epsilon):
+    _check_and_spell("epsilon", float(noise.epsilon))
+    _check_and_spell("delta", float(noise.delta))
+    achieved = epsilon_of(noise.scale, float(noise.delta))
+    if achieved > float(noise.epsilon):
         raise ConfigurationError(
-            f"the federation states epsilon {noise.epsilon}, but its noise only gives {found:.6g}; this "
+            f"the federation states epsilon {noise.epsilon}, but its noise only gives {achieved:.6g}; this "
             "member sends nothing. Ask the founder to found it again with `ledgerfed init --epsilon`"
         )
 
 
 def epsilon_of(scale: int, delta: float) -> float:
     """Return the epsilon for one patient of a sum with noise of this standard deviation."""
-    profile = _opendp().c.make_zCDP_to_approxDP(gaussian(scale * MARGIN)).map(SENSITIVITY)
+    profile = _import_opendp().c.make_zCDP_to_approxDP(gaussian(scale * MARGIN)).map(SENSITIVITY)
     return float(profile.epsilon(delta * MARGIN))
 
 
 def clipped(vectors: Floats) -> npt.NDArray[np.int64]:
     """Return each row [patients, numbers] times CLIP, as integers with a norm of at most CLIP."""
-    whole = (np.clip(np.nan_to_num(vectors), -_CUT / CLIP, _CUT / CLIP) * CLIP).astype(np.int64)
-    norms = np.array([max(CLIP, isqrt(square) + 1) for square in (whole**2).sum(1).tolist()], np.int64)
-    return np.asarray(np.sign(whole) * (np.abs(whole) * CLIP // norms[:, None]))
+    bounded = np.clip(np.nan_to_num(vectors), -_CUT / CLIP, _CUT / CLIP)
+    integers = (bounded * CLIP).astype(np.int64)
+    # Norms are rounded up and values towards zero, all in integers, so no rounding takes a row over CLIP.
+    squared_norms = (integers**2).sum(1).tolist()
+    divisors = np.array([max(CLIP, isqrt(square) + 1) for square in squared_norms], np.int64)
+    return np.asarray(np.sign(integers) * (np.abs(integers) * CLIP // divisors[:, None]))
 
 
 def shortened(values: Sequence[int], radius: int) -> list[int]:
@@ -86,9 +98,14 @@ def shortened(values: Sequence[int], radius: int) -> list[int]:
 
     Before the rounding, no two points are further apart than they were, so a sensitivity still holds.
     """
-    if (square := dot(values, values)) <= radius**2:
+    squared_norm = dot(values, values)
+    if squared_norm <= radius**2:
         return list(values)
-    return [(1 if x > 0 else -1) * isqrt((x * radius) ** 2 // square) for x in values]
+    nearest = []
+    for value in values:
+        magnitude = isqrt((value * radius) ** 2 // squared_norm)
+        nearest.append(magnitude if value > 0 else -magnitude)
+    return nearest
 
 
 def member_noise(noise: Noise, honest: int, size: int) -> list[int]:
@@ -97,12 +114,15 @@ def member_noise(noise: Noise, honest: int, size: int) -> list[int]:
     sample = gaussian(noise.member_scale(honest))
     while True:
         drawn: list[int] = sample([0] * size)
+        # Longer noise would not fit the radius that the member must prove, and is drawn again.
         if dot(drawn, drawn) <= noise.longest(honest, size) ** 2:
             return drawn
 
 
-def _checked(name: str, value: object) -> str:
+def _check_and_spell(name: str, value: object) -> str:
+    """Return epsilon or delta as a decimal text; InvalidValueError: it is no number, or out of range."""
     least, most = RANGES[name]
+    # The last comparison is negated so that it refuses NaN too.
     if isinstance(value, bool) or not isinstance(value, Real) or value < least or not value <= most:
         raise InvalidValueError(
             f"{name} is a number from {least:g} to {most:g}, and a smaller one hides more; got {value!r}"
@@ -112,13 +132,13 @@ def _checked(name: str, value: object) -> str:
 
 def gaussian(scale: float) -> Any:
     """Return OpenDP's measurement that adds discrete Gaussian noise to each of a list of integers."""
-    dp = _opendp()
+    dp = _import_opendp()
     return dp.m.make_gaussian(
         dp.vector_domain(dp.atom_domain(T="i64")), dp.l2_distance(T="i64"), float(scale)
     )
 
 
-def _opendp() -> Any:
+def _import_opendp() -> Any:
     try:
         import opendp.prelude as dp
     except ImportError as error:

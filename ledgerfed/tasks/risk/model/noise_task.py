@@ -1,7 +1,7 @@
 """A member's side of the sums with differential privacy; `consensus.newton.noisy_sums` is the exact side.
 
 Rules:
-- a keyed hash of its plain id puts a patient in one of SLICES slices, and a slice goes into one sum, ever.
+- a keyed hash of its plain id puts a patient in one of SLICES *slices*, and a slice goes into one sum, ever.
   A patient is spent as well, so it stays out of later sums if another key or release slices otherwise;
 - ids with one plain spelling add the mean of their clipped vectors. So the sensitivity holds whether they are
   one patient, or several of whom one is removed;
@@ -13,7 +13,7 @@ Rules:
 from __future__ import annotations
 
 import hmac
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -51,9 +51,11 @@ SLICES: Final = 16
 SHARES: Final = {2: (13, 3), 3: (8, 6, 2)}
 """The slices of each sum, by the number of sums."""
 PATIENT: Final = "unit "
-"""What the subject of a spent patient begins with."""
+"""What the `Span.subject` of a spent patient begins with."""
 CUT: Final = 3.0
 """Features are cut at so many scales, so that one far value does not take a patient's whole norm."""
+_SCORE_CUT: Final = 4
+"""The same for a case's log odds about their centre, where they multiply a residual or a weight."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -74,7 +76,7 @@ class NoisySums:
                 f"the {batches} sums of the privacy budget are made, and the model is final; later patients "
                 "need a new federation"
             )
-        if not _unspent(start):
+        if not _list_unspent_slices(start):
             return "this member's privacy budget is spent; it receives the model and sends nothing more"
         return None
 
@@ -82,103 +84,157 @@ class NoisySums:
         """Return the next batch with its noise; ConfigurationError: the terms do not give their epsilon."""
         values, spends = self.without_noise(start)
         before = start.before
-        noise = member_noise(terms_of(before)[1], honest_members(before.config), len(values))
-        noisy = tuple(map(sum, zip(values, noise, strict=True)))
-        return Summand(noisy, before.privacy.min_cases, spends, doubtful=self._sliced_as_written(start))
+        _, terms = terms_of(before)
+        noise = member_noise(terms, honest_members(before.config), len(values))
+        return Summand(
+            values=tuple(value + draw for value, draw in zip(values, noise, strict=True)),
+            cases=before.privacy.min_cases,  # a constant, since the true number would be public without noise
+            spends=spends,
+            doubtful=self._find_sliced_as_written(start),
+        )
 
     def without_noise(self, start: SumStart) -> tuple[list[int], tuple[Span, ...]]:
         """Return the sum of the next batch's patients, and what it spends; InvalidValueError: as `lacks`."""
         if why := self.lacks(start):
             raise InvalidValueError(why)
-        before, slices, cohort = start.before, _next_slices(start), self.read()
-        chosen = (unit for unit in {*cohort.patients} if self._slice_of(plain(unit)) in slices)
-        spent = with_corrections(start.spent, cohort.patients, _patient("").subject)
-        patients = {unit for unit in chosen if not spent.touches(_patient(unit))}
-        batch = cohort[np.array([unit in patients for unit in cohort.patients], np.bool_)]
-        vectors = quantities(batch, before) * np.array(weights_of(before)) / UNIT
-        total = shortened(_by_patient(batch, clipped(vectors)).sum(0).tolist(), before.privacy.rows * CLIP)
-        return total, (*map(_slice, slices), *map(_patient, sorted(patients)))
+        before = start.before
+        slices = _choose_next_slices(start)
+        cohort = self.read()
+
+        # 1. The batch has the patients of these slices, but none that an earlier sum may have had.
+        in_slices = [
+            patient for patient in set(cohort.patients) if self._assign_slice(plain(patient)) in slices
+        ]
+        spent = with_corrections(start.spent, cohort.patients, prefix=PATIENT)
+        patients = {patient for patient in in_slices if not spent.touches(_make_patient_span(patient))}
+        batch = cohort[np.array([patient in patients for patient in cohort.patients], np.bool_)]
+
+        # 2. Each patient adds one vector with a norm of at most CLIP, which bounds the sensitivity.
+        vectors_by_id = quantities(batch, before) * np.array(weights_of(before)) / UNIT
+        vectors_by_patient = _average_by_patient(batch, clipped(vectors_by_id))
+
+        # 3. The total must fit the radius that the member proves, however many patients it has.
+        total = shortened(vectors_by_patient.sum(0).tolist(), before.privacy.rows * CLIP)
+        return total, _make_spans(slices, patients)
 
     def everything(self) -> tuple[Span, ...]:
         """Return all slices and patients."""
-        return (*map(_slice, range(SLICES)), *map(_patient, sorted({*self.read().patients})))
+        return _make_spans(range(SLICES), set(self.read().patients))
 
-    def _sliced_as_written(self, start: SumStart) -> tuple[Span, ...]:
-        """Return the further patients that release 55f9e6c puts into the next batch."""
-        slices, units = _next_slices(start), sorted({*self.read().cases.units})
-        moved = (unit for unit in units if self._slice_of(plain(unit)) not in slices)
-        return tuple(_patient(unit) for unit in moved if self._slice_of(unit) in slices)
+    def _find_sliced_as_written(self, start: SumStart) -> tuple[Span, ...]:
+        """Return the further patients that release 55f9e6c puts into the next batch.
 
-    def _slice_of(self, unit: str) -> int:
+        That release hashes an id as it is written, and not in its plain spelling.
+        """
+        slices = _choose_next_slices(start)
+        spans = []
+        for written_id in sorted(set(self.read().cases.units)):
+            is_in_batch = self._assign_slice(plain(written_id)) in slices
+            if not is_in_batch and self._assign_slice(written_id) in slices:
+                spans.append(_make_patient_span(written_id))
+        return tuple(spans)
+
+    def _assign_slice(self, unit: str) -> int:
         return hmac.digest(self.secret, b"slice " + unit.encode(), "sha256")[0] % SLICES
 
 
 def quantities(cohort: Cohort, before: BatchStart) -> Floats:
-    """Return what each id adds to the next sum, [ids as written, numbers], as `noisy_risk.Stage` lists it."""
-    basis, stage = terms_of(before)[0], stage_of(before)
-    design, rows = cohort.recorded or cohort.design, cohort.rows(basis)
-    events, at_risk = rows.events.sum(1), rows.at_risk.sum(1)
-    share, ones, near = _share_of_cases(cohort, basis), np.ones(len(cohort)), nearness(rows, basis)
+    """Return what each id adds to the next sum, [ids as written, numbers], as `noisy_sums.Stage` lists it."""
+    basis, _ = terms_of(before)
+    stage = stage_of(before)
+    # Whether a variable is left out depends on the other patients' values, so none is left out here.
+    design = cohort.design if cohort.recorded is None else cohort.recorded
+    rows = cohort.rows(basis)
+    events = rows.events.sum(1)
+    case_weights = _weigh_cases(cohort, basis)
+    knot_shares = nearness(rows, basis)
+    ones = np.ones(len(cohort))
 
-    def summed(weights: Floats, *columns: Floats) -> Floats:
-        places = cohort.unit, np.arange(len(cohort))
-        by_patient = csr_array((share * weights, places), shape=(cohort.units, len(cohort)))
-        return np.asarray(by_patient @ np.column_stack(columns))
+    def sum_by_id(factors: Floats, *columns: Floats) -> Floats:
+        """Return each id's sum of the `columns`, with each case times its factor [n] and its weight."""
+        positions = cohort.unit, np.arange(len(cohort))
+        cases_of_ids = csr_array((case_weights * factors, positions), shape=(cohort.units, len(cohort)))
+        return np.asarray(cases_of_ids @ np.column_stack(columns))
 
-    def by_knot(*values: Floats) -> list[Floats]:
-        return [summed(ones, np.einsum("nk,nkq->nq", own, near)) for own in values if basis.knots]
+    def sum_by_knot(*arrays: Floats) -> list[Floats]:
+        """Return each id's sums [ids, knots] of each array [n, K]; nothing without knots."""
+        if not basis.knots:
+            return []
+        return [sum_by_id(ones, np.einsum("nk,nkq->nq", values, knot_shares)) for values in arrays]
 
+    # The first sum has the moments of the features, among events and among non-events.
     if stage is Stage.MOMENTS:
         X = np.clip(design.X, -CUT, CUT)
-        others = (at_risk - events) / (FOLLOWED * basis.parts if basis.horizon else 1)
-        of_time = by_knot(rows.events, rows.at_risk - rows.events)
-        return np.hstack([summed(events, ones, X), summed(others, ones, X, X**2 - 1), *of_time])
-    found = Estimate.of(before.sums.state, len(basis.knots))
-    slopes, centres, variances = np.array([found.slopes, found.centres, found.variances]) / UNIT
+        non_events = rows.at_risk.sum(1) - events
+        if basis.horizon:
+            non_events = non_events / (FOLLOWED * basis.parts)
+        of_events = sum_by_id(events, ones, X)
+        of_non_events = sum_by_id(non_events, ones, X, X**2 - 1)
+        return np.hstack([of_events, of_non_events, *sum_by_knot(rows.events, rows.at_risk - rows.events)])
+
+    # The later sums have residuals and weights under the estimate so far. An absent modality adds nothing.
+    estimate = Estimate.of(before.sums.state, len(basis.knots))
+    slopes, centres, variances = np.array([estimate.slopes, estimate.centres, estimate.variances]) / UNIT
     centred = (design.X - centres) * design.present[:, modality_of_columns(basis)]
     score = (centred * slopes).sum(1)
-    p = expit(score[:, None] + found.level / UNIT + near @ np.array(found.offsets, np.float64) / UNIT)
-    expected, score = rows.at_risk * p, np.clip(score, -4, 4)
+    of_time = knot_shares @ np.array(estimate.offsets, np.float64) / UNIT
+    hazard = expit(score[:, None] + estimate.level / UNIT + of_time)
+    expected = rows.at_risk * hazard
     residuals = events - expected.sum(1)
-    parts = [summed(residuals, ones, score), summed((expected * (1 - p)).sum(1), ones, score, score**2)]
+    weights = (expected * (1 - hazard)).sum(1)
+
+    cut_score = np.clip(score, -_SCORE_CUT, _SCORE_CUT)
+    parts = [sum_by_id(residuals, ones, cut_score), sum_by_id(weights, ones, cut_score, cut_score**2)]
     if stage is Stage.STEP:
-        parts.append(summed(residuals, np.clip(centred / np.sqrt(variances), -CUT, CUT)))
-    return np.hstack([*parts, *by_knot(rows.events, expected)])
+        z_scores = np.clip(centred / np.sqrt(variances), -CUT, CUT)
+        parts.append(sum_by_id(residuals, z_scores))
+    return np.hstack([*parts, *sum_by_knot(rows.events, expected)])
 
 
-def _share_of_cases(cohort: Cohort, basis: RiskBasis) -> Floats:
+def _weigh_cases(cohort: Cohort, basis: RiskBasis) -> Floats:
     """Return each case's weight [n]: a patient's cases share 1, or with a horizon those within a horizon.
 
     An event ends a history, so a mean over its cases would make events look more frequent than they are.
     """
     if not basis.horizon:
         return np.asarray(1 / np.bincount(cohort.unit)[cohort.unit])
-    horizon, every = (parse_duration(text, cohort.cases.clock) for text in (basis.horizon, basis.every))
+    horizon = parse_duration(basis.horizon, cohort.cases.clock)
+    every = parse_duration(basis.every, cohort.cases.clock)
     return np.full(len(cohort), min(1.0, every / horizon))
 
 
-def _by_patient(cohort: Cohort, vectors: Integers) -> Integers:
-    """Return the mean of each patient's vectors, rounded towards zero, from those of the ids as written."""
-    first_case = np.unique(cohort.unit, return_index=True)[1]
-    _, owner, ids = np.unique(cohort.patients[first_case], return_inverse=True, return_counts=True)
-    summed = np.zeros((len(ids), vectors.shape[1]), np.int64)
-    np.add.at(summed, owner, vectors)
-    return np.asarray(np.sign(summed) * (np.abs(summed) // ids[:, None]))
+def _average_by_patient(cohort: Cohort, vectors: Integers) -> Integers:
+    """Return the mean of each patient's vectors, from those of the ids as written."""
+    _, first_case_of_id = np.unique(cohort.unit, return_index=True)
+    _, patient_of_id, id_counts = np.unique(
+        cohort.patients[first_case_of_id], return_inverse=True, return_counts=True
+    )
+    totals = np.zeros((len(id_counts), vectors.shape[1]), np.int64)
+    np.add.at(totals, patient_of_id, vectors)
+    # Rounded towards zero, a mean is no longer than the longest of its vectors.
+    return np.asarray(np.sign(totals) * (np.abs(totals) // id_counts[:, None]))
 
 
-def _next_slices(start: SumStart) -> list[int]:
-    before, left = start.before, _unspent(start)
-    shares = SHARES[before.privacy.batches][before.sums.opened :]
-    return left[: max(1, len(left) * shares[0] // sum(shares))]
+def _choose_next_slices(start: SumStart) -> list[int]:
+    """Return the next sum's share of the unspent slices, one at least."""
+    before = start.before
+    unspent = _list_unspent_slices(start)
+    shares_to_come = SHARES[before.privacy.batches][before.sums.opened :]
+    count = len(unspent) * shares_to_come[0] // sum(shares_to_come)
+    return unspent[: max(1, count)]
 
 
-def _unspent(start: SumStart) -> list[int]:
-    return [k for k in range(SLICES) if not start.spent.touches(_slice(k))]
+def _list_unspent_slices(start: SumStart) -> list[int]:
+    return [number for number in range(SLICES) if not start.spent.touches(_make_slice_span(number))]
 
 
-def _slice(number: int) -> Span:
+def _make_spans(slices: Iterable[int], patients: Iterable[str]) -> tuple[Span, ...]:
+    return (*map(_make_slice_span, slices), *map(_make_patient_span, sorted(patients)))
+
+
+def _make_slice_span(number: int) -> Span:
     return Span(f"slice {number}")
 
 
-def _patient(unit: str) -> Span:
-    return Span(PATIENT + unit)
+def _make_patient_span(patient: str) -> Span:
+    return Span(PATIENT + patient)

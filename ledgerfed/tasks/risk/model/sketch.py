@@ -27,6 +27,7 @@ from ledgerfed.tasks.risk.model.units import levels_in
 ALIKE: Final = (0.99, 0.95)
 """The correlations with one other variable, or with two, that must be exceeded by two standard errors."""
 COPY: Final = 0.9999
+"""From this correlation on, a column is a copy of another."""
 TAIL: Final = 0.15
 LEADING: Final = 16
 """The variance is concentrated if LEADING directions, and a quarter of all at most, leave less than TAIL."""
@@ -36,6 +37,10 @@ FAR: Final = 2.0
 """A column lies far from the centre if its root mean square is above this."""
 FEWEST_CASES: Final = 20
 CASES_A_FACTOR: Final = 10
+"""The factor model has one factor at most for so many cases."""
+_COLUMNS_A_DIRECTION: Final = 4
+_CASES_A_DIRECTION: Final = 8
+"""Each leading direction needs so many columns and cases: few of either always look concentrated."""
 NOISE: Final = 0.005
 """The noise of a sketch, in the columns' scales: it hides where a member's rows have no variance at all."""
 
@@ -44,9 +49,11 @@ def is_correlated(X: Floats, basis: RiskBasis) -> bool:
     """Return whether a descent on the columns [n, p] as they are would miss their small differences."""
     if len(X) < FEWEST_CASES:
         return False
+    if _measure_tail(X) < TAIL and _measure_tail(X[:, levels_in(basis)]) < TAIL_OF_LEVELS:
+        return True
     is_linear = np.array([column.shape is Shape.LINEAR for column in basis.columns])
-    has_factors = _tail(X) < TAIL and _tail(X[:, levels_in(basis)]) < TAIL_OF_LEVELS
-    return has_factors or bool((_nearest(X, basis)[is_linear] > _clearly_alike(X)).any())
+    correlations = _find_highest_correlations(X, basis)[is_linear]
+    return bool((correlations > _compute_alike_thresholds(X)).any())
 
 
 def sketched_columns(X: Floats, basis: RiskBasis) -> Flags:
@@ -54,77 +61,102 @@ def sketched_columns(X: Floats, basis: RiskBasis) -> Flags:
     is_measured = np.array([not column.flag for column in basis.columns])
     if len(X) < FEWEST_CASES:
         return np.zeros_like(is_measured)
-    has_twin = _nearest(X, basis)[:, 0] > _clearly_alike(X).min()
-    is_needed = (_tail(X) < TAIL) | has_twin | (np.mean(X**2, 0) > FAR**2)
-    return np.asarray(is_measured & is_needed)
+    if _measure_tail(X) < TAIL:  # a few directions hold nearly all variance
+        return is_measured
+    has_twin = _find_highest_correlations(X, basis)[:, 0] > _compute_alike_thresholds(X).min()
+    is_far = np.mean(X**2, 0) > FAR**2
+    return np.asarray(is_measured & (has_twin | is_far))
 
 
 def factors_of(X: Floats, count: int) -> tuple[Floats, Floats]:
-    """Return the loadings [p, r] and the own variances [p] of rows [n, p], for a sketch of `count` draws.
+    """Return the loadings [p, r] and unique variances [p] of rows [n, p], for a sketch of `count` draws.
 
     A row that lies further out than the median one is shortened to that, or it would get a factor of its own.
     """
     rank = min(count // 2, len(X) // CASES_A_FACTOR)
-    loadings, own = _factors(X, rank)
-    lengths = np.sum(X @ np.linalg.inv(loadings @ loadings.T + np.diag(own + NOISE**2)) * X, 1) + NOISE**2
-    return _factors(X * np.sqrt(np.minimum(1, np.median(lengths) / lengths))[:, None], rank)
+    loadings, unique_variances = _fit_factors(X, rank)
+    # Each row's squared Mahalanobis length under that first model.
+    precision = np.linalg.inv(loadings @ loadings.T + np.diag(unique_variances + NOISE**2))
+    squared_lengths = np.sum(X @ precision * X, 1) + NOISE**2
+    shortening = np.sqrt(np.minimum(1, np.median(squared_lengths) / squared_lengths))
+    return _fit_factors(X * shortening[:, None], rank)
 
 
-def _factors(X: Floats, rank: int) -> tuple[Floats, Floats]:
+def _fit_factors(X: Floats, rank: int) -> tuple[Floats, Floats]:
     """Return the factor model; the columns are weighted as in the whitening, so a small group counts too."""
     cases, features = X.shape
     moments = X.T @ X / cases + NOISE**2 * np.eye(features)
-    if features <= rank:
+    if features <= rank:  # the factors explain everything
         return np.asarray(np.linalg.cholesky(moments), np.float64), np.zeros(features)
-    own = np.diag(moments)
+
+    # Each column is weighted by the variance that the other columns leave unexplained.
+    scales = np.diag(moments)
     for _ in range(PASSES):
-        unexplained = 1 / np.diag(np.linalg.inv(moments + np.diag(own))) - own
-        own = np.maximum(unexplained, NOISE**2) * (features - rank) / rank
-    variances, axes = np.linalg.eigh(moments / np.sqrt(np.outer(own, own)))
-    loadings = np.sqrt(own)[:, None] * axes[:, -rank:] * np.sqrt(np.maximum(variances[-rank:], 0))
-    return loadings, np.maximum(np.diag(moments) - np.sum(loadings**2, 1), 0) * cases / (cases - rank)
+        unexplained = 1 / np.diag(np.linalg.inv(moments + np.diag(scales))) - scales
+        scales = np.maximum(unexplained, NOISE**2) * (features - rank) / rank
+
+    # The factors are the leading principal components of the weighted columns.
+    variances, axes = np.linalg.eigh(moments / np.sqrt(np.outer(scales, scales)))
+    loadings = np.sqrt(scales)[:, None] * axes[:, -rank:] * np.sqrt(np.maximum(variances[-rank:], 0))
+    left_over = np.maximum(np.diag(moments) - np.sum(loadings**2, 1), 0)
+    return loadings, left_over * cases / (cases - rank)
 
 
 def sketch_of(X: Floats, basis: RiskBasis, count: int, rng: np.random.Generator) -> Floats:
     """Return `count` draws [p, count] from the factor model of the rows [n, p]."""
-    chosen, found = sketched_columns(X, basis), np.zeros((X.shape[1], count))
-    if chosen.any():
-        loadings, own = factors_of(X[:, chosen], count)
-        common, apart = (rng.standard_normal((size, count)) for size in loadings.shape[::-1])
-        found[chosen] = loadings @ common + np.sqrt(own)[:, None] * apart
-    return found
+    is_sketched = sketched_columns(X, basis)
+    sketch = np.zeros((X.shape[1], count))
+    if is_sketched.any():
+        loadings, unique_variances = factors_of(X[:, is_sketched], count)
+        columns, factors = loadings.shape
+        common_draws = rng.standard_normal((factors, count))
+        unique_draws = rng.standard_normal((columns, count))
+        sketch[is_sketched] = loadings @ common_draws + np.sqrt(unique_variances)[:, None] * unique_draws
+    return sketch
 
 
-def _tail(X: Floats) -> float:
+def _measure_tail(X: Floats) -> float:
     """Return the share of the variance beyond the LEADING directions; a column far out counts as one."""
-    (cases, features), scaled = X.shape, X / np.sqrt(np.maximum(np.mean(X**2, 0), 1))
-    variances = np.linalg.eigvalsh(scaled @ scaled.T if cases < features else scaled.T @ scaled)
-    leading = min(LEADING, features // 4, cases // 8)
-    return float(variances[:-leading].sum() / variances.sum()) if leading and variances.any() else 1.0
+    cases, features = X.shape
+    scaled = X / np.sqrt(np.maximum(np.mean(X**2, 0), 1))
+    # Both products have the same eigenvalues but for zeros, so the smaller one serves.
+    gram = scaled @ scaled.T if cases < features else scaled.T @ scaled
+    variances = np.linalg.eigvalsh(gram)
+    leading = min(LEADING, features // _COLUMNS_A_DIRECTION, cases // _CASES_A_DIRECTION)
+    if not leading or not variances.any():
+        return 1.0
+    return float(variances[:-leading].sum() / variances.sum())
 
 
-def _clearly_alike(X: Floats) -> Floats:
+def _compute_alike_thresholds(X: Floats) -> Floats:
+    """Return the correlations that lie two standard errors above ALIKE, by Fisher's z-transformation."""
     return np.asarray(np.tanh(np.arctanh(ALIKE) + 2 / np.sqrt(len(X) - 3)))
 
 
-def _nearest(X: Floats, basis: RiskBasis) -> Floats:
+def _find_highest_correlations(X: Floats, basis: RiskBasis) -> Floats:
     """Return each column's two highest correlations [p, 2] with that statistic of the other variables."""
+    # The counts of one device's values always agree.
     is_measured = [not column.flag and not column.feature.endswith(".count") for column in basis.columns]
-    chosen = np.array(is_measured) & ((np.median(X, 0) != X).mean(0) > 1 / 2)
-    found = np.zeros((len(chosen), len(ALIKE)))
-    if chosen.sum() > 1:
-        group = np.array([column.group for column in basis.columns])[chosen]
-        correlation = np.abs(np.corrcoef(X[:, chosen].T)) * (group[:, None] == group)
-        found[chosen] = -np.sort(np.where(correlation < COPY, -correlation, 0))[:, : len(ALIKE)]
-    return found
+    varies_in_most_cases = (np.median(X, 0) != X).mean(0) > 1 / 2
+    is_compared = np.array(is_measured) & varies_in_most_cases
+    highest = np.zeros((len(is_compared), len(ALIKE)))
+    if is_compared.sum() > 1:
+        group = np.array([column.group for column in basis.columns])[is_compared]
+        is_same_statistic = group[:, None] == group
+        correlation = np.abs(np.corrcoef(X[:, is_compared].T)) * is_same_statistic
+        # A copy has no difference to find. That leaves out each column's correlation with itself, too.
+        descending = -np.sort(np.where(correlation < COPY, -correlation, 0))
+        highest[is_compared] = descending[:, : len(ALIKE)]
+    return highest
 
 
 def in_whitened(values: Floats, whitening: Whitening | None) -> Floats:
     """Return rows [n, p], or a gradient [p], in the whitened columns."""
     if whitening is None or not len(whitening.axes):
         return values
-    found = values * whitening.weights.astype(np.float64) / ONE
+    whitened = values * whitening.weights.astype(np.float64) / ONE
     for axis in np.ldexp(whitening.axes.astype(np.float64), -BITS):
+        # This multiplies by the inverse square root of I + axis axis'.
         length = np.sqrt(1 + axis @ axis)
-        found -= np.multiply.outer(found @ axis, axis / (length * (length + 1)))
-    return found
+        whitened -= np.multiply.outer(whitened @ axis, axis / (length * (length + 1)))
+    return whitened

@@ -17,14 +17,20 @@ def sums_of(
     config: FederationConfig, read: Callable[[], Cohort], secret: bytes
 ) -> RiskSums | NoisySums | DescentSums:
     """Return the task for the cohort that `read` returns in the founding units; with noise, if agreed."""
+    basis = read_risk_basis(config.basis)
     if config.has_descent:
-        return DescentSums(read, read_risk_basis(config.basis), secret)
-    kind = NoisySums if config.privacy and config.privacy.noise else RiskSums
-    return kind(read, read_risk_basis(config.basis), secret)
+        return DescentSums(read, basis, secret)
+    if _has_noise(config):
+        return NoisySums(read, basis, secret)
+    return RiskSums(read, basis, secret)
 
 
 def units_of(config: FederationConfig, subjects: Iterable[str]) -> list[str]:
-    """Return the ids of the patients or machines among the subjects that a batch has spent."""
-    if not (config.privacy and config.privacy.noise):
-        return [subject for subject in subjects if subject not in COUNTERS]
-    return [subject.removeprefix(PATIENT) for subject in subjects if subject.startswith(PATIENT)]
+    """Return the ids among the `Span.subject`s that a batch has spent, without its counters and slices."""
+    if _has_noise(config):
+        return [subject.removeprefix(PATIENT) for subject in subjects if subject.startswith(PATIENT)]
+    return [subject for subject in subjects if subject not in COUNTERS]
+
+
+def _has_noise(config: FederationConfig) -> bool:
+    return config.privacy is not None and config.privacy.noise is not None

@@ -1,7 +1,7 @@
 """A member's part in the totals that give the shared units; `consensus.newton.totals` is the exact side.
 
 Rules:
-- a member gives `min_cases` patients or machines, with one case each. They are chosen by its secret, whatever
+- a member gives `min_cases` subjects, with one case each. They are chosen by its secret, whatever
   their outcome, and are spent: the model is not trained on them. A member that would have too few left for a
   batch keeps all for the model;
 - a value that is missing is replaced by a secret draw from the public range. So as many values stand behind
@@ -34,6 +34,7 @@ from ledgerfed.tasks.risk.model.units import design_in, standardised
 CUT: Final = 4.0
 """A value is cut at so many scales of its range, so that a typing error sets no unit."""
 _DRAW_BYTES: Final = 4
+_LOT_BYTES: Final = 16
 
 
 def in_units(cohort: Cohort, basis: RiskBasis) -> Cohort:
@@ -44,12 +45,13 @@ def in_units(cohort: Cohort, basis: RiskBasis) -> Cohort:
 
 def totals_lacks(cohort: Cohort, start: SumStart) -> str | None:
     """Return why a member cannot take part in the totals, with the remedy; None if it can."""
-    free, needed = len(_unspent(cohort, start)), start.before.privacy.min_cases
-    if free >= 2 * needed:
+    unspent = len(_list_unspent(cohort, start))
+    needed = start.before.privacy.min_cases
+    if unspent >= 2 * needed:  # so many for the totals, and as many for the model
         return None
     return (
-        f"{counted(free, 'unit')} with outcomes that have been in no sum; standardisation takes {needed} "
-        f"patients or machines, and the model {needed} others: this member skips the sum for standardisation"
+        f"{counted(unspent, 'unit')} with outcomes that have been in no sum; standardisation takes {needed} "
+        f"subjects, and the model {needed} others: this member skips the sum for standardisation"
     )
 
 
@@ -59,40 +61,58 @@ def totals_summand(cohort: Cohort, start: SumStart, secret: bytes) -> Summand:
     Raises:
         InvalidValueError: the member has too few patients, or the federation forecasts.
     """
-    basis, recorded = start.before.config.risk, cohort.design.recorded
+    basis = start.before.config.risk
+    recorded = cohort.design.recorded
     if basis is None or recorded is None:
         raise InvalidValueError("the totals are made from the recorded values of a risk federation's cases")
     if why := totals_lacks(cohort, start):
         raise InvalidValueError(why)
-    by_lot = sorted(_unspent(cohort, start), key=lambda unit: _lot(secret, "unit", unit))
+
+    # 1. Draw the subjects, and one case of each.
+    by_lot = sorted(_list_unspent(cohort, start), key=lambda unit: _draw_lot(secret, "unit", unit))
     units = by_lot[: start.before.privacy.min_cases]
-    chosen = recorded[[_one_case(cohort, unit, secret) for unit in units]]
-    z = np.column_stack(
-        [standardised(basis.columns[j], chosen[:, j]) for j in summed_columns(basis).values()]
+    chosen = recorded[[_draw_case(cohort, unit, secret) for unit in units]]
+    positions = summed_columns(basis).values()
+    z_scores = np.column_stack([standardised(basis.columns[j], chosen[:, j]) for j in positions])
+
+    # 2. Replace the missing values, so that no mean is that of fewer values.
+    is_missing = np.isnan(z_scores)
+    stand_ins = np.array([_draw_stand_ins(secret, unit, z_scores.shape[1]) for unit in units])
+    filled = np.clip(np.where(is_missing, stand_ins, z_scores), -CUT, CUT)
+
+    # 3. Send three means of each column, as integers about the middles of their ranges.
+    share_recorded = (~is_missing).mean(0)
+    means = np.column_stack([share_recorded, filled.mean(0), (filled**2).mean(0)])
+    centred = np.rint(ONE * means).astype(np.int64) - MIDDLES
+    bounded = np.clip(centred, np.negative(HALF_WIDTHS), HALF_WIDTHS)
+    return Summand(
+        values=tuple((bounded * WEIGHTS).ravel().tolist()),
+        cases=len(units),
+        spends=tuple(Span(unit) for unit in units),
     )
-    draws = np.array([_draws(secret, unit, z.shape[1]) for unit in units])
-    filled = np.clip(np.where(np.isnan(z), draws, z), -CUT, CUT)
-    means = np.column_stack([(~np.isnan(z)).mean(0), filled.mean(0), (filled**2).mean(0)])
-    values = np.clip(np.rint(ONE * means).astype(np.int64) - MIDDLES, np.negative(HALF_WIDTHS), HALF_WIDTHS)
-    return Summand(tuple((values * WEIGHTS).ravel().tolist()), len(units), tuple(map(Span, units)))
 
 
-def _unspent(cohort: Cohort, start: SumStart) -> Sequence[str]:
+def _list_unspent(cohort: Cohort, start: SumStart) -> Sequence[str]:
     spent = with_corrections(start.spent, cohort.patients)
-    return [unit for unit in {*cohort.patients} if not spent.touches(Span(unit))]
+    return [unit for unit in set(cohort.patients) if not spent.touches(Span(unit))]
 
 
-def _one_case(cohort: Cohort, unit: str, secret: bytes) -> int:
-    cases = np.flatnonzero(cohort.patients == unit)
-    return int(cases[int.from_bytes(_lot(secret, "case", unit)) % len(cases)])
+def _draw_case(cohort: Cohort, unit: str, secret: bytes) -> int:
+    """Return the position of one of a subject's cases."""
+    positions = np.flatnonzero(cohort.patients == unit)
+    lot = int.from_bytes(_draw_lot(secret, "case", unit))
+    return int(positions[lot % len(positions)])
 
 
-def _draws(secret: bytes, unit: str, count: int) -> Floats:
-    """Return so many standard normal values that stand in for a patient's missing ones."""
-    words = np.frombuffer(_lot(secret, "draws", unit, _DRAW_BYTES * count), f"<u{_DRAW_BYTES}")
-    return np.array([NormalDist().inv_cdf((word + 0.5) / 256**_DRAW_BYTES) for word in words.tolist()])
+def _draw_stand_ins(secret: bytes, unit: str, count: int) -> Floats:
+    """Return so many standard normal values that stand in for a subject's missing ones."""
+    words = np.frombuffer(_draw_lot(secret, "draws", unit, _DRAW_BYTES * count), f"<u{_DRAW_BYTES}")
+    # The half keeps a probability off 0, whose quantile is infinite.
+    probabilities = [(word + 0.5) / 256**_DRAW_BYTES for word in words.tolist()]
+    return np.array([NormalDist().inv_cdf(probability) for probability in probabilities])
 
 
-def _lot(secret: bytes, purpose: str, unit: str, size: int = 16) -> bytes:
+def _draw_lot(secret: bytes, purpose: str, unit: str, size: int = _LOT_BYTES) -> bytes:
+    """Return `size` bytes that only the member can predict, and that are the same after a restart."""
     keyed = hashlib.sha256(secret).digest() + f"totals {purpose}\0{unit}".encode()
     return hashlib.shake_256(keyed).digest(size)
