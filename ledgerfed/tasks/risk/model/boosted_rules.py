@@ -3,7 +3,7 @@
 Rules:
 - a tree reads one modality, so that a rule is absent, and filled in, together with its modality;
 - a threshold is a quantile, rounded to between a twentieth and a half of the feature's spread;
-- each side of a split has cases of FEWEST_UNITS patients or machines;
+- each side of a split has cases of FEWEST_UNITS subjects;
 - the same cases give the same rules.
 
 Internal: it may change in any release.
@@ -28,17 +28,28 @@ FEWEST_UNITS: Final = 5
 FEWEST_TREES: Final = 10
 RULES_A_TREE: Final = 3
 FEWEST_FEATURES: Final = 16
-"""A tree draws so many features, or a sixth of them if that is more."""
+DRAWN_ONE_IN: Final = 6
+"""A tree draws FEWEST_FEATURES features, or one in so many if that is more."""
 BINS: Final = 32
-RATE: Final = 0.3
+LEARNING_RATE: Final = 0.3
 RIDGE: Final = 3.0
+"""The penalty on the log odds that a leaf adds."""
+_LARGEST_VALUE: Final = 1e20
+_MOST_DECIMALS: Final = 12
+"""These two bound the length of a threshold, which is written without an exponent."""
 
 Places = npt.NDArray[np.intp]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Binned:
-    """A feature, with the number of its `thresholds` that each case is above."""
+    """A feature as a tree sees it.
+
+    Attributes:
+        name: the feature's name.
+        thresholds: where it may be split, ascending; a flag has the single threshold None.
+        bins: how many of the thresholds each case [n] is above.
+    """
 
     name: str
     thresholds: Sequence[str | None]
@@ -47,7 +58,14 @@ class _Binned:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Tree:
-    """What a tree is grown on; the arrays are [n]."""
+    """What a tree is grown on.
+
+    Attributes:
+        features: those that it may split.
+        gradient: the derivative of each case's log likelihood [n] by its log odds.
+        curvature: the negative second derivative [n].
+        unit: the number of each case's subject [n].
+    """
 
     features: Sequence[_Binned]
     gradient: Floats
@@ -59,81 +77,122 @@ def propose_rules(basis: RiskBasis, cohort: Cohort, most: int) -> tuple[Rule, ..
     """Return at `most` so many rules on the basis's features, the best first."""
     if not 0 < cohort.events < len(cohort):
         return ()
-    rng, gains = np.random.default_rng(0), defaultdict[Rule, float](float)
-    unit = np.unique(cohort.patients.astype(str), return_inverse=True)[1]
+    rng = np.random.default_rng(0)  # the same cases give the same rules
+    _, unit = np.unique(cohort.patients.astype(str), return_inverse=True)
     exposure = np.where(cohort.known, 1.0, cohort.followed)
     log_odds = np.full(len(cohort), np.log(cohort.events / (len(cohort) - cohort.events)))
-    first: dict[tuple[str, bytes], Rule] = {}  # rules that hold for the same cases count as one
-    for name, rows, features in [*_modalities(basis, cohort)] * max(FEWEST_TREES, most // RULES_A_TREE):
-        risk = (1 + np.tanh(log_odds / 2)) / 2
-        drawn = rng.permutation(len(features))[: max(FEWEST_FEATURES, len(features) // 6)]
-        chosen = [features[k] for k in drawn]
-        tree = _Tree(chosen, exposure * (cohort.y - risk), exposure * risk * (1 - risk), unit)
-        for gain, path, cases in _grow(tree, rows, (), log_odds):
-            tightest = {(one.feature, one.above): one for one in path}
-            rule = Rule(name, tuple(tightest[side] for side in sorted(tightest)))
-            if len(rule.conditions) > 1 or path[0].threshold is not None:  # a flag is a column already
-                rule = first.setdefault((name, cases.tobytes()), rule)
-                gains[rule] = max(gains[rule], gain)
-    return tuple(sorted(gains, key=gains.__getitem__, reverse=True)[:most])
+    modalities = list(_bin_modalities(basis, cohort))
+    trees_a_modality = max(FEWEST_TREES, most // RULES_A_TREE)
+
+    gains = defaultdict[Rule, float](float)
+    rule_by_cases: dict[tuple[str, bytes], Rule] = {}
+    for modality, rows, features in modalities * trees_a_modality:
+        risk = (1 + np.tanh(log_odds / 2)) / 2  # the logistic function, without overflow
+        drawn = rng.permutation(len(features))[: max(FEWEST_FEATURES, len(features) // DRAWN_ONE_IN)]
+        tree = _Tree(
+            features=[features[position] for position in drawn],
+            gradient=exposure * (cohort.y - risk),
+            curvature=exposure * risk * (1 - risk),
+            unit=unit,
+        )
+        for gain, path, cases in _grow_tree(tree, rows, (), log_odds):
+            # A later condition on the same side of a feature implies the earlier one.
+            tightest = {(condition.feature, condition.above): condition for condition in path}
+            rule = Rule(modality, tuple(tightest[side] for side in sorted(tightest)))
+            is_single_flag = len(rule.conditions) == 1 and path[0].threshold is None
+            if is_single_flag:  # that is a column already
+                continue
+            # Rules that hold for the same cases count as the first of them.
+            rule = rule_by_cases.setdefault((modality, cases.tobytes()), rule)
+            gains[rule] = max(gains[rule], gain)
+    best_first = sorted(gains, key=gains.__getitem__, reverse=True)
+    return tuple(best_first[:most])
 
 
-def _modalities(basis: RiskBasis, cohort: Cohort) -> Iterator[tuple[str, Places, list[_Binned]]]:
+def _bin_modalities(basis: RiskBasis, cohort: Cohort) -> Iterator[tuple[str, Places, list[_Binned]]]:
+    """Yield each modality that can be split, with the positions of its cases and with its features."""
     recorded = cohort.design.recorded
     assert recorded is not None
-    for m, name in enumerate(basis.modalities):
-        features = [
-            _binned(column, values)
-            for column, values in zip(basis.columns, recorded.T, strict=True)
-            if (column.modality, column.shape) == (name, Shape.LINEAR) and np.isfinite(values).any()
-        ]
-        if features := [one for one in features if one.bins.min() < one.bins.max()]:
-            yield name, np.flatnonzero(cohort.design.present[:, m]), features
+    for position, modality in enumerate(basis.modalities):
+        features = []
+        for column, values in zip(basis.columns, recorded.T, strict=True):
+            if column.modality != modality or column.shape != Shape.LINEAR or not np.isfinite(values).any():
+                continue
+            feature = _bin_feature(column, values)
+            if feature.bins.min() < feature.bins.max():
+                features.append(feature)
+        if features:
+            yield modality, np.flatnonzero(cohort.design.present[:, position]), features
 
 
-def _binned(column: Column, values: Floats) -> _Binned:
+def _bin_feature(column: Column, values: Floats) -> _Binned:
     if column.flag:
         return _Binned(column.feature, [None], (values > 0).astype(np.uint8))
-    known = values[np.isfinite(values)].clip(-1e20, 1e20)
-    spread = np.ptp(np.quantile(known, [0.25, 0.75])) or known.std() or 1.0
-    digits = min(12, -int(np.floor(np.log10(spread / 2))))
-    cuts = sorted({round(float(q), digits) + 0.0 for q in np.quantile(known, np.arange(1, BINS) / BINS)})
+    known = values[np.isfinite(values)].clip(-_LARGEST_VALUE, _LARGEST_VALUE)
+
+    # All members see a threshold, and a quantile can be one case's value. So it is rounded by the spread.
+    interquartile_range = np.ptp(np.quantile(known, [0.25, 0.75]))
+    spread = interquartile_range or known.std() or 1.0
+    decimals = min(_MOST_DECIMALS, -int(np.floor(np.log10(spread / 2))))
+    quantiles = np.quantile(known, np.arange(1, BINS) / BINS)
+    cuts = sorted({round(float(quantile), decimals) + 0.0 for quantile in quantiles})  # never -0.0
+
+    # A missing value is above no threshold, as in `units.rule_values`.
     bins = np.where(np.isnan(values), 0, np.searchsorted(cuts, values)).astype(np.uint8)
-    return _Binned(column.feature, [np.format_float_positional(cut, trim="-") for cut in cuts], bins)
+    thresholds = [np.format_float_positional(cut, trim="-") for cut in cuts]
+    return _Binned(column.feature, thresholds, bins)
 
 
-def _grow(
+def _grow_tree(
     tree: _Tree, rows: Places, path: tuple[Condition, ...], log_odds: Floats
 ) -> Iterator[tuple[float, tuple[Condition, ...], Places]]:
     """Yield each split's gain, with path and cases of its stronger side; add the leaves to `log_odds`."""
-    split = _best_split(tree, rows) if len(path) < MOST_CONDITIONS else None
+    split = _find_best_split(tree, rows) if len(path) < MOST_CONDITIONS else None
     if split is None:
-        log_odds[rows] += RATE * tree.gradient[rows].sum() / (tree.curvature[rows].sum() + RIDGE)
+        log_odds[rows] += LEARNING_RATE * tree.gradient[rows].sum() / (tree.curvature[rows].sum() + RIDGE)
         return
     gain, feature, cut = split
     is_above = feature.bins[rows] > cut
-    paths = [(*path, Condition(feature.name, above, feature.thresholds[cut])) for above in (False, True)]
     sides = rows[~is_above], rows[is_above]
-    k = int(np.argmax([_score(tree.gradient[own].sum(), tree.curvature[own].sum()) for own in sides]))
-    yield gain, paths[k], sides[k]
-    for longer, own in zip(paths, sides, strict=True):
-        yield from _grow(tree, own, longer, log_odds)
+    paths = [(*path, Condition(feature.name, above, feature.thresholds[cut])) for above in (False, True)]
+    scores = [_score_leaf(tree.gradient[side].sum(), tree.curvature[side].sum()) for side in sides]
+    stronger = int(np.argmax(scores))
+    yield gain, paths[stronger], sides[stronger]
+    for side_path, side in zip(paths, sides, strict=True):
+        yield from _grow_tree(tree, side, side_path, log_odds)
 
 
-def _best_split(tree: _Tree, rows: Places) -> tuple[float, _Binned, int] | None:
-    units, unit = np.unique(tree.unit[rows], return_inverse=True)
-    best, weights = None, (tree.gradient[rows], tree.curvature[rows])
-    for feature in tree.features if len(units) >= FEWEST_UNITS else ():
-        bins, seen = feature.bins[rows], np.zeros((len(units), BINS), np.bool_)
-        seen[unit, bins] = True
-        lowest, highest = np.sort(seen.argmax(1)), np.sort(BINS - 1 - seen[:, ::-1].argmax(1))
-        cuts = np.arange(lowest[FEWEST_UNITS - 1], highest[-FEWEST_UNITS])
-        g, h = (np.bincount(bins, own, BINS).cumsum(dtype=np.float64) for own in weights)
-        gains = (_score(g, h) + _score(g[-1] - g, h[-1] - h) - _score(g[-1], h[-1]))[cuts]
-        if gains.max(initial=0) > (best[0] if best else 0):
-            best = float(gains.max()), feature, int(cuts[gains.argmax()])
-    return best
+def _find_best_split(tree: _Tree, rows: Places) -> tuple[float, _Binned, int] | None:
+    """Return the gain, the feature and the threshold's position of the best split; None if none gains."""
+    units, unit_of_row = np.unique(tree.unit[rows], return_inverse=True)
+    if len(units) < FEWEST_UNITS:
+        return None
+    gradient = tree.gradient[rows]
+    curvature = tree.curvature[rows]
+
+    best_split = None
+    best_gain = 0.0
+    for feature in tree.features:
+        # A cut needs FEWEST_UNITS subjects with a case at or below it, and as many with a case above it.
+        bins = feature.bins[rows]
+        unit_has_bin = np.zeros((len(units), BINS), np.bool_)
+        unit_has_bin[unit_of_row, bins] = True
+        lowest_bins = np.sort(unit_has_bin.argmax(1))
+        highest_bins = np.sort(BINS - 1 - unit_has_bin[:, ::-1].argmax(1))
+        cuts = np.arange(lowest_bins[FEWEST_UNITS - 1], highest_bins[-FEWEST_UNITS])
+
+        gradient_below = np.bincount(bins, gradient, BINS).cumsum(dtype=np.float64)
+        curvature_below = np.bincount(bins, curvature, BINS).cumsum(dtype=np.float64)
+        below = _score_leaf(gradient_below, curvature_below)
+        above = _score_leaf(gradient_below[-1] - gradient_below, curvature_below[-1] - curvature_below)
+        unsplit = _score_leaf(gradient_below[-1], curvature_below[-1])
+        gains = (below + above - unsplit)[cuts]
+        if gains.max(initial=0) > best_gain:
+            best_gain = float(gains.max())
+            best_split = best_gain, feature, int(cuts[gains.argmax()])
+    return best_split
 
 
-def _score(gradient: Floats, curvature: Floats) -> Floats:
+def _score_leaf(gradient: Floats, curvature: Floats) -> Floats:
+    """Return twice the penalised log likelihood that a Newton step gains in a leaf with these sums."""
     return gradient**2 / (curvature + RIDGE)

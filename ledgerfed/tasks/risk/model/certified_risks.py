@@ -30,21 +30,20 @@ def certified_log_odds(
     """
     overlap = Overlap() if fit is None else Overlap.of(fit)
 
-    def rows_of(cases: Cohort, shared: SharedModel) -> RiskRows:
+    def make_rows(cases: Cohort, shared: SharedModel) -> RiskRows:
         X = completed(cases.design, basis, shared.cross_products)
         return cases.rows(basis, X * overlap.factors(basis, cases.design))
 
     certified = in_floats(model)
     theta = certified.theta if fit is None else global_theta(model, fit)
-    log_odds = rows_of(cohort, certified).log_odds(theta)
+    log_odds = make_rows(cohort, certified).log_odds(theta)
     if weight and trained.any():
         training = cohort[trained]
         shared = certified if fit is None else as_member_sees(basis, model, fit, training)
-        rows = rows_of(training, shared)
+        rows = make_rows(training, shared)
         # A cross-validation takes a fold from every site, so their event rates cancel. One site's fold alone
         # would move the model towards the others' rate, unless it is taken out at the site's own.
         at_own_rate = replace(basis, site_intercepts=True)
-        log_odds[trained] += held_out(training, rows, at_own_rate, shared, weight) - rows.log_odds(
-            shared.theta
-        )
+        without_fold = held_out(training, rows, at_own_rate, shared, weight)
+        log_odds[trained] += without_fold - rows.log_odds(shared.theta)
     return log_odds

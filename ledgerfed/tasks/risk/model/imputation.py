@@ -32,7 +32,14 @@ DONOR_RIDGE: Final = 2.0
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Donor:
-    """The `information` [d, d] of a member that lacks the `absent` modalities, with its `event_rate`."""
+    """What another member's open step offers for filling in.
+
+    Attributes:
+        information: the step's information [d, d].
+        absent: the positions of the modalities that this member lacks itself.
+        event_rate: the share of its cases with an event.
+        weight: the weight of its step in the model.
+    """
 
     information: Floats
     absent: frozenset[int]
@@ -42,9 +49,13 @@ class Donor:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Pattern:
-    """The `cases` [n] that lack the same columns, `missing` [p], and their regression on the others.
+    """The cases that lack the same columns, with the regression of those columns on the others.
 
-    `slopes` is [known, missing], `intercepts` [missing].
+    Attributes:
+        cases: which cases these are, [n].
+        missing: which columns they lack, [p].
+        slopes: the regression's slopes, [known, missing].
+        intercepts: its intercepts, [missing].
     """
 
     cases: Flags
@@ -55,26 +66,35 @@ class Pattern:
 
 def own_cross_products(design: Design, basis: RiskBasis) -> Floats:
     """Return what `patterns` needs in place of a precision [d, d], from a member's cases alone."""
-    has, (cases, features) = design.present[:, modality_of_columns(basis)], design.X.shape
-    having = has.sum(0) + PRIOR_CASES
-    means = np.r_[design.X.sum(0) / having, np.zeros(basis.intervals - 1), 1]
-    # the cases that have a modality stand for all
-    centred = (design.X - means[:features]) * has * (cases + PRIOR_CASES) / having
-    products = (cases + PRIOR_CASES) * np.outer(means, means)
+    cases, features = design.X.shape
+    is_present = design.present[:, modality_of_columns(basis)]
+    cases_with_column = is_present.sum(0) + PRIOR_CASES
+    all_cases = cases + PRIOR_CASES
+    # After the features come the intercepts, of which only the common one, the last, takes part.
+    means = np.r_[design.X.sum(0) / cases_with_column, np.zeros(basis.intervals - 1), 1]
+    # The cases that have a modality stand for all.
+    centred = (design.X - means[:features]) * is_present * all_cases / cases_with_column
+    products = all_cases * np.outer(means, means)
     products[:features, :features] += centred.T @ centred + RIDGE * features * np.eye(features)
     return np.asarray(products)
 
 
 def patterns(design: Design, basis: RiskBasis, precision: Floats) -> Iterator[Pattern]:
     """Yield each way in which some of the cases lack modalities."""
-    owner = modality_of_columns(basis)
-    for present in np.unique(design.present[~design.present.all(1)], axis=0):
-        missing = ~present[owner]
-        known = [*np.flatnonzero(~missing), basis.width - 1]
-        found = np.linalg.solve(
-            precision[np.ix_(known, known)], precision[np.ix_(known, np.flatnonzero(missing))]
+    modality_of_column = modality_of_columns(basis)
+    is_incomplete = ~design.present.all(1)
+    for present in np.unique(design.present[is_incomplete], axis=0):
+        missing = ~present[modality_of_column]
+        regressors = [*np.flatnonzero(~missing), basis.width - 1]  # with the common intercept
+        coefficients = np.linalg.solve(
+            precision[np.ix_(regressors, regressors)], precision[np.ix_(regressors, np.flatnonzero(missing))]
         )
-        yield Pattern((design.present == present).all(1), missing, found[:-1], found[-1])
+        yield Pattern(
+            cases=(design.present == present).all(1),
+            missing=missing,
+            slopes=coefficients[:-1],
+            intercepts=coefficients[-1],
+        )
 
 
 def completed(design: Design, basis: RiskBasis, precision: Floats) -> Floats:
@@ -101,24 +121,32 @@ def absent_from(design: Design) -> frozenset[int]:
 
 def completed_from(design: Design, basis: RiskBasis, others: Sequence[Donor]) -> Floats:
     """Return X [n, p] as `completed_alone` does, with the wholly absent modalities that `others` can give."""
-    X, owner, absent = completed_alone(design, basis), modality_of_columns(basis), absent_from(design)
-    known, limit = np.flatnonzero(design.present[:, owner].any(0)), basis.limit or np.inf
+    X = completed_alone(design, basis)
+    modality_of_column = modality_of_columns(basis)
+    absent = absent_from(design)
+    known = np.flatnonzero(design.present[:, modality_of_column].any(0))
+    regressors = [*known, -1]  # with the common intercept
+    limit = basis.limit or np.inf
     for modality in absent:
-        if donors := [one for one in others if one.absent <= absent - {modality}]:
-            missing = np.flatnonzero(owner == modality)
-            products = _donated(donors, len(owner))[[*known, -1]]
-            found = np.linalg.solve(products[:, [*known, -1]], products[:, missing])
-            X[:, missing] = np.clip(X[:, known] @ found[:-1] + found[-1], -limit, limit)
+        # A donor has this modality and all of the member's, so it has borrowed none of the values used here.
+        donors = [other for other in others if other.absent <= absent - {modality}]
+        if not donors:
+            continue
+        missing = np.flatnonzero(modality_of_column == modality)
+        products = _pool_donors(donors, features=len(modality_of_column))[regressors]
+        coefficients = np.linalg.solve(products[:, regressors], products[:, missing])
+        X[:, missing] = np.clip(X[:, known] @ coefficients[:-1] + coefficients[-1], -limit, limit)
     return X
 
 
-def _donated(donors: Sequence[Donor], features: int) -> Floats:
+def _pool_donors(donors: Sequence[Donor], features: int) -> Floats:
     """Return the donors' cross-products [d, d] with the ridge.
 
     The heaviest counts fully: until the others fill in, their model fits a donor badly, and it loses weight.
     """
-    weights = np.array([one.weight for one in donors])
-    products = np.tensordot(weights / weights.max(), [one.information for one in donors], 1)
-    of_a_case = np.average([one.event_rate * (1 - one.event_rate) for one in donors], weights=weights)
-    products[:features, :features] += DONOR_RIDGE * features * of_a_case * np.eye(features)
+    weights = np.array([donor.weight for donor in donors])
+    products = np.tensordot(weights / weights.max(), [donor.information for donor in donors], 1)
+    # In an information, a case has the weight p(1 - p) instead of 1. So the ridge is scaled alike.
+    case_weight = np.average([donor.event_rate * (1 - donor.event_rate) for donor in donors], weights=weights)
+    products[:features, :features] += DONOR_RIDGE * features * case_weight * np.eye(features)
     return products + JITTER * np.eye(len(products))

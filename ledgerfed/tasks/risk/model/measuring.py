@@ -30,11 +30,19 @@ WEIGHTED: Final = compose(
     "were followed for a whole horizon",
     Wording("`left_out`", "“left out”"),
 )
+_TIME_DECIMALS: Final = 6
+"""Differences of times are rounded, so that equal ones do not differ in their last bits."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Measured:
-    """Test cases with their `weights` [n], None if no case ends early; the weights stand for the `used`."""
+    """The cases on which risks are measured.
+
+    Attributes:
+        cohort: the cases.
+        weights: their weights for censoring [n]; None if the figures are not weighted.
+        used: the cases [n] for which the weights stand.
+    """
 
     cohort: Cohort
     weights: Floats | None
@@ -47,8 +55,9 @@ class Measured:
             return cls(cohort, None, np.ones(len(cohort), np.bool_))
         since_entry = cohort.cases.since_entry
         if since_entry is None:
-            since_entry = np.round(time_since_first_case(cohort), 6)
-        return cls(cohort, *censoring_weights(cohort.y, cohort.followed, since_entry))
+            since_entry = np.round(time_since_first_case(cohort), _TIME_DECIMALS)
+        weights, used = censoring_weights(cohort.y, cohort.followed, since_entry)
+        return cls(cohort, weights, used)
 
     @property
     def known(self) -> Flags:
@@ -57,7 +66,9 @@ class Measured:
 
     def measures(self, risk: Floats) -> dict[str, float]:
         """Return the counts and every measure of the risks [n] by its column's name."""
-        y, known, used = self.cohort.y, self.known, self.used
+        y = self.cohort.y
+        known = self.known
+        used = self.used
         if self.weights is None:
             return all_measures(y, risk)
         return all_measures(y[known], risk[known], self.weights[known]) | {
@@ -69,17 +80,19 @@ class Measured:
 
     def losses(self, risks: Mapping[str, Floats]) -> Losses:
         """Return the log losses of several models' risks [n]."""
-        cohort, known = self.cohort, self.known
+        known = self.known
         weights = None if self.weights is None else self.weights[known]
-        own = {name: risk[known] for name, risk in risks.items()}
-        return Losses.of_risks(cohort.cases.clusters[known], cohort.y[known], own, weights)
+        known_risks = {name: risk[known] for name, risk in risks.items()}
+        return Losses.of_risks(self.cohort.cases.clusters[known], self.cohort.y[known], known_risks, weights)
 
     def compared(
         self, risks: Mapping[str, Floats], other: str, time_alone: Floats | None = None
     ) -> Iterator[dict[str, Any]]:
         """Yield a row for each model, with its gain over the `other`, and the AUROC of any `time_alone`."""
-        losses, known, baseline = [self.losses(risks)], self.known, {}
+        losses = [self.losses(risks)]
+        baseline = {}
         if time_alone is not None:
+            known = self.known
             weights = None if self.weights is None else self.weights[known]
             baseline[AUROC_OF_TIME] = auroc(self.cohort.y[known], time_alone[known], weights)
         for name, risk in risks.items():
@@ -99,7 +112,7 @@ def measured_cases(basis: RiskBasis, cohort: Cohort) -> Flags:
 
 
 def time_since_first_case(cohort: Cohort) -> Floats:
-    """Return the time [n] from the first case of each case's patient or machine."""
+    """Return the time [n] from the first case of each case's subject."""
     first = np.full(cohort.units, np.inf)
     np.minimum.at(first, cohort.unit, cohort.cases.times)
     return np.asarray(cohort.cases.times - first[cohort.unit])

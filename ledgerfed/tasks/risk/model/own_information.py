@@ -35,13 +35,22 @@ from ledgerfed.tasks.risk.model.units import modality_of_columns
 
 FEWEST_CASES: Final = 20
 INFORMING: Final = 5
+_LEAST_NORM: Final = 1e-6
+_LEAST_SUM: Final = 1e-12
+"""These two keep divisions finite where columns are constant or uncorrelated."""
 
 
 @dataclass(frozen=True, eq=False)
 class OwnEstimate(SharedModel):
-    """A model whose `precision` is `information` [d, d] by a member's cases, plus the `penalty` [d].
+    """A model whose `precision` is estimated from a member's cases, as `information` plus `penalty`.
 
-    The cases are `rows` with their `weights` [n, K] at the model, and `products` fill them in.
+    Attributes:
+        information: the estimate of all members' information, [d, d].
+        penalty: the penalty of each coefficient, [d].
+        products: the member's cross-products [d, d], from which missing modalities are filled in.
+        rows: its cases, filled in.
+        weights: their weights [n, K] under the model.
+        cohort: the same cases as they were read.
     """
 
     information: Floats
@@ -61,10 +70,11 @@ class OwnEstimate(SharedModel):
 
         In `precision` each own case stands for many, which would hide how far the model has followed it.
         """
-        held = weight * self.rows[chosen].information(self.weights[chosen])
-        rest = max(0.0, self.information[-1, -1] - held[-1, -1])
-        others = _information(self.cohort, self.rows, self.weights, ~chosen)
-        return np.asarray(np.linalg.inv(held + rest * others + np.diag(self.penalty)))
+        of_chosen = weight * self.rows[chosen].information(self.weights[chosen])
+        # All other cases, at any member, supply the rest of the information about the intercept.
+        rest = max(0.0, self.information[-1, -1] - of_chosen[-1, -1])
+        of_others = _estimate_information(self.cohort, self.rows, self.weights, ~chosen)
+        return np.asarray(np.linalg.inv(of_chosen + rest * of_others + np.diag(self.penalty)))
 
 
 def as_member_sees(basis: RiskBasis, model: GlobalModel, fit: Fit, cohort: Cohort) -> SharedModel:
@@ -74,8 +84,10 @@ def as_member_sees(basis: RiskBasis, model: GlobalModel, fit: Fit, cohort: Cohor
         return shared
     products = own_cross_products(cohort.design, basis)
     rows = cohort.rows(basis, completed(cohort.design, basis, products))
-    weights = rows.residuals(rows.log_odds(shared.theta))[1] + np.finfo(float).eps * rows.at_risk
-    information = fit.information / ONE * _information(cohort, rows, weights, np.ones(len(cohort), np.bool_))
+    _, weights = rows.residuals(rows.log_odds(shared.theta))
+    weights = weights + np.finfo(float).eps * rows.at_risk  # a risk that rounds to 0 or 1 has no weight
+    all_cases = np.ones(len(cohort), np.bool_)
+    information = fit.information / ONE * _estimate_information(cohort, rows, weights, all_cases)
     penalty = np.r_[
         [max(INTERCEPT_RIDGE, fit.ridge[column.group] / ONE) for column in basis.columns],
         np.full(basis.intervals - 1, BASELINE_PRIOR * model.contributors),
@@ -99,7 +111,7 @@ def own_covariance(
     """Return what `odds_ratios` needs; None if the model has a precision, or the member too few cases."""
     if fit.information is None or cohort is None or len(cohort) < FEWEST_CASES:
         return None
-    return OwnCovariance(as_member_sees(basis, model, fit, cohort).covariance, _informed(cohort, basis))
+    return OwnCovariance(as_member_sees(basis, model, fit, cohort).covariance, _find_informed(cohort, basis))
 
 
 def assumed_fit(basis: RiskBasis, model: GlobalModel, cohort: Cohort, weight: float) -> Fit | None:
@@ -108,61 +120,77 @@ def assumed_fit(basis: RiskBasis, model: GlobalModel, cohort: Cohort, weight: fl
     is_prior = np.array_equal(shared.precision, shared.precision[0, 0] * np.eye(basis.width))
     if not is_prior:
         return None
-    rows, members = cohort.rows(basis), max(1, model.contributors)
-    own = float(rows.residuals(rows.log_odds(shared.theta))[1].sum())
+    members = max(1, model.contributors)
+    rows = cohort.rows(basis)
+    _, weights = rows.residuals(rows.log_odds(shared.theta))
+    member_information = float(weights.sum())
     return Fit(
         ridge=(ridge_of(basis),) * basis.groups,
         step=0,
         converged=True,
         cases=members * len(cohort),
         events=members * cohort.events,
-        information=max(1, round(members * weight * own * ONE)),
+        information=max(1, round(members * weight * member_information * ONE)),
     )
 
 
-def _informed(cohort: Cohort, basis: RiskBasis) -> Flags:
+def _find_informed(cohort: Cohort, basis: RiskBasis) -> Flags:
     """Return the coefficients [d] whose terms vary in enough cases; the intercept needs all features."""
-    rows, has = cohort.rows(basis), cohort.design.present[:, modality_of_columns(basis)]
-    values = (x[present] for x, present in zip(rows.X.T, has.T, strict=True))
-    features = [len(x) > 0 and (x != np.median(x)).sum() >= INFORMING for x in values]
-    reached = rows.by_case(rows.at_risk)[:, len(features) : -1] > 0
-    return np.array([*features, *(reached.sum(0) >= INFORMING), all(features)], np.bool_)
+    rows = cohort.rows(basis)
+    present = cohort.design.present[:, modality_of_columns(basis)]
+    of_features = []
+    for column, is_present in zip(rows.X.T, present.T, strict=True):
+        values = column[is_present]
+        of_features.append(len(values) > 0 and (values != np.median(values)).sum() >= INFORMING)
+    # An intercept of time is informed by the cases that are at risk then.
+    has_reached = rows.by_case(rows.at_risk)[:, len(of_features) : -1] > 0
+    of_time = has_reached.sum(0) >= INFORMING
+    return np.array([*of_features, *of_time, all(of_features)], np.bool_)
 
 
-def _information(cohort: Cohort, rows: RiskRows, weights: Floats, chosen: Flags) -> Floats:
+def _estimate_information(cohort: Cohort, rows: RiskRows, weights: Floats, chosen: Flags) -> Floats:
     """Return the information [d, d] for one unit of that about the intercept.
 
     Means and variances are those of all cases, and the features' correlations those of the `chosen`.
     """
-    features, total = rows.X.shape[1], max(float(weights.sum()), np.finfo(float).tiny)
-    whole = rows.information(weights) / total
-    means = whole[-1]
-    covariance = whole - np.outer(means, means)
+    features = rows.X.shape[1]
+    total_weight = max(float(weights.sum()), np.finfo(float).tiny)
+    moments = rows.information(weights) / total_weight
+    means = moments[-1]  # the products with the common intercept, which is 1
+    covariance = moments - np.outer(means, means)
     spreads = np.sqrt(np.maximum(np.diag(covariance)[:features], 0))
-    share = weights.sum(1)[chosen] / total
-    scaled = (rows.X[chosen] - means[:features]) * np.sqrt(share)[:, None]
-    scaled /= np.maximum(np.linalg.norm(scaled, axis=0), 1e-6)
-    kept = _trusted(scaled, cohort.unit[chosen])
-    correlation = kept * scaled.T @ scaled
+
+    # The features' correlations, shrunk towards zero.
+    shares = weights.sum(1)[chosen] / total_weight
+    scaled = (rows.X[chosen] - means[:features]) * np.sqrt(shares)[:, None]
+    scaled /= np.maximum(np.linalg.norm(scaled, axis=0), _LEAST_NORM)
+    reliability = _estimate_reliability(scaled, cohort.unit[chosen])
+    correlation = reliability * scaled.T @ scaled
     np.fill_diagonal(correlation, 1)
     covariance[:features, :features] = correlation * np.outer(spreads, spreads)
-    with_intercepts = kept if chosen.all() else 0
+
+    # The covariances with the intercepts stem from all cases, so they are dropped unless all are chosen.
+    with_intercepts = reliability if chosen.all() else 0
     covariance[:features, features:] *= with_intercepts
     covariance[features:, :features] *= with_intercepts
     return np.asarray(covariance + np.outer(means, means))
 
 
-def _trusted(scaled: Floats, unit: Codes) -> float:
+def _estimate_reliability(scaled: Floats, unit: Codes) -> float:
     """Return the share of the squared correlations of `scaled` [n, p] that different units agree on."""
     order = np.argsort(unit, kind="stable")
-    parts = np.split(scaled[order], np.flatnonzero(np.diff(unit[order])) + 1)
-    if len(parts) < 2:
+    rows_by_unit = np.split(scaled[order], np.flatnonzero(np.diff(unit[order])) + 1)
+    units = len(rows_by_unit)
+    if units < 2:
         return 0.0
-    alone, squares = sum(map(_off_diagonal, parts)), _off_diagonal(scaled)
-    return float(np.clip((1 - alone / max(squares, 1e-12)) * len(parts) / (len(parts) - 1), 0, 1))
+    within_units = sum(_sum_off_diagonal_squares(rows) for rows in rows_by_unit)
+    total = _sum_off_diagonal_squares(scaled)
+    between_share = 1 - within_units / max(total, _LEAST_SUM)
+    return float(np.clip(between_share * units / (units - 1), 0, 1))
 
 
-def _off_diagonal(X: Floats) -> float:
+def _sum_off_diagonal_squares(X: Floats) -> float:
     """Return the sum of the squares of X'X outside its diagonal."""
+    # XX' has the same sum of squares as X'X, so the smaller of the two serves.
     gram = X @ X.T if len(X) < X.shape[1] else X.T @ X
     return float(np.sum(gram**2) - np.sum(np.sum(X**2, 0) ** 2))

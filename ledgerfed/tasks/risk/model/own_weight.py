@@ -27,18 +27,21 @@ def own_weight(newest_first: Iterable[Manifest], index: int | None, privacy: Sec
         return 0.0
     for manifest in newest_first:
         if manifest.fit is not None and manifest.sums is not None and manifest.sums.descent is not None:
-            return _in_descent(manifest.sums.descent, manifest.fit, index)
+            return _weigh_in_descent(manifest.sums.descent, manifest.fit, index)
         weight = sum(verdict.weight for verdict in manifest.verdicts if verdict.index == index)
-        if privacy is None or (weight and manifest.fit is not None):
-            return weight / ONE * (1.0 if privacy is None else IN_SUMS)
+        if privacy is None:
+            return weight / ONE
+        if weight and manifest.fit is not None:
+            return weight / ONE * IN_SUMS
     return 0.0
 
 
-def _in_descent(descent: Descent, fit: Fit, index: int | None) -> float:
+def _weigh_in_descent(descent: Descent, fit: Fit, index: int | None) -> float:
     """Return the share by which the member's cases count, times what clipping left of all members' cases."""
     if index is None or index not in descent.members or fit.information is None:
         return 0.0
-    counted = [Allowance.of(descent, cases).cases for cases in descent.cases]
-    whole = sum(counted) * descent.weight / (1 << WEIGHT_BITS)
-    share = counted[descent.members.index(index)] / descent.cases_of(index)
-    return share * min(1.0, fit.information / ONE / whole)
+    counted_cases = [Allowance.of(descent, cases).cases for cases in descent.cases]
+    share = counted_cases[descent.members.index(index)] / descent.cases_of(index)
+    unclipped_information = sum(counted_cases) * descent.weight / (1 << WEIGHT_BITS)
+    left_by_clipping = min(1.0, fit.information / ONE / unclipped_information)
+    return share * left_by_clipping

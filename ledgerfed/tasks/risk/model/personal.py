@@ -45,12 +45,21 @@ FEWEST_UNITS: Final = 10
 DOUBT: Final = 2.0
 """An intercept within this many variances of zero is dropped, and a larger one shrunk (James and Stein)."""
 _NO_OVERLAP: Final = Overlap()
+_LEAST_DIVISOR: Final = 1e-300
+_LEAST_SQUARED_OFFSET: Final = 1e-12
+"""These two keep divisions finite."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Blend:
-    """The `share` of the own model, the `offset` on the global one with its `variance`, and the log odds
-    [n, K] that they give each case when its fold is `held_out`."""
+    """How a member combines the global model with its own.
+
+    Attributes:
+        share: the own model's share in the log odds, from 0 to 1.
+        offset: the intercept that is added to the global model.
+        variance: the variance of that intercept.
+        held_out: the combined log odds [n, K] of each case, without its fold.
+    """
 
     share: float
     offset: float
@@ -69,34 +78,44 @@ def blend(
 ) -> Blend:
     """Return how a member, which had this `weight` in the global model, combines it with its own."""
     X = completed(cohort.design, basis, shared.cross_products)
-    rows = cohort.rows(basis, X * overlap.factors(basis, cohort.design) if overlap.apart else X)
+    if overlap.apart:
+        X = X * overlap.factors(basis, cohort.design)
+    rows = cohort.rows(basis, X)
     federated = held_out(cohort, rows, basis, shared, weight)
     offset, variance = own_offset(cohort, rows, federated, design_effect, always=basis.site_intercepts)
 
-    def mixed(share: float) -> Floats:
+    def mix_log_odds(share: float) -> Floats:
         return (1 - share) * (federated + offset) + share * local.held_out
 
-    losses = np.array([rows.losses(mixed(share)) for share in SHARES])
-    share = _share(cohort, losses, design_effect)
-    return Blend(share, offset, variance, mixed(share))
+    losses = np.array([rows.losses(mix_log_odds(share)) for share in SHARES])
+    share = _estimate_share(cohort, losses, design_effect)
+    return Blend(share, offset, variance, mix_log_odds(share))
 
 
-def _share(cohort: Cohort, losses: Floats, design_effect: float) -> float:
+def _estimate_share(cohort: Cohort, losses: Floats, design_effect: float) -> float:
     """Return the posterior mean of the own model's share, from the held-out `losses` [SHARES, n]."""
-    events = max(1, min(cohort.events, len(cohort) - cohort.events))
+    events = max(1, min(cohort.events, len(cohort) - cohort.events))  # those of the rarer outcome
     if cohort.rules.fits_unlike_sites:
-        fewest, against, prior = 2, (ENOUGH_EVENTS / events) ** 2, PRIOR
-        design_effect = _design_effect(cohort, losses[0] - losses[-1], design_effect)
+        fewest_units = 2
+        log_odds_against = (ENOUGH_EVENTS / events) ** 2
+        prior = PRIOR
+        gains_of_own_model = losses[0] - losses[-1]
+        design_effect = _estimate_design_effect(cohort, gains_of_own_model, design_effect)
     else:
-        fewest, against, prior = FEWEST_UNITS, EARLIER_EVENTS / events, np.ones(len(PRIOR))
-    if cohort.units < fewest:
+        fewest_units = FEWEST_UNITS
+        log_odds_against = EARLIER_EVENTS / events
+        prior = np.ones(len(PRIOR))
+    if cohort.units < fewest_units:
         return 0.0
-    totals = losses.sum(1) / design_effect + np.r_[0, against + np.log(prior.sum() / prior)]
-    posterior = np.exp(totals.min() - totals)
+
+    # Costs are negative log probabilities, relative to the prior of the share 0.
+    prior_costs = np.r_[0, log_odds_against + np.log(prior.sum() / prior)]
+    costs = losses.sum(1) / design_effect + prior_costs
+    posterior = np.exp(costs.min() - costs)
     return float(posterior @ SHARES / posterior.sum())
 
 
-def _design_effect(cohort: Cohort, gains: Floats, shared: float) -> float:
+def _estimate_design_effect(cohort: Cohort, gains: Floats, shared: float) -> float:
     """Return the design effect of a member's `gains` [n]: the geometric mean of its own and the `shared` one.
 
     A few units estimate their own poorly. The shared one is too large where members differ, since all cases
@@ -105,8 +124,10 @@ def _design_effect(cohort: Cohort, gains: Floats, shared: float) -> float:
     if not 1 < cohort.units < len(cohort):
         return shared
     centred = gains - gains.mean()
-    between = float(np.sum(np.bincount(cohort.unit, centred) ** 2)) * cohort.units / (cohort.units - 1)
-    return float(np.sqrt(shared * max(1.0, between / max(float(centred @ centred), 1e-300))))
+    between_units = float(np.sum(np.bincount(cohort.unit, centred) ** 2)) * cohort.units / (cohort.units - 1)
+    between_cases = max(float(centred @ centred), _LEAST_DIVISOR)
+    own_effect = max(1.0, between_units / between_cases)
+    return float(np.sqrt(shared * own_effect))
 
 
 def own_comparison(
@@ -125,21 +146,27 @@ def own_comparison(
     import pandas as pd
 
     local = own_model(cohort, basis)
-    fit = fit or assumed_fit(basis, model, cohort, weight)
-    shared = in_floats(model) if fit is None else as_member_sees(basis, model, fit, cohort)
-    federated = blend(
-        cohort, basis, shared, local, weight, 1.0, Overlap.of(fit) if fit else _NO_OVERLAP
-    ).held_out
-    risks = {LOCAL: risk_of(local.held_out), FEDERATED: risk_of(federated)}
+    if fit is None:
+        fit = assumed_fit(basis, model, cohort, weight)
+    if fit is None:
+        shared = in_floats(model)
+        overlap = _NO_OVERLAP
+    else:
+        shared = as_member_sees(basis, model, fit, cohort)
+        overlap = Overlap.of(fit)
+    personal = blend(cohort, basis, shared, local, weight=weight, design_effect=1.0, overlap=overlap)
+
+    risks = {LOCAL: risk_of(local.held_out), FEDERATED: risk_of(personal.held_out)}
     if certified:
         everybody = np.ones(len(cohort), np.bool_)
-        risks[CERTIFIED] = risk_of(
-            certified_log_odds(cohort, basis, model, fit, weight=weight, trained=everybody)
-        )
-    chosen = measured_cases(basis, cohort)
-    risks = {name: risk[chosen] for name, risk in risks.items()}
+        log_odds = certified_log_odds(cohort, basis, model, fit, weight=weight, trained=everybody)
+        risks[CERTIFIED] = risk_of(log_odds)
+
+    is_measured = measured_cases(basis, cohort)
+    risks = {name: risk[is_measured] for name, risk in risks.items()}
     time_alone = own_time_alone(basis, cohort) if has_recurring_cases(basis) else None
-    rows = Measured.of(cohort[chosen], weighted=bool(basis.horizon)).compared(risks, LOCAL, time_alone)
+    measured = Measured.of(cohort[is_measured], weighted=bool(basis.horizon))
+    rows = measured.compared(risks, LOCAL, time_alone)
     return pd.DataFrame(row | {KIND: kind_of(row["model"])} for row in rows)
 
 
@@ -147,13 +174,23 @@ def own_offset(
     cohort: Cohort, rows: RiskRows, log_odds: Floats, design_effect: float, *, always: bool
 ) -> tuple[float, float]:
     """Return the intercept that a member's cases support beside `log_odds` [n, K], and its variance."""
-    found, precision = rows.offset(log_odds, 1 / SITE_VARIANCE if always else INTERCEPT_RIDGE)
-    by_unit = np.bincount(cohort.unit, rows.residuals(log_odds + found)[0].sum(1))
-    # in a member without events the precision vanishes at the estimate, so it is taken on the way there
-    gain = float((rows.losses(log_odds) - rows.losses(log_odds + found)).sum())
-    precision = max(precision, 2 * gain / max(found**2, 1e-12))
+    ridge = 1 / SITE_VARIANCE if always else INTERCEPT_RIDGE
+    offset, precision = rows.offset(log_odds, ridge)
+
+    # In a member without events the precision vanishes at the estimate, so it is taken on the way there.
+    gain = float((rows.losses(log_odds) - rows.losses(log_odds + offset)).sum())
+    precision = max(precision, 2 * gain / max(offset**2, _LEAST_SQUARED_OFFSET))
     variance = design_effect / precision
-    if len(by_unit) < len(cohort):  # cases of one unit err alike, and few units cannot show how much
-        variance = max(variance, float(by_unit @ by_unit) / precision**2, 1 / len(by_unit))
-    kept = 1.0 if always else max(0.0, 1 - DOUBT * variance / max(found**2, 1e-300))
-    return kept * found, kept * variance
+
+    # Cases of one unit err alike, and few units cannot show how much.
+    residuals, _ = rows.residuals(log_odds + offset)
+    unit_residuals = np.bincount(cohort.unit, residuals.sum(1))
+    units = len(unit_residuals)
+    if units < len(cohort):
+        sandwich_variance = float(unit_residuals @ unit_residuals) / precision**2
+        variance = max(variance, sandwich_variance, 1 / units)
+
+    if always:
+        return offset, variance
+    shrinkage = max(0.0, 1 - DOUBT * variance / max(offset**2, _LEAST_DIVISOR))
+    return shrinkage * offset, shrinkage * variance

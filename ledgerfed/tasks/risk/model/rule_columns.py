@@ -20,8 +20,12 @@ from ledgerfed.tasks.risk.model.units import Design, design_in, rule_values
 
 def proposals_of(basis: RiskBasis, cohorts: Collection[Cohort]) -> list[tuple[Rule, ...]]:
     """Return the members' rules as in a study: the first proposes it, and each other adds its share."""
-    shares = [MOST_RULES, *[share_of(len(cohorts))] * (len(cohorts) - 1)]
-    return [propose_rules(basis, cohort, most) for cohort, most in zip(cohorts, shares, strict=False)]
+    most_of_others = share_of(len(cohorts))
+    proposals = []
+    for position, cohort in enumerate(cohorts):
+        most = MOST_RULES if position == 0 else most_of_others
+        proposals.append(propose_rules(basis, cohort, most))
+    return proposals
 
 
 def rules_note(basis: RiskBasis) -> str:
@@ -33,7 +37,7 @@ def rules_note(basis: RiskBasis) -> str:
         )
     return Note(
         "interactions: the model has no rules; a rule needs events, room for a column, and "
-        f"{FEWEST_UNITS} patients or machines of one member on each side"
+        f"{FEWEST_UNITS} subjects of one member on each side"
     )
 
 
@@ -46,19 +50,29 @@ def with_rules_of_fold(
     """
     if not basis.rules:
         return cohorts
-    found = union(proposals_of(basis, training), MOST_RULES)
-    waiting = {name: iter([one for one in found if one.modality == name]) for name in basis.modalities}
-    rules = {j: next(waiting[c.modality], None) for j, c in enumerate(basis.columns) if c.rule}
 
-    def renewed(design: Design) -> Design:
+    # Each rule column takes the fold's next rule of its modality, while there is one.
+    fold_rules = union(proposals_of(basis, training), MOST_RULES)
+    unassigned = {
+        modality: iter([rule for rule in fold_rules if rule.modality == modality])
+        for modality in basis.modalities
+    }
+    rule_by_column = {
+        j: next(unassigned[column.modality], None) for j, column in enumerate(basis.columns) if column.rule
+    }
+
+    def replace_rules(design: Design) -> Design:
         assert design.recorded is not None
         recorded = design.recorded.copy()
-        for j, rule in rules.items():
-            recorded[:, j] = rule_values(rule, basis, recorded, design.present) if rule else np.nan
+        for j, rule in rule_by_column.items():
+            recorded[:, j] = np.nan if rule is None else rule_values(rule, basis, recorded, design.present)
         in_force = replace(basis, columns=design.units, limit=design.limit)
+        # Without `units`, `design_in` computes the columns anew.
         return design_in(replace(design, recorded=recorded, units=()), in_force)
 
-    return {
-        name: replace(one, design=renewed(one.design), recorded=one.recorded and renewed(one.recorded))
-        for name, one in cohorts.items()
-    }
+    with_fold_rules = {}
+    for name, cohort in cohorts.items():
+        design = replace_rules(cohort.design)
+        with_left_out = None if cohort.recorded is None else replace_rules(cohort.recorded)
+        with_fold_rules[name] = replace(cohort, design=design, recorded=with_left_out)
+    return with_fold_rules

@@ -58,7 +58,10 @@ def solved(matrix: Floats, right: Floats) -> Floats:
 
 def total(steps: Sequence[Step]) -> Step:
     """Return the sum of at least one step."""
-    return Step(np.sum([s.information for s in steps], 0), np.sum([s.moment for s in steps], 0))
+    return Step(
+        information=np.sum([step.information for step in steps], 0),
+        moment=np.sum([step.moment for step in steps], 0),
+    )
 
 
 @lru_cache(maxsize=2)

@@ -30,7 +30,7 @@ def has_recurring_cases(basis: RiskBasis) -> bool:
 
 def time_alone_risks(basis: RiskBasis, training: Sequence[Cohort], tests: Sequence[Cohort]) -> list[Floats]:
     """Return the risks [n] of each member's test cases, from a common hazard with an intercept for each."""
-    own_rows = [_rows(basis, cohort) for cohort in training]
+    own_rows = [_make_null_rows(basis, cohort) for cohort in training]
     pooled = RiskRows(
         X=np.vstack([rows.X for rows in own_rows]),
         events=np.vstack([rows.events for rows in own_rows]),
@@ -42,12 +42,12 @@ def time_alone_risks(basis: RiskBasis, training: Sequence[Cohort], tests: Sequen
     risks = []
     for rows, test in zip(own_rows, tests, strict=True):
         intercept, _ = rows.offset(rows.log_odds(theta), _SITE_RIDGE)
-        risks.append(risk_of(_rows(basis, test).log_odds(theta) + intercept))
+        risks.append(risk_of(_make_null_rows(basis, test).log_odds(theta) + intercept))
     return risks
 
 
 def own_time_alone(basis: RiskBasis, cohort: Cohort) -> Floats:
-    """Return these risks [n] from one member's cases alone, cross-validated by patient or machine."""
+    """Return these risks [n] from one member's cases alone, cross-validated by subject."""
     risks = np.zeros(len(cohort))
     for fold in np.unique(cohort.fold):
         is_held = cohort.fold == fold
@@ -55,5 +55,5 @@ def own_time_alone(basis: RiskBasis, cohort: Cohort) -> Floats:
     return risks
 
 
-def _rows(basis: RiskBasis, cohort: Cohort) -> RiskRows:
+def _make_null_rows(basis: RiskBasis, cohort: Cohort) -> RiskRows:
     return cohort.rows(basis, X=np.zeros((len(cohort), 0)))

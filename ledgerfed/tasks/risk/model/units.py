@@ -5,7 +5,7 @@ If each member standardised by itself, a worn machine at one site would look lik
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -22,14 +22,22 @@ FEWEST_VALUES: Final = 5
 TAIL: Final = 0.025
 """The share of values at each end that is winsorised, so that typing errors do not set a scale."""
 SKEWED: Final = 1.0
+"""A measurement with a greater skewness enters by its logarithm."""
+LEAST_RELATIVE_SPREAD: Final = 1e-9
+"""A spread below this share of the values is an error of rounding."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Design:
-    """Cases in shared units: `X` [n, columns], 0 where a value is missing, and `present` [n, modalities].
+    """The features of n cases, in shared units.
 
-    The `recorded` values [n, columns], NaN where missing, are kept for other `units` or another `limit`. The
-    column of an operating point keeps those of its regime.
+    Attributes:
+        X: the columns [n, p]; 0 where a value is missing.
+        present: which modalities each case has, [n, modalities].
+        recorded: the values as they were recorded, [n, p]; NaN where one is missing. They are kept for other
+            `units` or another `limit`. The column of an operating point keeps those of its regime.
+        units: the columns, with their centres and scales, by which `X` was made.
+        limit: the number of scales at which `X` was cut; 0 for none.
     """
 
     X: Floats
@@ -57,22 +65,32 @@ def column_of(
         return None
     if feature.scale is Scale.FLAG:
         return Column(modality, feature.name, f"{known.mean():.1f}", FLAG_SCALE, flag=True)
-    inner = np.clip(known, *np.quantile(known, [TAIL, 1 - TAIL]))
-    inner, shift = inner if inner.min() < inner.max() else known, None
+
+    winsorised = np.clip(known, *np.quantile(known, [TAIL, 1 - TAIL]))
+    # If only the tails vary, winsorising has left no spread.
+    if not winsorised.min() < winsorised.max():
+        winsorised = known
+
+    log_shift = None
     is_measured = feature.scale is Scale.MEASUREMENT and len(np.unique(known)) >= FEWEST_VALUES
-    if is_measured and not plain and inner.min() >= 0 and _skewness(inner) > SKEWED:
-        tenth = float(np.median(inner[inner > 0])) / 10
-        shift = decimal(_power_of_four(tenth)) if coarse else f"{tenth:.1g}"
-        inner = np.log(inner + float(shift))
-    scale = float(inner.std())
-    if scale <= 1e-9 * np.abs(inner).max():
+    may_take_logarithm = is_measured and not plain and winsorised.min() >= 0
+    if may_take_logarithm and _measure_skewness(winsorised) > SKEWED:
+        # The shift keeps the logarithm of 0 finite. It is published, so it is rounded.
+        tenth_of_median = float(np.median(winsorised[winsorised > 0])) / 10
+        log_shift = decimal(_round_to_power_of_four(tenth_of_median)) if coarse else f"{tenth_of_median:.1g}"
+        winsorised = np.log(winsorised + float(log_shift))
+
+    scale = float(winsorised.std())
+    if scale <= LEAST_RELATIVE_SPREAD * np.abs(winsorised).max():
         return None
-    return rounded_units(Column(modality, feature.name, "0", "1", shift), float(inner.mean()), scale)
+    unscaled = Column(modality, feature.name, "0", "1", log_shift)
+    return rounded_units(unscaled, centre=float(winsorised.mean()), scale=scale)
 
 
 def rounded_units(column: Column, centre: float, scale: float) -> Column:
     """Return a column with this centre and scale, rounded as `column_of` says."""
-    centre = round(float(centre), 1 - int(np.floor(np.log10(scale))))
+    decimals = 1 - int(np.floor(np.log10(scale)))  # down to the scale's second digit
+    centre = round(float(centre), decimals)
     return replace(column, centre=decimal(centre), scale=f"{scale:.2g}")
 
 
@@ -81,7 +99,7 @@ def as_range(column: Column) -> Column:
 
     A flag keeps its scale, so its centre is 0, 0.5 or 1; no total refines it.
     """
-    scale = float(column.scale) if column.flag else _power_of_four(float(column.scale))
+    scale = float(column.scale) if column.flag else _round_to_power_of_four(float(column.scale))
     centre = scale * round(float(column.centre) / scale)
     return replace(column, centre=decimal(centre), scale=decimal(scale), coarse=not column.flag)
 
@@ -109,38 +127,56 @@ def weight_at(point: Point, values: Floats) -> Floats:
 
 def rule_values(rule: Rule, basis: RiskBasis, recorded: Floats, present: Flags) -> Floats:
     """Return 1 for the cases [n] of a design where a rule holds, else 0; NaN without its modality."""
-    linear = rule.modality, Shape.LINEAR
-    places = {c.feature: j for j, c in enumerate(basis.columns) if (c.modality, c.shape) == linear}
-    met = [(recorded[:, places[c.feature]] > float(c.threshold or 0)) == c.above for c in rule.conditions]
-    return np.where(present[:, basis.modalities.index(rule.modality)], np.all(met, 0), np.nan)
+    position_of_feature = {
+        column.feature: j
+        for j, column in enumerate(basis.columns)
+        if column.modality == rule.modality and column.shape == Shape.LINEAR
+    }
+    are_met = []
+    for condition in rule.conditions:
+        threshold = float(condition.threshold or 0)  # a flag has none, and is above 0 where it is set
+        is_above = recorded[:, position_of_feature[condition.feature]] > threshold
+        are_met.append(is_above == condition.above)
+    has_modality = present[:, basis.modalities.index(rule.modality)]
+    return np.where(has_modality, np.all(are_met, 0), np.nan)
 
 
 def design_of(basis: RiskBasis, encoded: Mapping[str, Encoded], cases: int) -> Design:
     """Return the columns of so many cases; a modality that is not `encoded` is absent from all."""
     recorded = np.full((cases, len(basis.columns)), np.nan)
     present = np.zeros((cases, len(basis.encodings)), np.bool_)
-    for m, name in enumerate(basis.modalities):
-        if (found := encoded.get(name)) is None:
+    for position, name in enumerate(basis.modalities):
+        modality = encoded.get(name)
+        if modality is None:
             continue
-        present[:, m], places = found.present, {feature.name: k for k, feature in enumerate(found.features)}
+        present[:, position] = modality.present
+        position_of_feature = {feature.name: k for k, feature in enumerate(modality.features)}
         for j, column in enumerate(basis.columns):
-            features = (
-                column.point.features if column.point and column.shape is Shape.POINT else [column.feature]
-            )
-            if column.modality == name and places.keys() >= {*features}:
-                values = found.values[:, [places[feature] for feature in features]].sum(1)
-                recorded[:, j] = np.where(found.present, values, np.nan)
+            if column.modality != name:
+                continue
+            # The column of an operating point records the sum of that point's features.
+            features: Sequence[str] = [column.feature]
+            if column.point and column.shape is Shape.POINT:
+                features = column.point.features
+            if position_of_feature.keys() >= set(features):
+                values = modality.values[:, [position_of_feature[feature] for feature in features]].sum(1)
+                recorded[:, j] = np.where(modality.present, values, np.nan)
+
+    # Rules come last, since they read the other columns.
     for j, column in enumerate(basis.columns):
         if column.rule is not None:
             recorded[:, j] = rule_values(column.rule, basis, recorded, present)
-    return Design(_columns(basis, recorded), present, recorded, basis.columns, basis.limit)
+    X = _standardise_columns(basis, recorded)
+    return Design(X=X, present=present, recorded=recorded, units=basis.columns, limit=basis.limit)
 
 
 def design_in(design: Design, basis: RiskBasis) -> Design:
     """Return a design of the founding basis in the units of the basis in force."""
     if design.recorded is None or (design.units, design.limit) == (basis.columns, basis.limit):
         return design
-    return replace(design, X=_columns(basis, design.recorded), units=basis.columns, limit=basis.limit)
+    return replace(
+        design, X=_standardise_columns(basis, design.recorded), units=basis.columns, limit=basis.limit
+    )
 
 
 def modality_of_columns(basis: RiskBasis) -> np.ndarray[tuple[int], np.dtype[np.intp]]:
@@ -151,24 +187,34 @@ def modality_of_columns(basis: RiskBasis) -> np.ndarray[tuple[int], np.dtype[np.
 
 def levels_in(basis: RiskBasis) -> Flags:
     """Return the columns [p] of each modality's first statistic of its measured variables."""
-    first: dict[str, int] = {}
-    measured = ((c, c.shape is Shape.LINEAR and not c.flag) for c in basis.columns)
-    return np.array([is_one and first.setdefault(c.modality, c.group) == c.group for c, is_one in measured])
+    first_group: dict[str, int] = {}
+    is_level = []
+    for column in basis.columns:
+        is_measured = column.shape is Shape.LINEAR and not column.flag
+        if is_measured:
+            first_group.setdefault(column.modality, column.group)
+        is_level.append(is_measured and column.group == first_group[column.modality])
+    return np.array(is_level)
 
 
-def _columns(basis: RiskBasis, recorded: Floats) -> Floats:
+def _standardise_columns(basis: RiskBasis, recorded: Floats) -> Floats:
     """Return recorded values [n, p] as `standardised` gives them, cut and shaped; 0 where one is missing."""
-    columns, limit = basis.columns, basis.limit or np.inf
+    columns = basis.columns
+    limit = basis.limit or np.inf
     X = np.array(recorded, order="F")  # it is changed column by column
+
+    # An operating point's own column is a constant, which is weighted below like the point's products.
     of_points = [j for j, column in enumerate(columns) if column.shape is Shape.POINT]
     weights = {point: weight_at(point, X[:, j]) for point, j in zip(basis.points, of_points, strict=True)}
     X[:, of_points] = 1
+
     for j, column in enumerate(columns):
         if column.log_shift is not None:
             X[:, j] = np.log(np.maximum(X[:, j], 0) + float(column.log_shift))
     X -= [float(column.centre) for column in columns]
     X /= [float(column.scale) for column in columns]
     np.clip(X, -limit, limit, out=X)
+
     for j, column in enumerate(columns):
         if column.shape is Shape.DEVIATION:
             X[:, j] = np.abs(X[:, j]) - MEAN_DEVIATION
@@ -178,10 +224,10 @@ def _columns(basis: RiskBasis, recorded: Floats) -> Floats:
     return np.ascontiguousarray(X)
 
 
-def _power_of_four(value: float) -> float:
+def _round_to_power_of_four(value: float) -> float:
     return float(4.0 ** np.rint(np.log2(value) / 2))
 
 
-def _skewness(values: Floats) -> float:
+def _measure_skewness(values: Floats) -> float:
     centred = (values - values.mean()) / np.ptp(values)
     return float(np.mean(centred**3) / np.mean(centred**2) ** 1.5)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 import numpy as np
@@ -20,6 +21,9 @@ from ledgerfed.tasks.risk.model.newton import open_gap, site_intercept
 from ledgerfed.tasks.risk.model.shared_model import SharedModel
 
 TERMS: Final = 4
+_LEAST_WEIGHT: Final = 1e-12
+_LEAST_VARIANCE: Final = 1e-300
+"""These two keep divisions finite."""
 
 
 def held_out(cohort: Cohort, rows: RiskRows, basis: RiskBasis, shared: SharedModel, weight: float) -> Floats:
@@ -28,20 +32,24 @@ def held_out(cohort: Cohort, rows: RiskRows, basis: RiskBasis, shared: SharedMod
     The fold is taken out by one Newton step, with the `weight` that the member had in the model; the inverse
     is the first TERMS of its Neumann series.
     """
-    found = rows.log_odds(shared.theta)
-    site, variance = site_intercept(rows, basis, shared.theta, cohort.units, open_gap(cohort.rules))
-    for k in np.unique(cohort.fold) if weight else ():
-        fold = cohort.fold == k
-        own = rows[fold]
-        residuals, weights = own.residuals(found[fold] + site)
-        move, covariance = np.zeros_like(residuals), shared.covariance_with(fold, weight)
+    log_odds = rows.log_odds(shared.theta)
+    if not weight:  # the model has none of these cases
+        return log_odds
+    gap = open_gap(cohort.rules)
+    site_offset, site_variance = site_intercept(rows, basis, shared.theta, cohort.units, gap)
+    for fold in np.unique(cohort.fold):
+        in_fold = cohort.fold == fold
+        fold_rows = rows[in_fold]
+        residuals, weights = fold_rows.residuals(log_odds[in_fold] + site_offset)
+        covariance = shared.covariance_with(in_fold, weight)
+        move = np.zeros_like(residuals)
         for _ in range(TERMS):
             pull = residuals + weights * move
-            if variance:  # the fold's event rate went into the site intercept, not into the global model
-                pull -= weights * pull.sum() / (weights.sum() + 1e-12)
-            move = own.log_odds(weight * covariance @ own.summed(pull))
-        found[fold] -= move
-    return found
+            if site_variance:  # the fold's event rate went into the site intercept, not into the global model
+                pull -= weights * pull.sum() / (weights.sum() + _LEAST_WEIGHT)
+            move = fold_rows.log_odds(weight * covariance @ fold_rows.summed(pull))
+        log_odds[in_fold] -= move
+    return log_odds
 
 
 def design_effect(cohort: Cohort, rows: RiskRows, shared: SharedModel) -> int:
@@ -54,11 +62,13 @@ def design_effect(cohort: Cohort, rows: RiskRows, shared: SharedModel) -> int:
 
 def design_effect_in(cohort: Cohort, rows: RiskRows, theta: Floats, metric: Floats) -> float:
     """Return the variance of the gradient at `theta` between units over that between cases, in a metric."""
-    by_case = rows.by_case(rows.residuals(rows.log_odds(theta))[0])
+    residuals, _ = rows.residuals(rows.log_odds(theta))
+    by_case = rows.by_case(residuals)
     by_unit = np.zeros((cohort.units, rows.width))
     np.add.at(by_unit, cohort.unit, by_case)
-    between, within = (np.sum(parts @ metric * parts) for parts in (by_unit, by_case))
-    return float(between / max(within, 1e-300))
+    between_units = np.sum(by_unit @ metric * by_unit)
+    between_cases = np.sum(by_case @ metric * by_case)
+    return float(between_units / max(between_cases, _LEAST_VARIANCE))
 
 
 def validation(cohort: Cohort, basis: RiskBasis, federated: Floats, local: LocalFit) -> Validation | None:
@@ -67,34 +77,63 @@ def validation(cohort: Cohort, basis: RiskBasis, federated: Floats, local: Local
     A bin holds at least twice `min_events` cases. The figures are weighted for censoring if the basis has
     knots; other members of an earlier federation could not read the keys that say so.
     """
-    chosen = measured_cases(basis, cohort)
-    cohort, risks = cohort[chosen], (risk_of(federated[chosen]), risk_of(local.held_out[chosen]))
-    measured = Measured.of(cohort, weighted=bool(basis.knots))
-    known = measured.known if basis.knots else cohort.known
-    weights = measured.weights[known] if basis.knots and measured.weights is not None else None
+    is_measured = measured_cases(basis, cohort)
+    cohort = cohort[is_measured]
+    federated_risk = risk_of(federated[is_measured])
+    local_risk = risk_of(local.held_out[is_measured])
+
+    known = cohort.known
+    weights = None
+    if basis.knots:
+        measured = Measured.of(cohort, weighted=True)
+        known = measured.known
+        if measured.weights is not None:
+            weights = measured.weights[known]
+
+    # No figure is published that rests on fewer than `min_events` events, or non-events.
     y = cohort.y[known]
     if min(y.sum(), (1 - y).sum()) < basis.min_events:
         return None
-    area, loss, local_area, local_loss = (
-        round(ONE * measure(y, risk[known], weights)) for risk in risks for measure in (auroc, log_loss)
+
+    bin_weights = np.ones(len(y)) if weights is None else weights
+    figures = Validation(
+        auroc=round(ONE * auroc(y, federated_risk[known], weights)),
+        log_loss=round(ONE * log_loss(y, federated_risk[known], weights)),
+        local_auroc=round(ONE * auroc(y, local_risk[known], weights)),
+        local_log_loss=round(ONE * log_loss(y, local_risk[known], weights)),
+        bins=_make_bins(y, federated_risk[known], bin_weights, basis.min_events),
     )
-    bins = _bins(y, risks[0][known], np.ones(len(y)) if weights is None else weights, basis.min_events)
     if weights is None:
-        return Validation(area, loss, local_area, local_loss, bins)
-    squares = [brier(y, risk[known], weights) for risk in risks]
-    pairs = [concordance(cohort.y, cohort.followed, risk) for risk in risks]
-    return Validation(area, loss, local_area, local_loss, bins, *(round(ONE * f) for f in (*squares, *pairs)))
+        return figures
+    return replace(
+        figures,
+        brier=round(ONE * brier(y, federated_risk[known], weights)),
+        local_brier=round(ONE * brier(y, local_risk[known], weights)),
+        concordance=round(ONE * concordance(cohort.y, cohort.followed, federated_risk)),
+        local_concordance=round(ONE * concordance(cohort.y, cohort.followed, local_risk)),
+    )
 
 
-def _bins(y: Floats, risk: Floats, weights: Floats, min_events: int) -> tuple[RiskBin, ...]:
-    """Return bins of weighted counts, scaled to claim no more events or non-events than there are."""
-    parts = np.array_split(np.argsort(risk, kind="stable"), min(MAX_BINS, len(y) // (2 * min_events)))
-    scaled = weights * min(one.sum() / (weights @ one) for one in (y, 1 - y))
-    events, others = (
-        np.diff(np.rint(np.cumsum([0, *(scaled[part] @ one[part] for part in parts)]))) for one in (y, 1 - y)
-    )
-    return tuple(
-        RiskBin(int(ones + zeros), int(ones), round(ONE * np.average(risk[part], weights=weights[part])))
-        for part, ones, zeros in zip(parts, events, others, strict=True)
-        if ones + zeros
-    )
+def _make_bins(y: Floats, risk: Floats, weights: Floats, min_events: int) -> tuple[RiskBin, ...]:
+    """Return the calibration bins, by ascending risk, with weighted counts."""
+    # Each bin holds at least twice `min_events` cases.
+    bin_count = min(MAX_BINS, len(y) // (2 * min_events))
+    cases_by_bin = np.array_split(np.argsort(risk, kind="stable"), bin_count)
+
+    # The weights are scaled to claim no more events or non-events than there are.
+    non_event = 1 - y
+    scaled = weights * min(y.sum() / (weights @ y), non_event.sum() / (weights @ non_event))
+
+    def count_by_bin(outcome: Floats) -> Floats:
+        # The running totals are rounded, so that the errors of rounding do not add up.
+        counts = [scaled[cases] @ outcome[cases] for cases in cases_by_bin]
+        return np.diff(np.rint(np.cumsum([0, *counts])))
+
+    bins = []
+    for cases, events, non_events in zip(cases_by_bin, count_by_bin(y), count_by_bin(non_event), strict=True):
+        if events + non_events:
+            mean_risk = np.average(risk[cases], weights=weights[cases])
+            bins.append(
+                RiskBin(cases=int(events + non_events), events=int(events), risk=round(ONE * mean_risk))
+            )
+    return tuple(bins)
