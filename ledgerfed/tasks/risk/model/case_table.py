@@ -13,6 +13,9 @@ from ledgerfed.results.risk.defences import Defences
 
 def member_table(found: Defences, name: Name) -> pd.DataFrame:
     """Return each member's `cases` and `events`, those `sent`, as how many they `counted`, and `why`."""
-    rows = [(name(m.node), m.cases, m.events, m.sent, m.counted, ", ".join(m.reasons)) for m in found.members]
+    rows = []
+    for member in found.members:
+        why = ", ".join(member.reasons)
+        rows.append((name(member.node), member.cases, member.events, member.sent, member.counted, why))
     frame = pd.DataFrame(rows, columns=["member", "cases", "events", "sent", "counted", "why"])
     return frame.astype({"cases": "Int64", "events": "Int64", "sent": "Int64", "counted": float})

@@ -25,9 +25,15 @@ FACTOR: Final = 2.0
 FAR: Final = 3.0
 """Other units are suspected where a median is FACTOR times the centre, and beyond FAR scales from it."""
 NEARLY_PERFECT: Final = 0.998
+"""A feature with this AUROC is suspected of giving the outcome away."""
 FEWEST_UNITS: Final = 10
 """A feature is suspected of giving the outcome away only with so many units in each class."""
 MOST_CHECKED: Final = 20_000
+"""The check for leakage reads at most so many cases, at an even stride."""
+CLEARLY_POSITIVE: Final = 2
+"""A centre that lies more than so many scales from zero is that of values which seldom come near zero."""
+NEAR_ZERO_FACTOR: Final = 10
+"""A value that is so many times smaller than such a centre is far out, however few scales away it is."""
 LEAKAGE: Final = "leakage"
 """The kind of the notes on predictors that give the outcome away."""
 
@@ -35,9 +41,9 @@ LEAKAGE: Final = "leakage"
 def leading(modality: Encoded) -> list[tuple[int, Feature]]:
     """Return the first feature of each measured variable that is a value of it, with its position."""
     first: dict[str, tuple[int, Feature]] = {}
-    for k, feature in enumerate(modality.features):
+    for position, feature in enumerate(modality.features):
         if feature.scale is Scale.MEASUREMENT and feature.statistic in LEVELS:
-            first.setdefault(feature.variable, (k, feature))
+            first.setdefault(feature.variable, (position, feature))
     return [*first.values()]
 
 
@@ -46,22 +52,30 @@ def off_by_a_factor(column: Column, values: Floats) -> float | None:
 
     For a public range, it must do so whichever units within the range the founder has.
     """
+    scale = float(column.scale)
     if column.coarse:
-        centre, scale = float(column.centre), float(column.scale)
-        ends = (decimal(centre - scale / 2), decimal(centre + scale / 2))
-        widest = (replace(column, centre=end, scale=decimal(2 * scale), coarse=False) for end in ends)
-        medians = [off_by_a_factor(one, values) for one in widest]
+        # The true centre is within half a scale of the range's, and the true scale at most twice as large.
+        centre = float(column.centre)
+        medians = []
+        for end in (centre - scale / 2, centre + scale / 2):
+            extreme_units = replace(column, centre=decimal(end), scale=decimal(2 * scale), coarse=False)
+            medians.append(off_by_a_factor(extreme_units, values))
         return None if None in medians else medians[0]
-    known, expected = values[~np.isnan(values)], usual(column)
+
+    known = values[~np.isnan(values)]
+    expected = usual(column)
     if len(known) < FEWEST_VALUES or not expected:
         return None
     median = quantiles(known, 0.5)
     if 1 / FACTOR < median[0] / expected < FACTOR:
         return None
-    # below zero there is no room for FAR scales, so a tenth of a centre that is clearly above zero is far too
-    vanishes = column.log_shift is None and abs(expected) > 2 * float(column.scale)
-    vanishes = vanishes and bool(np.abs(known).max() < abs(expected) / 10)
-    return float(median[0]) if vanishes or abs(standardised(column, median)[0]) > FAR else None
+
+    # Between the centre and zero there is seldom room for FAR scales, so values near zero are far too.
+    is_clear_of_zero = column.log_shift is None and abs(expected) > CLEARLY_POSITIVE * scale
+    if is_clear_of_zero and np.abs(known).max() < abs(expected) / NEAR_ZERO_FACTOR:
+        return float(median[0])
+    distance = abs(standardised(column, median)[0])
+    return float(median[0]) if distance > FAR else None
 
 
 def usual(column: Column) -> float:
@@ -72,24 +86,30 @@ def usual(column: Column) -> float:
 
 def without(encoded: Mapping[str, Encoded], variables: Collection[Variable]) -> dict[str, Encoded]:
     """Return the encodings with every feature of these variables unknown."""
-    found = dict(encoded)
-    for name in {name for name, _ in variables} & found.keys():
-        gone = np.array([(name, feature.variable) in variables for feature in found[name].features])
-        found[name] = replace(found[name], values=np.where(gone, np.nan, found[name].values))
-    return found
+    blanked = dict(encoded)
+    for name in {name for name, _ in variables} & blanked.keys():
+        modality = blanked[name]
+        is_left_out = np.array([(name, feature.variable) in variables for feature in modality.features])
+        blanked[name] = replace(modality, values=np.where(is_left_out, np.nan, modality.values))
+    return blanked
 
 
 def leaks(outcomes: Outcomes, encoded: Mapping[str, Encoded], origins: Mapping[str, str]) -> Iterator[str]:
     """Yield a line for each variable that, by its value or by being recorded, tells the outcome alone."""
-    chosen = slice(None, None, 1 + len(outcomes.y) // MOST_CHECKED)
-    y, units = outcomes.y[chosen], outcomes.cases.clusters[chosen]
-    if min(len({*units[y == 0]}), len({*units[y == 1]})) < FEWEST_UNITS:
+    stride = 1 + len(outcomes.y) // MOST_CHECKED
+    y = outcomes.y[::stride]
+    units = outcomes.cases.clusters[::stride]
+    units_in_smaller_class = min(len({*units[y == 0]}), len({*units[y == 1]}))
+    if units_in_smaller_class < FEWEST_UNITS:
         return
     for name, modality in encoded.items():
-        named = set[str]()
-        for feature, values in zip(modality.features, modality.values[chosen].T, strict=True):
-            if feature.variable not in named and (area := separation(y, values)) >= NEARLY_PERFECT:
-                named.add(feature.variable)
+        reported = set[str]()
+        for feature, values in zip(modality.features, modality.values[::stride].T, strict=True):
+            if feature.variable in reported:
+                continue
+            area = separation(y, values)
+            if area >= NEARLY_PERFECT:
+                reported.add(feature.variable)
                 yield alarm(
                     f"{origins[name]}: {feature.name!r} alone gives the outcome away (AUROC {area:.3f}); if "
                     f"{feature.variable!r} is not known at prediction time, remove it or correct its ds",
@@ -102,10 +122,15 @@ def separation(y: Floats, values: Floats, weights: Floats | None = None) -> floa
     known = ~np.isnan(values)
     if not known.any():
         return 0.5
-    ends = (0.0,) if known.all() else (-np.inf, np.inf)
-    areas = [auroc(y, np.where(known, values, end), weights) for end in ends]
-    if not known.all() and min(y[known].sum(), (1 - y[known]).sum()) >= FEWEST_UNITS:
-        areas.append(auroc(y[known], values[known], None if weights is None else weights[known]))
+    if known.all():
+        areas = [auroc(y, values, weights)]
+    else:
+        # That a value is missing may itself tell the outcome.
+        areas = [auroc(y, np.where(known, values, end), weights) for end in (-np.inf, np.inf)]
+        # So may the known values alone, if both classes have enough of them.
+        if min(y[known].sum(), (1 - y[known]).sum()) >= FEWEST_UNITS:
+            known_weights = None if weights is None else weights[known]
+            areas.append(auroc(y[known], values[known], known_weights))
     return 0.5 + max(abs(area - 0.5) for area in areas)
 
 

@@ -16,13 +16,17 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Encoded
 from ledgerfed.protocol.encoding import BOUNDS, Encoding
 from ledgerfed.protocol.risk.basis import Column
-from ledgerfed.tasks.risk.model.checks import leading
+from ledgerfed.tasks.risk.model.checks import CLEARLY_POSITIVE, leading
 
 _ENCODERS: Final = ("static", "columns", "window", "events")
-_REACH, _ABOVE = 4.0, 2.5
-"""A code is so many times as large as a value that lies so many scales from the centre."""
-_POSITIVE, _BELOW = 2.0, 3.0
-"""With a centre so many scales above 0, a negative number is a code if it lies so many scales below."""
+_REACH: Final = 4.0
+"""Real values lie up to so many scales from the centre."""
+_CODE_FACTOR: Final = 2.5
+"""A code is at least so many times as large as the farthest real value."""
+_SCALES_BELOW: Final = 3.0
+"""Beside a clearly positive centre, a negative number is a code if it lies so many scales below it."""
+_LARGEST_EXPONENT: Final = 100
+"""It keeps a bound finite, whatever the units are."""
 
 
 def with_bounds(encoding: Encoding, encoded: Encoded, columns: Sequence[Column]) -> Encoding:
@@ -31,20 +35,28 @@ def with_bounds(encoding: Encoding, encoded: Encoded, columns: Sequence[Column])
         return encoding
     units = {column.feature: column for column in columns if column.modality == encoding.name}
     settings = encoding.settings
-    free = {name for name, codes in settings.get("missing", {}).items() if not codes}
-    measured = {*settings["variables"], *settings.get("attributes", ())} - free
-    bounds = {
-        feature.variable: [f"{float(f'{bound:.2g}'):g}" for bound in _bounds(units[feature.name])]
-        for _, feature in leading(encoded)
-        if feature.name in units and feature.variable in measured
-    }
-    return replace(encoding, settings={**settings, BOUNDS: bounds}) if bounds else encoding
+    free_of_codes = {name for name, codes in settings.get("missing", {}).items() if not codes}
+    measured = {*settings["variables"], *settings.get("attributes", ())} - free_of_codes
+
+    bounds = {}
+    for _, feature in leading(encoded):
+        if feature.name in units and feature.variable in measured:
+            rounded = [float(f"{bound:.2g}") for bound in _compute_bounds(units[feature.name])]
+            bounds[feature.variable] = [f"{bound:g}" for bound in rounded]
+    if not bounds:
+        return encoding
+    return replace(encoding, settings={**settings, BOUNDS: bounds})
 
 
-def _bounds(column: Column) -> tuple[float, float]:
+def _compute_bounds(column: Column) -> tuple[float, float]:
+    """Return the recorded values below and above which a usual code stands for a missing value."""
     centre, scale = float(column.centre), float(column.scale)
-    reach = _REACH * scale * (2 if column.coarse else 1)  # the true scale may be twice that of a range
-    if column.log_shift is not None:
-        return 0.0, _ABOVE * float(np.exp(min(centre + reach, 100)))
-    far = _ABOVE * (abs(centre) + reach)
-    return min(0.0, centre - _BELOW * scale) if centre > _POSITIVE * scale else -far, far
+    reach = _REACH * scale
+    if column.coarse:  # the true scale may be twice that of a range
+        reach *= 2
+    if column.log_shift is not None:  # only a variable without negative values enters by its logarithm
+        return 0.0, _CODE_FACTOR * float(np.exp(min(centre + reach, _LARGEST_EXPONENT)))
+    upper = _CODE_FACTOR * (abs(centre) + reach)
+    if centre > CLEARLY_POSITIVE * scale:
+        return min(0.0, centre - _SCALES_BELOW * scale), upper
+    return -upper, upper

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
+from typing import Final
 
 import numpy as np
 
@@ -17,6 +18,9 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk.basis import Column
 from ledgerfed.tasks.risk.model.checks import Variable
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, TAIL
+
+_LEAST_WIDTH_DIVISOR: Final = 10
+"""A range counts as at least as wide as the sum of its ends over this: a fifth of its middle."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,32 +42,37 @@ def confirmed_ranges(
     encoded: Mapping[str, Encoded], variables: Collection[Variable]
 ) -> tuple[Confirmed, ...]:
     """Return the range of each feature of these variables."""
-    found = []
+    ranges = []
     for name, modality in encoded.items():
         for feature, values in zip(modality.features, modality.values.T, strict=True):
             if (name, feature.variable) in variables:
-                found.append(Confirmed(name, feature.name, *_range(values[~np.isnan(values)])))
-    return tuple(found)
+                low, high = _widen_range(values[~np.isnan(values)])
+                ranges.append(Confirmed(name, feature.name, low, high))
+    return tuple(ranges)
 
 
 def unconfirmed(encoded: Mapping[str, Encoded], ranges: Iterable[Confirmed]) -> Mapping[str, Encoded]:
     """Return the encodings with the values in these ranges unknown."""
-    found = dict(encoded)
-    for one in ranges:
-        if (modality := found.get(one.modality)) is None:
+    blanked = dict(encoded)
+    for confirmed in ranges:
+        name = confirmed.modality
+        if name not in blanked:
             continue
-        if modality is encoded[one.modality]:
-            modality = found[one.modality] = replace(modality, values=modality.values.copy())
+        # The caller's values must stay, so a modality is copied before its first change.
+        if blanked[name] is encoded[name]:
+            blanked[name] = replace(encoded[name], values=encoded[name].values.copy())
+        modality = blanked[name]
         for feature, values in zip(modality.features, modality.values.T, strict=True):
-            if feature.name == one.feature:
-                values[(one.low <= values) & (values <= one.high)] = np.nan
-    return found
+            if feature.name == confirmed.feature:
+                values[(confirmed.low <= values) & (values <= confirmed.high)] = np.nan
+    return blanked
 
 
-def _range(values: Floats) -> tuple[float, float]:
+def _widen_range(values: Floats) -> tuple[float, float]:
     """Return the values' range, widened by its width to both sides; with too few values, all are in it."""
     if len(values) < FEWEST_VALUES:
         return -np.inf, np.inf
     low, high = np.quantile(values, [TAIL, 1 - TAIL]).tolist()
-    width = max(high - low, abs(low + high) / 10)  # a few machines may all run at one setting
+    # A few machines may all run at one setting, and their range would then have no width.
+    width = max(high - low, abs(low + high) / _LEAST_WIDTH_DIVISOR)
     return low - width, high + width

@@ -33,9 +33,13 @@ _OF_QUANTITIES: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Conversion:
-    """Values times `factor` plus `offset` have the federation's unit, if the `condition` holds.
+    """How a member's values get the federation's unit: times `factor`, plus `offset`.
 
-    One that `is_named` belongs to the quantity that the variable's name mentions.
+    Attributes:
+        condition: when the conversion is right, in words.
+        factor: what the values are multiplied by.
+        offset: what is added then; only temperatures have one.
+        is_named: whether it belongs to the quantity that the variable's name mentions.
     """
 
     condition: str
@@ -61,12 +65,13 @@ TEMPERATURES: Final = (
 def conversions_of(name: str) -> Iterator[Conversion]:
     """Yield the conversions that a variable of this name may need."""
     words = re.findall("[a-z]+", name.casefold())
-    for pattern, one, other, factor in _OF_QUANTITIES:
+    for pattern, unit, other_unit, factor in _OF_QUANTITIES:
         if any(re.fullmatch(pattern, word) for word in words):
-            yield Conversion(f"it is in {one} for {other}", factor, is_named=True)
-            yield Conversion(f"it is in {other} for {one}", 1 / factor, is_named=True)
+            yield Conversion(f"it is in {unit} for {other_unit}", factor, is_named=True)
+            yield Conversion(f"it is in {other_unit} for {unit}", 1 / factor, is_named=True)
     is_temperature = any(word.startswith(("temp", "therm")) for word in words)
-    yield from (replace(one, is_named=is_temperature) for one in TEMPERATURES)
+    for conversion in TEMPERATURES:
+        yield replace(conversion, is_named=is_temperature)
     for factor in (10, 100, 1000, 1_000_000):
         yield Conversion(f"its unit is {factor:,} times the federation's", factor)
         yield Conversion(f"its unit is 1/{factor:,} of the federation's", 1 / factor)

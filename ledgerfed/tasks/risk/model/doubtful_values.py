@@ -17,7 +17,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -30,7 +30,14 @@ from ledgerfed.display.labels import Labels
 from ledgerfed.display.wording import column_name, plain_of
 from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
 from ledgerfed.results.risk.feature_words import value_words
-from ledgerfed.tasks.risk.model.checks import FACTOR, LEVELS, Variable, usual
+from ledgerfed.tasks.risk.model.checks import (
+    CLEARLY_POSITIVE,
+    FACTOR,
+    LEVELS,
+    NEAR_ZERO_FACTOR,
+    Variable,
+    usual,
+)
 from ledgerfed.tasks.risk.model.confirmed_units import Confirmed, unconfirmed
 from ledgerfed.tasks.risk.model.units import standardised
 
@@ -41,7 +48,7 @@ MOST_NAMED: Final = 3
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Checked:
+class _FeatureValues:
     """A feature's `values` [n], NaN where unknown, with its column."""
 
     feature: Feature
@@ -77,37 +84,49 @@ def checked_values(
             return f"{column.feature} {value:.6g}"
         return plain_of(value_words(basis, column.modality, column.feature, f"{value:.6g}"), labels)
 
-    said: list[list[str]] = [[] for _ in range(cases)]
+    doubts: list[list[str]] = [[] for _ in range(cases)]
     clipped: list[list[str]] = [[] for _ in range(cases)]
-    asked = _by_variable(basis, unconfirmed(encoded, confirmed))
-    for variable, features in _by_variable(basis, encoded).items():
-        ranged = [one for one in asked[variable] if one.has_range]
-        judged, named = [one for one in ranged if one.is_level] or ranged, np.zeros(cases, np.bool_)
-        for one in judged:
-            found = ~np.isnan(one.values) if variable in left_out else _doubtful(one, judged)
-            for case in np.flatnonzero(found & ~named):
-                value = float(one.values[case])
-                doubt = _in_words(one.column, value, basis.limit, unused=variable in left_out)
-                said[case].append(f"{name_value(one.column, value)} {doubt}")
-            named |= found
-        for one in features if basis.limit and variable not in left_out else ():
-            found = np.abs(standardised(one.column, one.values)) > basis.limit
-            for case in np.flatnonzero(found & ~named):
-                value = float(one.values[case])
-                clipped[case].append(
-                    f"{name_value(one.column, value)} to {_cut(one.column, value, basis.limit):.4g}"
-                )
-            named |= found
-    for texts, unread in zip(said, unread_predictors(basis, encoded, cases), strict=True):
+    unconfirmed_features = _group_by_variable(basis, unconfirmed(encoded, confirmed))
+    for variable, features in _group_by_variable(basis, encoded).items():
+        is_left_out = variable in left_out
+        is_named = np.zeros(cases, np.bool_)  # a case names each variable once
+
+        # 1. Doubtful values. Changes and spreads have long tails, so they are judged only for want of levels.
+        with_range = [feature for feature in unconfirmed_features[variable] if feature.has_range]
+        judged = [feature for feature in with_range if feature.is_level] or with_range
+        for feature in judged:
+            is_doubtful = ~np.isnan(feature.values) if is_left_out else _find_doubtful(feature, judged)
+            for case in np.flatnonzero(is_doubtful & ~is_named):
+                value = float(feature.values[case])
+                doubt = _describe_doubt(feature.column, value, basis.limit, unused=is_left_out)
+                doubts[case].append(f"{name_value(feature.column, value)} {doubt}")
+            is_named |= is_doubtful
+
+        # 2. Other values that the model cuts, confirmed ones too.
+        if is_left_out or not basis.limit:
+            continue
+        for feature in features:
+            is_cut = np.abs(standardised(feature.column, feature.values)) > basis.limit
+            for case in np.flatnonzero(is_cut & ~is_named):
+                value = float(feature.values[case])
+                used = _clip_value(feature.column, value, basis.limit)
+                clipped[case].append(f"{name_value(feature.column, value)} to {used:.4g}")
+            is_named |= is_cut
+
+    # 3. Predictors without any value.
+    for texts, unread in zip(doubts, unread_predictors(basis, encoded, cases), strict=True):
         if unread:
             names = unread if labels is None else [plain_of(column_name(name), labels) for name in unread]
             texts.append(f"{', '.join(names)}: missing or unreadable, so taken as unknown")
-    return {"doubts": ["; ".join(texts) for texts in said], "clipped": [_first(texts) for texts in clipped]}
+    return {
+        "doubts": ["; ".join(texts) for texts in doubts],
+        "clipped": [_join_first(texts) for texts in clipped],
+    }
 
 
 def unread_predictors(basis: RiskBasis, encoded: Mapping[str, Encoded], cases: int) -> list[list[str]]:
     """Return for each case the variables that the model uses, and of which it has no value."""
-    used = _by_variable(basis, encoded)
+    used = _group_by_variable(basis, encoded)
     unread: list[list[str]] = [[] for _ in range(cases)]
     has_data = np.zeros(cases, np.bool_)
     for name, modality in encoded.items():
@@ -125,71 +144,97 @@ def unread_predictors(basis: RiskBasis, encoded: Mapping[str, Encoded], cases: i
     return unread
 
 
-def _first(texts: Sequence[str]) -> str:
-    more = [f"{len(texts) - MOST_NAMED} more"] if len(texts) > MOST_NAMED else []
-    return "; ".join([*texts[:MOST_NAMED], *more])
+def _join_first(texts: Sequence[str]) -> str:
+    """Return the first MOST_NAMED texts, and the number of the others."""
+    shown = [*texts[:MOST_NAMED]]
+    if len(texts) > MOST_NAMED:
+        shown.append(f"{len(texts) - MOST_NAMED} more")
+    return "; ".join(shown)
 
 
-def _by_variable(basis: RiskBasis, encoded: Mapping[str, Encoded]) -> dict[Variable, list[_Checked]]:
-    columns = {(c.modality, c.feature): c for c in basis.columns if c.shape is Shape.LINEAR}
-    found: dict[Variable, list[_Checked]] = defaultdict(list)
+def _group_by_variable(
+    basis: RiskBasis, encoded: Mapping[str, Encoded]
+) -> dict[Variable, list[_FeatureValues]]:
+    """Return the features that the model uses; a variable without any has an empty list."""
+    columns = {
+        (column.modality, column.feature): column for column in basis.columns if column.shape is Shape.LINEAR
+    }
+    by_variable: dict[Variable, list[_FeatureValues]] = defaultdict(list)
     for name, modality in encoded.items():
         for feature, values in zip(modality.features, modality.values.T, strict=True):
-            if (column := columns.get((name, feature.name))) is not None:
+            column = columns.get((name, feature.name))
+            if column is not None:
                 known = np.where(modality.present, values, np.nan)
-                found[name, feature.variable].append(_Checked(feature, column, known))
-    return found
+                by_variable[name, feature.variable].append(_FeatureValues(feature, column, known))
+    return by_variable
 
 
-def _doubtful(one: _Checked, of_variable: Sequence[_Checked]) -> Flags:
-    """Return which values [n] are doubtful. Means spread less, so the variable's widest range decides."""
-    column, values = one.column, one.values
-    distance = _distance(column, values)
-    if not one.is_level:
-        return distance > FAR_OUT
-    outside = np.all([_distance(other.column, values) > RANGE for other in of_variable], 0)
-    low, high = sorted((usual(column) / FACTOR, usual(column) * FACTOR))
-    found = outside & ((distance > FAR_OUT) | (values <= low) | (values >= high))
+def _find_doubtful(feature: _FeatureValues, of_variable: Sequence[_FeatureValues]) -> Flags:
+    """Return which values [n] of a feature are doubtful; `of_variable` are its variable's judged ones."""
+    column, values = feature.column, feature.values
+    is_far_out = _measure_distance(column, values) > FAR_OUT
+    if not feature.is_level:
+        return is_far_out
+
+    # Means spread less than single values, so the variable's widest range decides.
+    is_outside = np.all([_measure_distance(other.column, values) > RANGE for other in of_variable], 0)
+    low, high = sorted((usual(column) / FACTOR, usual(column) * FACTOR))  # the centre may be negative
+    is_off_by_factor = (values <= low) | (values >= high)
+    is_doubtful = is_outside & (is_far_out | is_off_by_factor)
+
+    # The 1 of a rare sign lies many scales out, and is right all the same.
     if any(_is_of_zeros_and_ones(other.column) for other in of_variable):
-        found &= (values < 0) | (values > 1)
-    return np.asarray(found | (values < min(_floor(column), _floor(of_variable[0].column))))
+        is_doubtful &= (values < 0) | (values > 1)
+
+    floor = min(_compute_floor(column), _compute_floor(of_variable[0].column))
+    return np.asarray(is_doubtful | (values < floor))
 
 
-def _distance(column: Column, values: Floats) -> Floats:
-    return np.abs(standardised(column, values)) / (2 if column.coarse else 1)
+def _measure_distance(column: Column, values: Floats) -> Floats:
+    """Return at least how many true scales the values [n] lie from the centre."""
+    slack = 2 if column.coarse else 1  # the true scale may be twice that of a range
+    return np.abs(standardised(column, values)) / slack
 
 
-def _floor(column: Column) -> float:
+def _compute_floor(column: Column) -> float:
     """Return the value below which all are doubtful; above zero there is seldom room for RANGE scales."""
     if column.log_shift is not None:
         return 0.0
-    is_above_zero = float(column.centre) > (4 if column.coarse else 2) * float(column.scale)
-    return float(column.centre) / 10 if is_above_zero else -np.inf
+    slack = 2 if column.coarse else 1  # the true scale may be twice that of a range
+    is_above_zero = float(column.centre) > CLEARLY_POSITIVE * slack * float(column.scale)
+    return float(column.centre) / NEAR_ZERO_FACTOR if is_above_zero else -np.inf
 
 
 def _is_of_zeros_and_ones(column: Column) -> bool:
     """Return whether centre and scale are those of a sign that is present or not, however rare it is."""
-    share, variance = float(column.centre), float(column.scale) ** 2
+    share = float(column.centre)
+    variance = float(column.scale) ** 2
+    # Zeros and ones have the variance share * (1 - share), but centre and scale are rounded.
     return column.log_shift is None and variance / 2 < share * (1 - share) < 2 * variance
 
 
-def _ends(column: Column, scales: float) -> Iterator[float]:
-    """Yield the recorded values that are so many scales below and above the centre."""
+def _compute_ends(column: Column, scales: float) -> tuple[float, float]:
+    """Return the recorded values that are so many scales below and above the centre."""
+    ends = []
     for side in (-scales, scales):
         end = float(column.centre) + side * float(column.scale)
-        yield end if column.log_shift is None else max(float(np.exp(end)) - float(column.log_shift), 0.0)
+        if column.log_shift is not None:
+            end = max(float(np.exp(end)) - float(column.log_shift), 0.0)
+        ends.append(end)
+    return ends[0], ends[1]
 
 
-def _cut(column: Column, value: float, limit: int) -> float:
-    least, most = _ends(column, limit or np.inf)
+def _clip_value(column: Column, value: float, limit: int) -> float:
+    """Return the recorded value that the model uses for this one; a `limit` of 0 is none."""
+    least, most = _compute_ends(column, limit or np.inf)
     return min(max(value, least), most)
 
 
-def _in_words(column: Column, value: float, limit: int, *, unused: bool) -> str:
-    low, high = _ends(column, RANGE)
-    expected = f"the expected {max(low, _floor(column)):.4g} to {high:.4g}"
+def _describe_doubt(column: Column, value: float, limit: int, *, unused: bool) -> str:
+    low, high = _compute_ends(column, RANGE)
+    expected = f"the expected {max(low, _compute_floor(column)):.4g} to {high:.4g}"
     if unused:
         return f"was not used, as the member's own values are mostly far from {expected}"
-    used = _cut(column, value, limit)
+    used = _clip_value(column, value, limit)
     done = "used as it is" if used == value else f"cut to {used:.4g}"
     return f"is outside {expected} and was {done}"

@@ -31,31 +31,38 @@ CHANCE: Final = 1e-10
 WIDE: Final = 0.5
 """A group without events, or beyond a threshold, has this share of its class: strong predictors, too, have
 pure tails, and young patients seldom die."""
+_LEAST_RATE: Final = 1e-12
+"""A rate is kept so far from 0 and 1, so that its logarithms are finite."""
 
 
 def follow_up_notes(
     basis: RiskBasis, outcomes: Outcomes, encoded: Mapping[str, Encoded], origins: Mapping[str, str]
 ) -> Iterator[str]:
     """Yield an alarm on a follow-up time among the predictors, and one on all other such columns."""
-    own = own_encoding(basis.encodings)
-    if own is None or own.name not in encoded:
+    encoding = own_encoding(basis.encodings)
+    if encoding is None or encoding.name not in encoded:
         return
-    used = {column.feature for column in basis.columns if column.modality == own.name}
-    predictors = {feature.variable for feature in encoded[own.name].features if feature.name in used}
-    origin, later = origins[own.name], outcomes.later
-    times = [name for name in later.times if name in predictors]
-    by_values = [name for name in _telling_columns(outcomes, encoded[own.name]) if name not in times]
-    others = [name for name in dict.fromkeys([*later.others, *by_values]) if name in predictors]
+    attributes = encoded[encoding.name]
+    origin = origins[encoding.name]
+    used = {column.feature for column in basis.columns if column.modality == encoding.name}
+    predictors = {feature.variable for feature in attributes.features if feature.name in used}
+
+    times = [name for name in outcomes.later.times if name in predictors]
+    by_values = [name for name in _find_leaking_columns(outcomes, attributes) if name not in times]
+    others = [name for name in dict.fromkeys([*outcomes.later.others, *by_values]) if name in predictors]
+
+    # Without a horizon, a follow-up time has a remedy of its own: to make a survival model of it.
     if times and not basis.horizon:
-        time, *further = times
+        time = times.pop(0)
         yield alarm(
             f"{origin}: the predictor {time!r} seems to be the follow-up time, which is known only after the "
             "outcome and flatters every figure. Name it with --time and give a --horizon, or leave it out "
             "with --ignore (`time_col`, `horizon` and `ignore` in Python)",
             LEAKAGE,
         )
-        times = further
-    if names := [*times, *others]:
+
+    names = [*times, *others]
+    if names:
         subject = f"the predictor {names[0]!r} seems"
         if len(names) > 1:
             subject = f"the predictors {', '.join(map(repr, names))} seem"
@@ -67,41 +74,71 @@ def follow_up_notes(
         )
 
 
-def _telling_columns(outcomes: Outcomes, encoded: Encoded) -> list[str]:
-    _, first, unit = np.unique(outcomes.cases.clusters.astype(str), return_index=True, return_inverse=True)
-    is_static = np.array_equal(encoded.values, encoded.values[first][unit], equal_nan=True)
+def _find_leaking_columns(outcomes: Outcomes, encoded: Encoded) -> list[str]:
+    """Return the variables that mark a pure group."""
+    _, first_cases, unit = np.unique(
+        outcomes.cases.clusters.astype(str), return_index=True, return_inverse=True
+    )
     y, values = outcomes.y, encoded.values
+    is_static = np.array_equal(values, values[first_cases][unit], equal_nan=True)
     if is_static:  # a patient counts once, with the event if any of its cases has it
-        y, values = (np.bincount(unit, y) > 0).astype(np.float64), values[first]
-    if not 0 < y.sum() < len(y):
+        y = (np.bincount(unit, y) > 0).astype(np.float64)
+        values = values[first_cases]
+    has_both_classes = 0 < y.sum() < len(y)
+    if not has_both_classes:
         return []
-    owners = np.array([feature.variable for feature in encoded.features], dtype=object)
-    return [name for name in dict.fromkeys(owners) if _tells(values[:, owners == name], y)]
+    variables = np.array([feature.variable for feature in encoded.features], dtype=object)
+    return [name for name in dict.fromkeys(variables) if _marks_pure_group(values[:, variables == name], y)]
 
 
-def _tells(block: Floats, y: Floats) -> bool:
+def _marks_pure_group(features: Floats, y: Floats) -> bool:
     """Return whether a variable's features [n, k] mark a pure group of the outcomes [n]."""
-    known = ~np.isnan(block[:, 0])
-    values = block[known] @ np.arange(1, block.shape[1] + 1)  # a number as it is, a level by its place
-    different, codes = np.unique(values, return_inverse=True)
-    sizes, events = np.bincount(codes), np.bincount(codes, y[known])
-    marked = [(known.sum(), y[known].sum()), ((~known).sum(), y[~known].sum())]
-    if len(different) <= MOST_LEVELS:
-        marked += zip(sizes, events, strict=True)
-    size, hit = np.array(marked, dtype=np.float64).T
-    if _is_pure(size, hit, y, 0.0) or _is_pure(size, size - hit, 1 - y, WIDE):
+    known = ~np.isnan(features[:, 0])
+    values = features[known] @ np.arange(1, features.shape[1] + 1)  # a number as it is, a level by its place
+    distinct_values, codes = np.unique(values, return_inverse=True)
+    sizes_by_value = np.bincount(codes)
+    events_by_value = np.bincount(codes, y[known])
+
+    # 1. The cases with the column filled in, those with it empty, and those with one value of a few.
+    groups = [(known.sum(), y[known].sum()), ((~known).sum(), y[~known].sum())]
+    if len(distinct_values) <= MOST_LEVELS:
+        groups += zip(sizes_by_value, events_by_value, strict=True)
+    sizes, events = np.array(groups, dtype=np.float64).T
+    if _has_pure_group(sizes, hits=events, y=y, least_share=0.0):
         return True
-    if block.shape[1] > 1:
+    if _has_pure_group(sizes, hits=sizes - events, y=1 - y, least_share=WIDE):
+        return True
+
+    # 2. The cases up to each threshold, and those from it on. The levels of a category have no order.
+    if features.shape[1] > 1:
         return False
-    size, hit = (np.r_[np.cumsum(part), np.cumsum(part[::-1])].astype(np.float64) for part in (sizes, events))
-    return _is_pure(size, hit, y, WIDE)
+    sizes = np.r_[np.cumsum(sizes_by_value), np.cumsum(sizes_by_value[::-1])].astype(np.float64)
+    events = np.r_[np.cumsum(events_by_value), np.cumsum(events_by_value[::-1])].astype(np.float64)
+    return _has_pure_group(sizes, hits=events, y=y, least_share=WIDE)
 
 
-def _is_pure(size: Floats, hit: Floats, y: Floats, share: float) -> bool:
-    """Return whether a group of a `size`, of which `hit` are of the class y = 1, has that `share` of it."""
-    size, hit, rate = size[size > 0], hit[size > 0], float(y.mean())
-    elsewhere = (len(y) - y.sum() - (size - hit)) / np.maximum(len(y) - size, 1)
-    own = np.clip(hit / size, 1e-12, 1 - 1e-12)
-    surprise = size * (own * np.log(own / rate) + (1 - own) * np.log((1 - own) / (1 - rate)))
-    is_pure = 1 - own <= (1 - PURITY) * elsewhere
-    return bool((is_pure & (surprise > -np.log(CHANCE)) & (hit >= share * y.sum())).any())
+def _has_pure_group(sizes: Floats, *, hits: Floats, y: Floats, least_share: float) -> bool:
+    """Return whether a group is almost all of the class y = 1, far beyond chance.
+
+    Args:
+        sizes: the number of cases in each group [groups].
+        hits: how many of these are of that class [groups].
+        y: the classes of all cases [n].
+        least_share: how much of the class a group must hold.
+    """
+    is_filled = sizes > 0
+    sizes, hits = sizes[is_filled], hits[is_filled]
+    overall_rate = float(y.mean())
+    rate = np.clip(hits / sizes, _LEAST_RATE, 1 - _LEAST_RATE)
+
+    # Purity is relative to the other cases, since most groups have few of a class that is rare everywhere.
+    misses_elsewhere = len(y) - y.sum() - (sizes - hits)
+    miss_rate_elsewhere = misses_elsewhere / np.maximum(len(y) - sizes, 1)
+    is_pure = 1 - rate <= (1 - PURITY) * miss_rate_elsewhere
+
+    # Chernoff's bound is exp(-size * divergence), with the Kullback-Leibler divergence of the two rates.
+    divergence = rate * np.log(rate / overall_rate) + (1 - rate) * np.log((1 - rate) / (1 - overall_rate))
+    is_beyond_chance = sizes * divergence > -np.log(CHANCE)
+
+    is_wide = hits >= least_share * y.sum()
+    return bool((is_pure & is_beyond_chance & is_wide).any())

@@ -23,7 +23,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -43,10 +43,13 @@ IMPLAUSIBLE: Final = 30.0
 FARTHEST_COUNT: Final = 5.0
 """A skewed variable whose median is more scales out has hardly a value within the model's limit of four."""
 WITNESSES: Final = 2
+"""So many variables that merely lie apart, for each that is off, show another operating point."""
 CLOSER: Final = 10.0
+"""A median is that of another temperature scale if the conversion brings it so many times nearer."""
 HOTTEST: Final = 1000.0
 """Beyond it the offsets hardly count, and any factor near 1.8 would look like a temperature."""
 LEAST_FACTOR: Final = 1.2
+"""A smaller factor raises no suspicion."""
 APART: Final = 1.5
 """So many scales from the centre, a median is suspected if the spread differs by the same factor."""
 FAR_APART: Final = 2.25
@@ -55,16 +58,51 @@ _SAME: Final = 1.3
 """Up to this ratio, two sites' spreads are alike."""
 _ERRORS: Final = 3.0
 """The standard errors by which a median must lie beyond that."""
+_MEDIAN_ERROR: Final = 1.25
+"""The standard error of the median of normal values, over that of their mean."""
+_ALIKE: Final = 2
+"""After a conversion, a spread or a median within this factor of the federation's is like it."""
+_LEAST_DISTANCE: Final = 0.5
+"""A converted median that is nearer to the centre, in scales, counts as so near."""
+
+
+class _Placement(NamedTuple):
+    """Where values lie, in the federation's scales.
+
+    Attributes:
+        distance: that of their median from the centre.
+        spread: half the range of their middle 68 %, which for normal values is the standard deviation.
+    """
+
+    distance: float
+    spread: float
 
 
 @dataclass(frozen=True, eq=False)
 class Level:
-    """The known `values` [n] of a variable at one member, from so many `units`, with their shared column."""
+    """The values of a measured variable at one member.
+
+    Attributes:
+        variable: the names of its modality and of itself.
+        column: the federation's units of it.
+        values: the known values [n].
+        units: from how many subjects they come; 0 if these were not counted.
+    """
 
     variable: Variable
     column: Column
     values: Floats
     units: int
+
+    @property
+    def modality(self) -> str:
+        """The name of the variable's modality."""
+        return self.variable[0]
+
+    @property
+    def name(self) -> str:
+        """The variable's own name."""
+        return self.variable[1]
 
     @cached_property
     def median(self) -> float:
@@ -74,7 +112,8 @@ class Level:
     @property
     def factor(self) -> float:
         """The median over the federation's centre; 1 if that is zero."""
-        return self.median / expected if (expected := usual(self.column)) else 1.0
+        expected = usual(self.column)
+        return self.median / expected if expected else 1.0
 
     @cached_property
     def is_off(self) -> bool:
@@ -91,42 +130,53 @@ class Level:
         """How many times nearer to the centre the best of TEMPERATURES brings the median."""
         if abs(self.median) > HOTTEST:
             return 1.0
-        return self.placed()[0] / max(1.0, min(self.placed(t.factor, t.offset)[0] for t in TEMPERATURES))
+        distance = self.locate().distance
+        nearest = min(self.locate(scale.factor, scale.offset).distance for scale in TEMPERATURES)
+        return distance / max(1.0, nearest)
 
     @cached_property
     def conversion(self) -> Conversion | None:
         """The first conversion that makes values which lie apart look like the federation's."""
-        if self.placed()[0] <= APART:
+        if self.locate().distance <= APART:
             return None
-        return next(filter(self._fits, conversions_of(self.variable[1])), None)
+        return next(filter(self._fits_conversion, conversions_of(self.name)), None)
 
-    def _fits(self, conversion: Conversion) -> bool:
-        distance, spread = self.placed(conversion.factor, conversion.offset)
-        slack = 2 if self.column.coarse else 1
-        has_like_spread = 1 / (2 * slack) < spread < 2 * slack
-        if conversion.offset:
-            is_nearer = abs(self.median) <= HOTTEST and self.placed()[0] > CLOSER * max(1 / 2, distance)
-            return is_nearer and (conversion.is_named or (has_like_spread and distance < FAR))
-        most = 2 if conversion.is_named else _SAME
-        return has_like_spread and distance < APART and 1 / most < self.factor * conversion.factor < most
+    def _fits_conversion(self, conversion: Conversion) -> bool:
+        distance, spread = self.locate(conversion.factor, conversion.offset)
+        slack = 2 if self.column.coarse else 1  # the scale of a range is right only within a factor of two
+        has_like_spread = 1 / (_ALIKE * slack) < spread < _ALIKE * slack
+
+        if conversion.offset:  # a temperature
+            if abs(self.median) > HOTTEST:
+                return False
+            is_nearer = self.locate().distance > CLOSER * max(_LEAST_DISTANCE, distance)
+            looks_alike = has_like_spread and distance < FAR
+            return is_nearer and (conversion.is_named or looks_alike)
+
+        # Some factor fits any two medians, so one that the name does not speak for must fit more closely.
+        tolerance = _ALIKE if conversion.is_named else _SAME
+        remaining_factor = self.factor * conversion.factor
+        return has_like_spread and distance < APART and 1 / tolerance < remaining_factor < tolerance
 
     @cached_property
     def is_off_above_zeros(self) -> bool:
         """Whether the median is 0, and a quarter of the values are far too large."""
-        if self.median or not (quartile := np.quantile(self.values, [0.75]))[0] > 0:
+        if self.median != 0:
             return False
-        return bool(standardised(self.column, quartile / (2 * GROSS))[0] > 1)
+        quartile = np.quantile(self.values, [0.75])
+        return bool(quartile[0] > 0 and standardised(self.column, quartile / (2 * GROSS))[0] > 1)
 
     def exceeds(self, factor: float) -> bool:
         """Return whether the median is off by this factor; by twice that, if it only may be off."""
-        factor *= 1 if self.is_off else 2
+        if not self.is_off:
+            factor *= 2
         return self.may_be_off and not 1 / factor < self.factor < factor
 
-    def placed(self, factor: float = 1.0, offset: float = 0.0) -> tuple[float, float]:
-        """Return the median's distance from the centre, and the spread, in scales after a conversion."""
+    def locate(self, factor: float = 1.0, offset: float = 0.0) -> _Placement:
+        """Return where the values lie after a conversion; by default, as they are."""
         converted = standardised(self.column, self.values * factor + offset)
         low, median, high = quantiles(converted, 0.16, 0.5, 0.84)
-        return float(abs(median)), float(high - low) / 2
+        return _Placement(distance=float(abs(median)), spread=float(high - low) / 2)
 
 
 def levels(basis: RiskBasis, encoded: Mapping[str, Encoded], units: Texts | None = None) -> list[Level]:
@@ -138,30 +188,47 @@ def levels_among(
     offered: Sequence[Column], encoded: Mapping[str, Encoded], units: Texts | None = None
 ) -> list[Level]:
     """Return the `levels` for columns that are no basis yet."""
-    columns = {(c.modality, c.feature): c for c in offered if c.shape is Shape.LINEAR}
-    found = []
+    columns = {
+        (column.modality, column.feature): column for column in offered if column.shape is Shape.LINEAR
+    }
+    measured = []
     for name, modality in encoded.items():
-        for k, feature in leading(modality):
-            column, known = columns.get((name, feature.name)), ~np.isnan(modality.values[:, k])
-            if column is not None and known.sum() >= FEWEST_VALUES:
-                behind = 0 if units is None else len({*units[known]})
-                found.append(Level((name, feature.variable), column, modality.values[known, k], behind))
-    return found
+        for position, feature in leading(modality):
+            column = columns.get((name, feature.name))
+            known = ~np.isnan(modality.values[:, position])
+            if column is None or known.sum() < FEWEST_VALUES:
+                continue
+            level = Level(
+                variable=(name, feature.variable),
+                column=column,
+                values=modality.values[known, position],
+                units=0 if units is None else len({*units[known]}),
+            )
+            measured.append(level)
+    return measured
 
 
 def counted_as_missing(found: Sequence[Level], rules: Rules) -> list[Level]:
     """Return those of a member's variables that it does not train on, under its federation's rules."""
     if not rules.fits_unlike_members:
-        return in_wrong_units(found) if rules.fits_unlike_sites else [one for one in found if one.is_off]
-    has_moved = any(one.placed()[0] > FAR and not (one.conversion or one.exceeds(GROSS)) for one in found)
-    most = IMPLAUSIBLE if has_moved else GROSS
+        if rules.fits_unlike_sites:
+            return in_wrong_units(found)
+        return [level for level in found if level.is_off]
+
+    # A variable that lies far out, and that no unit explains, shows another operating point.
+    runs_elsewhere = any(
+        level.locate().distance > FAR and level.conversion is None and not level.exceeds(GROSS)
+        for level in found
+    )
+    largest_factor = IMPLAUSIBLE if runs_elsewhere else GROSS
 
     def is_missing(level: Level) -> bool:
         if _has_known_unit(level):
             return True
-        if not (level.exceeds(most) or level.is_off_above_zeros):
-            return False
-        return not (rules.keeps_other_populations and _may_be_other_population(level))
+        is_far_off = level.exceeds(largest_factor) or level.is_off_above_zeros
+        if is_far_off and rules.keeps_other_populations:
+            return not _may_be_other_population(level)
+        return is_far_off
 
     return [level for level in found if is_missing(level)]
 
@@ -170,16 +237,20 @@ def _may_be_other_population(level: Level) -> bool:
     """Return whether values that are off by a factor are no multiple of the federation's, or need not be."""
     is_skewed = level.column.log_shift is not None
     if is_skewed and level.is_off_above_zeros:
-        return bool(standardised(level.column, np.quantile(level.values, [0.75]))[0] <= FARTHEST_COUNT)
-    if level.conversion or level.factor <= 0:
+        quartile = np.quantile(level.values, [0.75])
+        return bool(standardised(level.column, quartile)[0] <= FARTHEST_COUNT)
+    if level.conversion is not None or level.factor <= 0:
         return False
+    distance, spread = level.locate()
     if is_skewed:  # a factor leaves the spread of logarithms as it is
-        return level.placed()[0] <= FARTHEST_COUNT
-    if level.placed()[1] > FARTHEST_COUNT:  # as from two units in one column; the model would cut most values
+        return distance <= FARTHEST_COUNT
+    if spread > FARTHEST_COUNT:  # as from two units in one column; the model would cut most values
         return False
-    converted_spread = level.placed(1 / level.factor)[1]
+    # Another unit moves the spread by the same factor as the median.
+    converted_spread = level.locate(1 / level.factor).spread
     is_constant = converted_spread == 0
-    return not is_constant and not 1 / 2 < converted_spread < 2
+    has_like_spread = 1 / _ALIKE < converted_spread < _ALIKE
+    return not is_constant and not has_like_spread
 
 
 def _has_known_unit(level: Level) -> bool:
@@ -190,60 +261,75 @@ def _has_known_unit(level: Level) -> bool:
     return conversion is not None and (conversion.is_named or conversion in TEMPERATURES)
 
 
-def in_wrong_units(found: Sequence[Level]) -> list[Level]:
+def in_wrong_units(measured: Sequence[Level]) -> list[Level]:
     """Return the variables that a prediction asks about, and that count as missing under rules 8.
 
     They are off by GROSS, or CLOSER times nearer as a temperature. Or their spread is off like their median,
     unless WITNESSES others lie apart for each; these do not excuse one that is half as much nearer.
     """
-    off = [one for one in found if one.is_off]
-    apart = sum(one.placed()[0] > APART + one.column.coarse / 2 for one in found if off and not one.is_off)
-    has_moved = apart >= WITNESSES * len(off)
 
-    def is_wrong(one: Level) -> bool:
-        if one.exceeds(GROSS):
+    def lies_apart(level: Level) -> bool:
+        # The centre of a range is right only within half a scale.
+        least_distance = APART + 0.5 if level.column.coarse else APART
+        return not level.is_off and level.locate().distance > least_distance
+
+    off = [level for level in measured if level.is_off]
+    witnesses = sum(map(lies_apart, measured)) if off else 0
+    runs_elsewhere = witnesses >= WITNESSES * len(off)
+
+    def is_wrong(level: Level) -> bool:
+        if level.exceeds(GROSS):
             return True
-        nearer = one.nearer_as_temperature
-        return one.is_off and (
-            nearer > CLOSER or (_is_scaled(one) and (not has_moved or nearer > CLOSER / 2))
-        )
+        if not level.is_off:
+            return False
+        nearer = level.nearer_as_temperature
+        if nearer > CLOSER:
+            return True
+        if not _is_scaled(level):
+            return False
+        return not runs_elsewhere or nearer > CLOSER / 2
 
-    return [one for one in found if one.may_be_off and is_wrong(one)]
+    return [level for level in measured if level.may_be_off and is_wrong(level)]
 
 
 def is_suspected(one: Level) -> bool:
     """Return whether a member should say if a variable has the federation's unit."""
     if one.may_be_off or one.is_off_above_zeros:
         return True
-    return _has_small_factor(one) or (one.units >= FEWEST_UNITS and bool(one.conversion))
+    if _has_small_factor(one):
+        return True
+    return one.units >= FEWEST_UNITS and one.conversion is not None
 
 
 def questions(suspects: Sequence[Level], origins: Mapping[str, str], meanwhile: str = "") -> Iterator[str]:
     """Yield a line for each table that names all its suspects, the remedies, and what happens `meanwhile`."""
     by_table = defaultdict[str, list[Level]](list)
-    for one in suspects:
-        if one.values.any():
-            by_table[one.variable[0]].append(one)
+    for level in suspects:
+        if level.values.any():
+            by_table[level.modality].append(level)
         else:
-            zeros = _only_zeros(one, is_missing=meanwhile == AS_MISSING)
-            yield decisive(f"{origins[one.variable[0]]}: {zeros}", "only zeros")
+            zeros = _describe_zeros(level, is_missing=meanwhile == AS_MISSING)
+            yield decisive(f"{origins[level.modality]}: {zeros}", "only zeros")
+
     for name, (first, *others) in by_table.items():
-        key = toml_key(first.variable[1])
-        line = (
-            f"{origins[name]}: {first.variable[1]!r} has a median of {first.median:.4g}, and the federation "
-            f"expects about {usual(first.column):.4g}; {_remedy(first)}. If it has the federation's unit, "
-            f"write {key} = {{unit_confirmed = true}} there"
-        )
-        more = ", ".join(
-            f"{one.variable[1]!r} ({one.median:.3g} for {usual(one.column):.3g})" for one in others
-        )
-        sentences = filter(None, (line, meanwhile, more and f"The same holds for {more}"))
+        sentences = [
+            f"{origins[name]}: {first.name!r} has a median of {first.median:.4g}, and the federation "
+            f"expects about {usual(first.column):.4g}; {_suggest_remedy(first)}. If it has the federation's "
+            f"unit, write {toml_key(first.name)} = {{unit_confirmed = true}} there"
+        ]
+        if meanwhile:
+            sentences.append(meanwhile)
+        if others:
+            medians = (
+                f"{level.name!r} ({level.median:.3g} for {usual(level.column):.3g})" for level in others
+            )
+            sentences.append(f"The same holds for {', '.join(medians)}")
         yield decisive(". ".join(sentences), "other units")
 
 
-def _only_zeros(one: Level, *, is_missing: bool) -> str:
+def _describe_zeros(level: Level, *, is_missing: bool) -> str:
     """Return the line for a variable that no unit explains: some sites write 0 for what they lack."""
-    name = one.variable[1]
+    name = level.name
     if not is_missing:
         return f"all values of {name!r} are 0; if it was not measured, leave its cells empty"
     return (
@@ -252,38 +338,49 @@ def _only_zeros(one: Level, *, is_missing: bool) -> str:
     )
 
 
-def _remedy(one: Level) -> str:
-    key = toml_key(one.variable[1])
-    if one.is_off_above_zeros:
-        quartile = np.quantile(one.values, 0.75)
+def _suggest_remedy(level: Level) -> str:
+    key = toml_key(level.name)
+    if level.is_off_above_zeros:
+        quartile = np.quantile(level.values, 0.75)
         return f"its upper quartile is {quartile:.4g}, so convert it in the column settings"
-    if one.median == 0:
+    if level.median == 0:
         return f"if 0 means not measured, write {key} = {{missing = [0]}} in the column settings"
-    if (found := one.conversion) is None:
+    conversion = level.conversion
+    if conversion is None:
         return "convert it in the column settings if it has another unit"
-    return f"convert it in the column settings by {key} = {found.setting} if {found.condition}"
+    return f"convert it in the column settings by {key} = {conversion.setting} if {conversion.condition}"
 
 
-def _is_scaled(one: Level) -> bool:
+def _is_scaled(level: Level) -> bool:
     """Return whether the spread is off by about the median's factor. That of logarithms cannot tell."""
-    spread = one.placed()[1]
-    if one.column.log_shift is not None or spread <= 0 or one.factor == 1:
+    spread = level.locate().spread
+    if level.column.log_shift is not None or spread <= 0 or level.factor == 1:
         return True
-    return bool(1 / 2 <= np.log(spread) / np.log(one.factor) <= 2)
+    # "About" is from the factor's square root to its square.
+    exponent = np.log(spread) / np.log(level.factor)
+    return bool(1 / 2 <= exponent <= 2)
 
 
-def _has_small_factor(one: Level) -> bool:
+def _has_small_factor(level: Level) -> bool:
     """Return whether values look like the federation's times a factor, which may be below two."""
-    if one.units < FEWEST_UNITS or one.factor <= 0 or 1 / LEAST_FACTOR < one.factor < LEAST_FACTOR:
+    if level.units < FEWEST_UNITS:
         return False
-    if len(np.unique(one.values)) < FEWEST_VALUES:
+    if level.factor <= 0 or 1 / LEAST_FACTOR < level.factor < LEAST_FACTOR:
         return False
-    distance, spread = one.placed()
-    distance -= _ERRORS * 1.25 * spread / float(np.sqrt(one.units))
-    if one.column.coarse or distance > FAR_APART:
-        return distance > (FAR if one.column.coarse else FAR_APART)
-    if one.column.log_shift is not None:  # a factor leaves the spread of logarithms as it is
+    if len(np.unique(level.values)) < FEWEST_VALUES:
+        return False
+
+    # Only the distance that chance does not explain counts.
+    distance, spread = level.locate()
+    distance -= _ERRORS * _MEDIAN_ERROR * spread / float(np.sqrt(level.units))
+    if level.column.coarse:
+        return distance > FAR
+    if distance > FAR_APART:
+        return True
+
+    # Nearer to the centre, the spread must speak for the factor too.
+    if level.column.log_shift is not None:  # a factor leaves the spread of logarithms as it is
         return distance > APART and 1 / APART < spread < APART
-    after = one.placed(1 / one.factor)[1]
-    fits_better = spread > 0 and abs(np.log(after)) < max(abs(np.log(spread)), np.log(_SAME))
+    converted_spread = level.locate(1 / level.factor).spread
+    fits_better = spread > 0 and abs(np.log(converted_spread)) < max(abs(np.log(spread)), np.log(_SAME))
     return distance > APART and bool(fits_better)

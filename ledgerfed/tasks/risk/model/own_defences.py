@@ -19,7 +19,10 @@ from ledgerfed.tasks.risk.model.measuring import measured_cases
 def notes_on_own(found: Defences, cohort: Cohort, node: int | None) -> Iterator[str]:
     """Yield how many of the cases of the member with this registry index count, are masked, or are cut."""
     basis, design = found.basis, cohort.design
-    sent = design if found.is_hidden or shortage(cohort, basis) else masked_design(cohort, basis)
-    counted = measured_cases(basis, cohort)
-    recoded, cut = (sent.X != design.X)[counted].sum(0), at_limit(sent.X, basis)[counted].sum(0)
-    return own_notes(found, node, len(cohort), recoded, cut)
+    # Only an open update is masked, and a member with too few cases sends none.
+    sends_open_update = not found.is_hidden and not shortage(cohort, basis)
+    sent = masked_design(cohort, basis) if sends_open_update else design
+    is_counted = measured_cases(basis, cohort)
+    masked = (sent.X != design.X)[is_counted].sum(0)
+    cut = at_limit(sent.X, basis)[is_counted].sum(0)
+    return own_notes(found, node, cases=len(cohort), hidden=masked, cut=cut)

@@ -26,29 +26,40 @@ from ledgerfed.tasks.risk.model.totals import in_units
 from ledgerfed.tasks.risk.model.units import levels_in, standardised
 
 FEWEST_VALUES: Final = 20
+"""A variable with fewer known values has no say."""
 HEADROOM: Final = 1.5
+"""A wider limit is at least so many times the upper quartile of the farthest variable's distances."""
 
 
 def needed_limit(cohort: Cohort, basis: RiskBasis) -> int:
     """Return the basis's limit, or the wider one that the member's values need."""
     if cohort.design.recorded is None or not basis.limit:
         return basis.limit
-    distances = [*_distances(cohort.design.recorded, basis)]
-    quartiles = (np.quantile(one, [1 / 4, 3 / 4]) for one in distances)
-    far = [upper for lower, upper in quartiles if lower > basis.limit / 2 and upper > basis.limit]
-    if not far or 2 * len(far) < len(distances):
+    distances_by_variable = [*_measure_distances(cohort.design.recorded, basis)]
+    far_quartiles = []
+    for distances in distances_by_variable:
+        lower, upper = np.quantile(distances, [1 / 4, 3 / 4])
+        if lower > basis.limit / 2 and upper > basis.limit:
+            far_quartiles.append(upper)
+
+    # A wider limit also lets every typing error in, so half of the variables must need it.
+    if not far_quartiles or 2 * len(far_quartiles) < len(distances_by_variable):
         return basis.limit
-    return int(min(WIDEST_LIMIT, 2 ** np.ceil(np.log2(HEADROOM * max(far)))))
+    power_of_two = 2 ** np.ceil(np.log2(HEADROOM * max(far_quartiles)))
+    return int(min(WIDEST_LIMIT, power_of_two))
 
 
-def _distances(recorded: Floats, basis: RiskBasis) -> Iterator[Floats]:
+def _measure_distances(recorded: Floats, basis: RiskBasis) -> Iterator[Floats]:
     """Yield how many scales from the centre the known values of each measured variable lie."""
-    for j in np.flatnonzero(levels_in(basis)).tolist():
-        if len(known := recorded[~np.isnan(recorded[:, j]), j]) >= FEWEST_VALUES:
-            yield np.abs(standardised(basis.columns[j], known))
+    for position in np.flatnonzero(levels_in(basis)).tolist():
+        values = recorded[:, position]
+        known = values[~np.isnan(values)]
+        if len(known) >= FEWEST_VALUES:
+            yield np.abs(standardised(basis.columns[position], known))
 
 
 def widened(cohort: Cohort, basis: RiskBasis, most: int = WIDEST_LIMIT) -> tuple[Cohort, RiskBasis]:
     """Return the cohort and the basis at the limit that the member needs, or at the `most`."""
-    own = replace(basis, limit=min(needed_limit(cohort, basis), max(most, basis.limit)))
-    return in_units(cohort, own), own
+    allowed = max(most, basis.limit)  # never narrower than the basis
+    wider_basis = replace(basis, limit=min(needed_limit(cohort, basis), allowed))
+    return in_units(cohort, wider_basis), wider_basis

@@ -34,7 +34,7 @@ class RoleChecks:
     Attributes:
         faults: why its outcome is wrong as it stands.
         later: the columns that seem to be known only after the outcome.
-        owners: the patient or machine of each row's id, if some have several rows.
+        owners: the subject of each row's id, if some have several rows.
         has_named_owners: whether a column of ids says so, and not only the likeness of rows.
         notes: how such rows were told.
     """
@@ -48,13 +48,16 @@ class RoleChecks:
     @classmethod
     def of(cls, table: PatientTable, recoded: Collection[str]) -> RoleChecks:
         """Return the findings on a table for training, of which the user has `recoded` some columns."""
-        checks = cls(table.faults(recoded), table.later_columns())
+        checks = cls(faults=table.faults(recoded), later=table.later_columns())
         if not table.has_one_row_each:
             return checks
-        if (repeated := table.repeated_patients(checks.later)) is None:
-            return replace(checks, notes=tuple(_on_dependent_rows(table)))
+        repeated = table.repeated_patients(checks.later)
+        if repeated is None:
+            return replace(checks, notes=tuple(_note_dependent_rows(table)))
+
+        # A subject goes by the id of its first row.
         ids = labels(table.source.frame[table.id_col])
-        first_rows = np.unique(repeated.patient, return_index=True)[1]
+        _, first_rows = np.unique(repeated.patient, return_index=True)
         owners = dict(zip(ids, ids[first_rows][repeated.patient], strict=True))
         note = decisive(f"{table.source.origin}: {repeated.in_words}", REPEATED)
         return replace(checks, owners=owners, has_named_owners=repeated.is_id, notes=(note,))
@@ -73,7 +76,7 @@ class RoleChecks:
         return replace(outcomes, cases=cases, notes=(*alarms, *outcomes.notes, *self.notes), later=self.later)
 
 
-def _on_dependent_rows(table: PatientTable) -> Iterator[str]:
+def _note_dependent_rows(table: PatientTable) -> Iterator[str]:
     """Yield why rows that cannot be held out together seem to depend on each other."""
     source = table.source
     frame = source.frame.drop(columns=table.id_col)
@@ -84,7 +87,13 @@ def _on_dependent_rows(table: PatientTable) -> Iterator[str]:
             "patients or periods",
             REPEATED,
         )
-    elif table.roles.id_col == ROWS and (ids := usual_id(frame.columns)) and frame[ids].duplicated().any():
+        return
+
+    # Where each row counts as a subject, a column that looks like ids may show that rows belong together.
+    if table.roles.id_col != ROWS:
+        return
+    ids = usual_id(frame.columns)
+    if ids and frame[ids].duplicated().any():
         yield decisive(
             f"{source.origin}: {ids!r} has too few values to hold each out, so the figures are for new rows "
             "of these machines or patients, and not for others",

@@ -27,18 +27,23 @@ def under_other_names(
     They are alike by their names or by their values, or by being the only such pair.
     """
     for name, modality in encoded.items():
-        values = _values(modality)
+        values = _collect_values(modality)
         holders = {
-            variable: [member for member, cases in members.items() if not np.isnan(own[cases]).all()]
-            for variable, own in values.items()
+            variable: [member for member, cases in members.items() if not np.isnan(recorded[cases]).all()]
+            for variable, recorded in values.items()
         }
         everybody = {member for some in holders.values() for member in some}
         partial = [variable for variable, some in holders.items() if 0 < len(some) < len(everybody)]
+        # The commoner name comes first, so that the note asks the fewer members to rename theirs.
         partial.sort(key=lambda variable: -len(holders[variable]))
-        for at, rare in enumerate(partial):
-            others = [one for one in partial[:at] if not {*holders[one]} & {*holders[rare]}]
-            alike = [one for one in others if len(partial) == 2 or _alike(values[one], values[rare])]
-            if common := similar_name(rare, others) or next(iter(alike), None):
+        is_only_pair = len(partial) == 2
+        for position, rare in enumerate(partial):
+            others = [other for other in partial[:position] if {*holders[other]}.isdisjoint(holders[rare])]
+            alike = [other for other in others if is_only_pair or _are_alike(values[other], values[rare])]
+            common = similar_name(rare, others)
+            if not common and alike:
+                common = alike[0]
+            if common:
                 yield decisive(
                     f"{origins[name]}: {rare!r} is only at {listed(holders[rare])}, and {common!r} only "
                     "at other members, so the model takes them for two variables. If they are one, write "
@@ -55,16 +60,26 @@ def with_other_codes(
     Such members share no level of a category with most; or everybody has two numbers, and they another pair.
     """
     for name, modality in encoded.items():
-        for variable, (codes, are_levels) in _codes(modality).items():
-            known = {member: codes[cases & ~np.isnan(codes)] for member, cases in members.items()}
-            used = {
-                member: frozenset(own.tolist()) for member, own in known.items() if len(own) >= FEWEST_UNITS
-            }
-            used = {member: own for member, own in used.items() if len(own) > 1}
-            if not used or (not are_levels and max(map(len, used.values())) > 2):
+        for variable, (codes, is_category) in _collect_codes(modality).items():
+            # Few cases, or a single value, do not show which codes a member uses.
+            codes_by_member: dict[str, frozenset[float]] = {}
+            for member, cases in members.items():
+                known = codes[cases & ~np.isnan(codes)]
+                used = frozenset(known.tolist())
+                if len(known) >= FEWEST_UNITS and len(used) > 1:
+                    codes_by_member[member] = used
+            if not codes_by_member:
                 continue
-            most = Counter(used.values()).most_common(1)[0][0]
-            if odd := [m for m, own in used.items() if (own.isdisjoint(most) if are_levels else own != most)]:
+            # A number with more than two values is taken for a measurement.
+            if not is_category and max(map(len, codes_by_member.values())) > 2:
+                continue
+
+            usual, _ = Counter(codes_by_member.values()).most_common(1)[0]
+            if is_category:
+                odd = [member for member, used in codes_by_member.items() if used.isdisjoint(usual)]
+            else:
+                odd = [member for member, used in codes_by_member.items() if used != usual]
+            if odd:
                 yield decisive(
                     f"{origins[name]}: {variable!r} has other codes at {listed(odd)} than at most "
                     "members, and the model takes them for other values. If they mean the same, say so "
@@ -73,25 +88,35 @@ def with_other_codes(
                 )
 
 
-def _codes(modality: Encoded) -> dict[str, tuple[Floats, bool]]:
+def _collect_codes(modality: Encoded) -> dict[str, tuple[Floats, bool]]:
     """Return each variable's values [n], for a category the number of its level, and whether it is one."""
-    found = {feature.variable: (modality.values[:, k], False) for k, feature in leading(modality)}
-    levels = defaultdict[str, list[int]](list)
-    for k, feature in enumerate(modality.features):
+    codes: dict[str, tuple[Floats, bool]] = {
+        feature.variable: (modality.values[:, position], False) for position, feature in leading(modality)
+    }
+    flags_by_variable = defaultdict[str, list[int]](list)
+    for position, feature in enumerate(modality.features):
         if feature.scale is Scale.FLAG and not isinstance(feature, Indicator):
-            levels[feature.variable].append(k)
-    numbered = {name: modality.values[:, at] @ np.arange(1.0, len(at) + 1) for name, at in levels.items()}
-    return found | {name: (numbers, True) for name, numbers in numbered.items()}
+            flags_by_variable[feature.variable].append(position)
+    for variable, positions in flags_by_variable.items():
+        level_numbers = modality.values[:, positions] @ np.arange(1.0, len(positions) + 1)
+        codes[variable] = (level_numbers, True)
+    return codes
 
 
-def _values(modality: Encoded) -> dict[str, Floats]:
+def _collect_values(modality: Encoded) -> dict[str, Floats]:
     """Return the values [n] of each measured variable and each flag or category."""
-    recorded = ((k, f) for k, f in enumerate(modality.features) if not isinstance(f, Indicator))
-    flags = {f.variable: k for k, f in recorded if f.scale is Scale.FLAG}
-    places = flags | {feature.variable: k for k, feature in leading(modality)}
-    return {variable: modality.values[:, k] for variable, k in places.items()}
+    positions = {}
+    for position, feature in enumerate(modality.features):
+        if feature.scale is Scale.FLAG and not isinstance(feature, Indicator):
+            positions[feature.variable] = position
+    for position, feature in leading(modality):
+        positions[feature.variable] = position
+    return {variable: modality.values[:, position] for variable, position in positions.items()}
 
 
-def _alike(one: Floats, other: Floats) -> bool:
-    quartiles = np.array([np.nanquantile(values, [0.25, 0.5, 0.75]) for values in (one, other)])
-    return bool(np.abs(quartiles[0] - quartiles[1]).max() < np.ptp(quartiles, axis=1).min() / 2)
+def _are_alike(first: Floats, second: Floats) -> bool:
+    """Return whether all quartiles differ by less than half of the narrower interquartile range."""
+    quartiles = np.array([np.nanquantile(values, [0.25, 0.5, 0.75]) for values in (first, second)])
+    largest_difference = np.abs(quartiles[0] - quartiles[1]).max()
+    narrower_range = np.ptp(quartiles, axis=1).min()
+    return bool(largest_difference < narrower_range / 2)
