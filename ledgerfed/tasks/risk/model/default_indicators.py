@@ -30,19 +30,25 @@ def with_indicators(
     """Return the encoding with indicators, if it is of attributes and the founder has chosen none."""
     if encoding.encoder not in ("static", "columns") or INDICATORS in encoding.settings:
         return encoding
-    names = [
-        feature.variable
-        for feature, values in zip(found.features, found.values.T, strict=True)
-        if feature.variable not in (*encoding.settings["levels"], *by_hand)
-        and _is_often_missing(~np.isnan(values), found.present, cases, members)
-    ]
-    return replace(encoding, settings={**encoding.settings, INDICATORS: names}) if names else encoding
+    names = []
+    for feature, values in zip(found.features, found.values.T, strict=True):
+        is_category = feature.variable in encoding.settings["levels"]
+        if is_category or feature.variable in by_hand:
+            continue
+        if _is_often_missing(~np.isnan(values), found.present, cases, members):
+            names.append(feature.variable)
+    if not names:
+        return encoding
+    return replace(encoding, settings={**encoding.settings, INDICATORS: names})
 
 
 def _is_often_missing(known: Flags, present: Flags, cases: Cases, members: Texts | None) -> bool:
+    """Return whether an attribute is lacking often enough among the cases [n] that have its modality."""
     if members is not None:
-        present = present & np.isin(members, [*{*members[known]}])
-    lacking, units = present & ~known, cases.clusters
+        recording_members = [*{*members[known]}]
+        present = present & np.isin(members, recording_members)
+    lacking = present & ~known
     if lacking.sum() < OFTEN * present.sum():
         return False
+    units = cases.clusters
     return min(len({*units[lacking]}), len({*units[known]})) >= FEWEST

@@ -31,6 +31,10 @@ from ledgerfed.protocol.encoding import Encoding
 HORIZONS: Final = 2
 SPANS: Final = 6
 STEADY: Final = ("last", "recent", "mean", "recent_std", "std")
+_TIME_UNITS: Final = (DAY, 3600, 60)
+"""A day, an hour and a minute, in seconds."""
+_LEAST_TWO_DIGITS: Final = 10
+"""A length is given in the largest unit of which it has so many."""
 
 
 def with_window(
@@ -39,10 +43,11 @@ def with_window(
     """Return the encoding with a window, if it is of window statistics and the founder has chosen none."""
     if not _is_left_open(encoding, chosen):
         return encoding
-    recent, span = _lengths(encoding, table)
-    reach = parse_duration(horizon, table.clock, "the horizon")
-    window = reach * max(HORIZONS, round(SPANS * recent / reach))
-    if window >= span:
+    recent_length, log_length = _measure_lengths(encoding, table)
+    horizon_length = parse_duration(horizon, table.clock, "the horizon")
+    horizons = max(HORIZONS, round(SPANS * recent_length / horizon_length))
+    window = horizon_length * horizons
+    if window >= log_length:
         return encoding
     return replace(encoding, settings={**encoding.settings, "window": length_text(window, table.clock)})
 
@@ -51,28 +56,36 @@ def with_steady_statistics(
     encoding: Encoding, table: ModalityTable, chosen: Mapping[str, Any] | None, cases: Cases
 ) -> Encoding:
     """Return the encoding for a model without a horizon; a chosen window or list of statistics stays."""
-    if (
-        not _is_left_open(encoding, chosen)
-        or (chosen or {}).get("statistics")
-        or cases.clock is not table.clock
-    ):
+    if not _is_left_open(encoding, chosen) or (chosen or {}).get("statistics"):
         return encoding
-    recent, span = _lengths(encoding, table)
-    window = _rounded(SPANS * recent, table.clock)
-    if not 0 < recent < span:
+    # On another clock, a case has no place in its log.
+    if cases.clock is not table.clock:
         return encoding
-    rows = Beginnings.of(table[np.isfinite(table.times)], cases, 0)
-    ages, is_long = cases.times - rows.first, window < span
-    ages_differ = not np.isnan(ages).all() and np.ptp(np.nanquantile(ages, [0.1, 0.9])) > recent
-    if not ages_differ or not (is_long or np.median(rows.is_regular)):
+    recent_length, log_length = _measure_lengths(encoding, table)
+    window = _round_length(SPANS * recent_length, table.clock)
+    if not 0 < recent_length < log_length:
         return encoding
-    steady = {"window": length_text(window, table.clock) if is_long else "", "statistics": [*STEADY]}
-    return replace(encoding, settings={**encoding.settings, **steady})
+
+    # A statistic can stand in for a unit's age only if the cases differ in age.
+    beginnings = Beginnings.of(table[np.isfinite(table.times)], cases, delay=0)
+    ages = cases.times - beginnings.first
+    ages_differ = not np.isnan(ages).all() and np.ptp(np.nanquantile(ages, [0.1, 0.9])) > recent_length
+    if not ages_differ:
+        return encoding
+
+    if window < log_length:
+        window_text = length_text(window, table.clock)
+    elif np.median(beginnings.is_regular):  # at least half of the logs are regular
+        window_text = ""
+    else:
+        return encoding
+    return replace(encoding, settings={**encoding.settings, "window": window_text, "statistics": [*STEADY]})
 
 
-def _rounded(length: float, clock: Clock) -> float:
+def _round_length(length: float, clock: Clock) -> float:
     """Return a length with two significant digits; for dates, in days, hours, minutes or seconds."""
-    unit = next((one for one in (DAY, 3600, 60) if clock is Clock.DATES and length >= 10 * one), 1)
+    fitting_units = [unit for unit in _TIME_UNITS if length >= _LEAST_TWO_DIGITS * unit]
+    unit = fitting_units[0] if clock is Clock.DATES and fitting_units else 1
     return unit * float(f"{length / unit:.2g}")
 
 
@@ -80,16 +93,23 @@ def _is_left_open(encoding: Encoding, chosen: Mapping[str, Any] | None) -> bool:
     return encoding.encoder == "window" and (chosen or {}).get("window") is None
 
 
-def _lengths(encoding: Encoding, table: ModalityTable) -> tuple[float, float]:
+def _measure_lengths(encoding: Encoding, table: ModalityTable) -> tuple[float, float]:
     """Return how long the `recent` values of the rarest variable take, and how long the median log is."""
-    settings, found, seen = encoding.settings, variables_read(encoding, table), observed([table]).dropna()
-    spans = (seen["max"] - seen["min"]).to_numpy()
-    variables = {name: found.find(name) for name in settings["variables"]}
-    fewest = min(_values(one, name in settings["levels"]) if one else 0 for name, one in variables.items())
-    return settings["recent"] * spans.sum() / max(fewest - len(spans), 1), float(np.median(spans))
+    settings = encoding.settings
+    recorded = variables_read(encoding, table)
+    periods = observed([table]).dropna()
+    log_lengths = (periods["max"] - periods["min"]).to_numpy()
+
+    counts = []
+    for name in settings["variables"]:
+        variable = recorded.find(name)
+        counts.append(_count_values(variable, is_category=name in settings["levels"]) if variable else 0)
+    # Each log has one gap fewer than it has values.
+    gaps = max(min(counts) - len(log_lengths), 1)
+    return settings["recent"] * log_lengths.sum() / gaps, float(np.median(log_lengths))
 
 
-def _values(variable: Variable, is_category: bool) -> int:
+def _count_values(variable: Variable, *, is_category: bool) -> int:
     if not is_category:
         return int((~np.isnan(variable.numbers())).sum())
     codes, levels = variable.levels()

@@ -37,16 +37,25 @@ from ledgerfed.tasks.risk.model.rule_columns import proposals_of, rules_note
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, as_range, column_of, decimal
 
 INTERVALS: Final = 4
+"""A horizon is cut into so many intervals."""
 LIMIT: Final = 4
+"""A column is cut at so many scales from its centre, unless the model is plain."""
 SHOWN: Final = 5
+"""A message lists so many names, and counts the others."""
 _NO_WORK: Final = Work()
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Survey:
-    """Outcomes and modalities, read and encoded by the founder's `options`, whose durations are texts.
+    """The founder's data, read and encoded.
 
-    `notes` name the columns beside the outcomes that cannot be predictors.
+    Attributes:
+        options: the founder's choices, with their durations as texts.
+        tables: the modalities as they were read, by name.
+        outcomes: the cases with their outcomes.
+        encodings: each modality's encoder with its settings.
+        encoded: the cases' features, by modality.
+        notes: which columns beside the outcomes cannot be predictors.
     """
 
     options: RiskOptions
@@ -73,16 +82,23 @@ def propose_basis(
     Raises:
         InvalidValueError: the data cannot be used; or units are missing, and the founder publishes none.
     """
-    found = survey(data, options, work, from_entry=from_entry)
-    sources = [np.ones(len(found.outcomes.y), np.bool_)] if publish_units or coarse else []
-    basis, left_out = basis_of(found, sources, coarse=coarse, by_descent=by_descent)
+    surveyed = survey(data, options, work, from_entry=from_entry)
+
+    # The founder's cases give units only if it publishes these, or their ranges.
+    sources: list[Flags] = []
+    if publish_units or coarse:
+        sources.append(np.ones(len(surveyed.outcomes.y), np.bool_))
+    basis, notes = basis_of(surveyed, sources, coarse=coarse, by_descent=by_descent)
+
     if options.interactions:
-        origins = {name: table.origin for name, table in found.tables.items()}
-        own = replace(found, encodings=(*found.encodings, *basis.encodings[len(found.encodings) :]))
-        cohort = cohort_of(basis, found.outcomes, as_pinned(own, basis).encoded, origins, data.confirmed)
+        origins = {name: table.origin for name, table in surveyed.tables.items()}
+        # The founder has no table of its partners' modalities, so `as_pinned` must take them for unchanged.
+        of_partners = basis.encodings[len(surveyed.encodings) :]
+        pinned = as_pinned(replace(surveyed, encodings=(*surveyed.encodings, *of_partners)), basis)
+        cohort = cohort_of(basis, surveyed.outcomes, pinned.encoded, origins, data.confirmed)
         basis = basis.with_rules(proposals_of(basis, [cohort]))
-        left_out = *left_out, rules_note(basis)
-    return basis, (*found.notes, *left_out)
+        notes = (*notes, rules_note(basis))
+    return basis, (*surveyed.notes, *notes)
 
 
 def survey(
@@ -98,47 +114,72 @@ def survey(
     With `from_entry`, a hazard depends on the time since entry, long logs get a window, and attributes that
     are often missing get an indicator, unless the model is plain.
     """
-    own, chosen, notes = chosen_modality(options.encoders), dict(options.encoders), list[str]()
+    # 1. Read the tables. That of the outcomes may hold a modality too.
+    chosen = dict(options.encoders)
+    attributes = chosen_modality(options.encoders)
     roles = roles_of(data, options.outcome, options.horizon, member_col)
-    data = joined(data, own, knowing(roles, chosen.get(own or "")))
+    data = joined(data, attributes, knowing(roles, chosen.get(attributes or "")))
     data.checks.require_no_fault()
-    tables = dict(read_tables(data.modalities, data.id_col, data.time_col, member_col, chosen))
-    if own is not None:
-        tables[own] = with_kept_predictors(own, tables[own], options)
-        tables[own], chosen[own], notes = predictors_of(tables[own], chosen[own])
+    tables = dict(read_tables(data.modalities, data.id_col, data.time_col, member_col, settings=chosen))
+    notes: list[str] = []
+    if attributes is not None:
+        table = with_kept_predictors(attributes, tables[attributes], options)
+        tables[attributes], chosen[attributes], notes = predictors_of(table, chosen[attributes])
     require_known([*options.encoders, *options.units], [*tables, *options.described])
     horizon = duration_text(options.horizon) if options.horizon else ""
     every = duration_text(options.every) if options.every else ""
-    keys = data.id_col, data.time_col, member_col
+
+    # 2. Choose each modality's encoder and its settings.
+    key_columns = data.id_col, data.time_col, member_col
     encodings = tuple(
-        settle(name, table, chosen.get(name), expected_in(table, data.outcomes, keys))
+        settle(name, table, chosen.get(name), expected_in(table, data.outcomes, key_columns))
         for name, table in tables.items()
     )
     if horizon and from_entry:
-        encodings = tuple(with_window(e, tables[e.name], chosen.get(e.name), horizon) for e in encodings)
+        encodings = tuple(
+            with_window(encoding, tables[encoding.name], chosen.get(encoding.name), horizon)
+            for encoding in encodings
+        )
+
+    # 3. Make the cases. Without a horizon, the statistics of a log depend on where in it the cases lie.
     if horizon and not every:
         every = default_every([*timelines(encodings, tables).values()], horizon, from_entry=from_entry)
     outcomes = labelled(
         data, tables, options.outcome, horizon, every, member_col, from_entry=from_entry, encodings=encodings
     )
+    cases = outcomes.cases
     if from_entry and not horizon:
         encodings = tuple(
-            with_steady_statistics(e, tables[e.name], chosen.get(e.name), outcomes.cases) for e in encodings
+            with_steady_statistics(encoding, tables[encoding.name], chosen.get(encoding.name), cases)
+            for encoding in encodings
         )
-    encoded = encode_all(encodings, tables, outcomes.cases, work)
+
+    # 4. Encode. Only the features show what is often missing, so what gains an indicator is encoded again.
+    encoded = encode_all(encodings, tables, cases, work)
     if from_entry and not options.is_plain:
-        marked = tuple(
+        without_indicators = encodings
+        encodings = tuple(
             with_indicators(
-                e, encoded[e.name], outcomes.cases, outcomes.members, options.units.get(e.name, ())
+                encoding,
+                encoded[encoding.name],
+                cases,
+                outcomes.members,
+                by_hand=options.units.get(encoding.name, ()),
             )
-            for e in encodings
+            for encoding in without_indicators
         )
-        changed, encodings = [one for one in marked if one not in encodings], marked
-        again = encode_all(changed, {e.name: tables[e.name] for e in changed}, outcomes.cases, work)
-        encoded = {**encoded, **again}
-    encoded = without_lacking(encodings, tables, encoded, outcomes.cases.units, outcomes.members)
+        changed = [encoding for encoding in encodings if encoding not in without_indicators]
+        changed_tables = {encoding.name: tables[encoding.name] for encoding in changed}
+        encoded = {**encoded, **encode_all(changed, changed_tables, cases, work)}
+    encoded = without_lacking(encodings, tables, encoded, cases.units, outcomes.members)
+
     return Survey(
-        replace(options, horizon=horizon, every=every), tables, outcomes, encodings, encoded, tuple(notes)
+        options=replace(options, horizon=horizon, every=every),
+        tables=tables,
+        outcomes=outcomes,
+        encodings=encodings,
+        encoded=encoded,
+        notes=tuple(notes),
     )
 
 
@@ -151,37 +192,65 @@ def basis_of(
     (`units.as_range`); then no source is read if all units are given by hand. A model that is fitted
     `by_descent` may be wider.
     """
-    options, offers, notes = found.options, list[Offer](), list[str]()
-    sources = () if coarse and _is_by_hand(found) else sources
+    options = found.options
+    if coarse and _has_all_units_by_hand(found):
+        sources = ()
+
+    # 1. The columns that the founder's tables offer.
+    offers: list[Offer] = []
+    notes: list[str] = []
     for encoding in found.encodings:
-        modality, origin = found.encoded[encoding.name], found.tables[encoding.name].origin
+        modality = found.encoded[encoding.name]
+        origin = found.tables[encoding.name].origin
         offered, unused = offer_columns(encoding, modality, sources, options, coarse=coarse)
         offers += offered
         if unused:
             why = f"constant, or fewer than {FEWEST_VALUES} values; give `units` to keep them"
-            notes.append(f"{origin}: left out {_listed(unused)} ({why})")
-    offers += (offer for one in options.lacking for offer in kept_offers(one, options, coarse=coarse))
-    described = [_described(name, options, found.outcomes.cases.clock) for name in options.described]
-    offers += (offer for _, offered in described for offer in offered)
-    of_partners = *options.lacking, *(encoding for encoding, _ in described)
-    intercepts = max(INTERVALS, _intercepts(found))
-    taken, on_width = within_width(offers, intercepts, by_descent=by_descent)
-    founding = Founding(options, found.encodings, found.encoded, found.outcomes, sources, coarse, by_descent)
-    room = (MAX_WIDTH - intercepts if by_descent else WIDEST) - len(taken)
-    taken, on_regime = with_regime(founding, taken, room)
-    notes += [*on_width, *on_regime]
-    shared = [offer.column for offer in taken if offer.column.point is None]
+            notes.append(f"{origin}: left out {_list_names(unused)} ({why})")
+
+    # 2. Those of the modalities that only partners have: kept from an earlier study, or described.
+    of_partners = [*options.lacking]
+    for encoding in options.lacking:
+        offers += kept_offers(encoding, options, coarse=coarse)
+    for name in options.described:
+        encoding, offered = _offer_described_modality(name, options, found.outcomes.cases.clock)
+        of_partners.append(encoding)
+        offers += offered
+
+    # 3. Take the offers that fit, and give the room that is left to a regime.
+    intercepts = _count_intercepts(found)
+    reserved = max(INTERVALS, intercepts)
+    taken, width_notes = within_width(offers, reserved, by_descent=by_descent)
+    founding = Founding(
+        options=options,
+        encodings=found.encodings,
+        encoded=found.encoded,
+        outcomes=found.outcomes,
+        sources=sources,
+        coarse=coarse,
+        by_descent=by_descent,
+    )
+    most_columns = MAX_WIDTH - reserved if by_descent else WIDEST
+    taken, regime_notes = with_regime(founding, taken, room=most_columns - len(taken))
+    notes += [*width_notes, *regime_notes]
+
+    # 4. Number the groups that share a ridge. If they are too many, modality and shape alone make a group.
     groups = [*dict.fromkeys(offer.group for offer in taken)]
     if len(groups) > MAX_GROUPS:
         taken = [replace(offer, group=offer.group[:2]) for offer in taken]
         groups = [*dict.fromkeys(offer.group for offer in taken)]
+
+    # 5. Pin the bounds of codes for a missing value, by the units that hold at all operating points.
+    shared = [offer.column for offer in taken if offer.column.point is None]
+    bounded = [with_bounds(encoding, found.encoded[encoding.name], shared) for encoding in found.encodings]
+
     basis = RiskBasis(
-        options.outcome,
-        (*(with_bounds(one, found.encoded[one.name], shared) for one in found.encodings), *of_partners),
-        tuple(replace(offer.column, group=groups.index(offer.group)) for offer in taken),
-        options.horizon,
-        options.every,
-        intervals=_intercepts(found),
+        outcome=options.outcome,
+        encodings=(*bounded, *of_partners),
+        columns=tuple(replace(offer.column, group=groups.index(offer.group)) for offer in taken),
+        horizon=options.horizon,
+        every=options.every,
+        intervals=intercepts,
         limit=0 if options.is_plain else LIMIT,
         ridge=AUTO if options.ridge == AUTO else decimal(float(options.ridge)),
         site_intercepts=options.site_intercepts,
@@ -196,147 +265,198 @@ def offer_columns(
     encoding: Encoding, modality: Encoded, sources: Sequence[Flags], options: RiskOptions, *, coarse: bool
 ) -> tuple[list[Offer], list[str]]:
     """Return the columns that a modality offers, and its variables that give none; no outcome is read."""
-    columns = _columns(encoding.name, modality, sources, options, coarse=coarse)
-    columns = _indicator_units(encoding) | kept_units(encoding.name, options, coarse=coarse) | columns
-    offers = [*offers_of(encoding, modality, columns, options, sources[0] if sources else None)]
-    used = {f.variable for f in modality.features if f.name in columns}
-    return offers, [*dict.fromkeys(f.variable for f in modality.features if f.variable not in used)]
+    new_units = _make_columns(encoding.name, modality, sources, options, coarse=coarse)
+    # New units go before an earlier study's, and those before the default of an indicator.
+    columns = _make_indicator_units(encoding) | kept_units(encoding.name, options, coarse=coarse) | new_units
+    founder_cases = sources[0] if sources else None
+    offers = [*offers_of(encoding, modality, columns, options, founder_cases)]
+    used = {feature.variable for feature in modality.features if feature.name in columns}
+    unused = [feature.variable for feature in modality.features if feature.variable not in used]
+    return offers, [*dict.fromkeys(unused)]
 
 
 def as_pinned(found: Survey, basis: RiskBasis) -> Survey:
     """Return the survey as members encode it: the basis adds the bounds of codes for a missing value."""
-    changed = [one for one in basis.encodings if one not in found.encodings]
-    changed = [one for one in changed if has_codes_outside(one, found.tables[one.name])]
-    again = encode_all(
-        changed, {one.name: found.tables[one.name] for one in changed}, found.outcomes.cases, _NO_WORK
-    )
-    return replace(found, encodings=basis.encodings, encoded={**found.encoded, **again})
+    changed = [encoding for encoding in basis.encodings if encoding not in found.encodings]
+    # The bounds change the features only of a table that has such a code.
+    affected = [encoding for encoding in changed if has_codes_outside(encoding, found.tables[encoding.name])]
+    affected_tables = {encoding.name: found.tables[encoding.name] for encoding in affected}
+    encoded_again = encode_all(affected, affected_tables, found.outcomes.cases, _NO_WORK)
+    return replace(found, encodings=basis.encodings, encoded={**found.encoded, **encoded_again})
 
 
-def _described(name: str, options: RiskOptions, clock: Clock) -> tuple[Encoding, list[Offer]]:
+def _offer_described_modality(name: str, options: RiskOptions, clock: Clock) -> tuple[Encoding, list[Offer]]:
     """Return the encoding and the offers of a modality without a file, for cases on this clock."""
-    chosen, given = options.described[name], options.units.get(name, {})
-    clocks = clock, *(clock_of(chosen.get(key, "")) for key in ("window", "delay")), Clock.DATES
-    table = described_table(name, chosen, next(one for one in clocks if one is not Clock.NONE))
+    chosen = options.described[name]
+    given = options.units.get(name, {})
+
+    # Where the cases have no times, the modality's durations tell its clock.
+    clocks = [clock, clock_of(chosen.get("window", "")), clock_of(chosen.get("delay", ""))]
+    table_clock = next((known for known in clocks if known is not Clock.NONE), Clock.DATES)
+    table = described_table(name, chosen, table_clock)
     encoding = settle(name, table, chosen)
     modality = encode(encoding, table, Cases(table.units, table.times, table.clock))
-    if bare := [one.variable for one in modality.features if not _by_hand(name, one, given, flags=True)]:
+
+    without_units = [
+        feature.variable
+        for feature in modality.features
+        if _make_column_by_hand(name, feature, given, default_flags=True) is None
+    ]
+    if without_units:
         raise InvalidValueError(
-            f"{table.origin} has no `data`, so {bare[0]!r} needs a centre and a scale, such as "
-            f'units = {{"{bare[0]}" = [80, 15]}}, or its `levels`'
+            f"{table.origin} has no `data`, so {without_units[0]!r} needs a centre and a scale, such as "
+            f'units = {{"{without_units[0]}" = [80, 15]}}, or its `levels`'
         )
-    columns = _columns(name, modality, (), options, coarse=False)
-    offers = [*offers_of(encoding, modality, columns, options, None)]
+    columns = _make_columns(name, modality, sources=(), options=options, coarse=False)
+    offers = [*offers_of(encoding, modality, columns, options, cases=None)]
     return with_bounds(encoding, modality, [*columns.values()]), offers
 
 
-def _indicator_units(encoding: Encoding) -> dict[str, Column]:
+def _make_indicator_units(encoding: Encoding) -> dict[str, Column]:
     """Return units for the missing indicators, since a value may be missing only at the partners."""
     names = (indicator_of(variable).name for variable in encoding.settings.get(INDICATORS, ()))
     return {name: Column(encoding.name, name, "0", FLAG_SCALE, flag=True) for name in names}
 
 
-def _intercepts(found: Survey) -> int:
-    """Return their number. Unless cases overlap, an interval of the horizon is only a time since entry."""
-    options, cases = found.options, found.outcomes.cases
+def _count_intercepts(surveyed: Survey) -> int:
+    """Return the number of the model's intercepts (`RiskBasis.intervals`)."""
+    options, cases = surveyed.options, surveyed.outcomes.cases
     if cases.since_entry is None:
         return INTERVALS if options.horizon else 1
-    overlap = parse_duration(options.every, cases.clock) < parse_duration(options.horizon, cases.clock)
-    is_timed = any(table.clock is not Clock.NONE for table in found.tables.values())
-    return len(KNOTS) + (INTERVALS - 1 if overlap and is_timed else 0)
+    # Unless cases overlap, an interval of the horizon is only a time since entry, which the knots cover.
+    cases_overlap = parse_duration(options.every, cases.clock) < parse_duration(options.horizon, cases.clock)
+    is_timed = any(table.clock is not Clock.NONE for table in surveyed.tables.values())
+    if cases_overlap and is_timed:
+        return len(KNOTS) + INTERVALS - 1
+    return len(KNOTS)
 
 
-def _is_by_hand(found: Survey) -> bool:
+def _has_all_units_by_hand(surveyed: Survey) -> bool:
     """Return whether there are units by hand, and for every feature that needs them."""
-    given = found.options.units
-    return bool(given) and all(
-        _by_hand(name, feature, given.get(name, {}), flags=True)
-        for name, modality in found.encoded.items()
+    given = surveyed.options.units
+    if not given:
+        return False
+    return all(
+        _make_column_by_hand(name, feature, given.get(name, {}), default_flags=True) is not None
+        for name, modality in surveyed.encoded.items()
         for feature in modality.features
     )
 
 
-def _columns(
+def _make_columns(
     name: str, modality: Encoded, sources: Sequence[Flags], options: RiskOptions, *, coarse: bool
 ) -> dict[str, Column]:
     """Return the column of each feature that has units, by the feature's name."""
-    given, columns = options.units.get(name, {}), dict[str, Column]()
-    if strangers := given.keys() - {word for f in modality.features for word in (f.name, f.variable)}:
-        names = [*dict.fromkeys(f.variable for f in modality.features)]
-        raise InvalidValueError(f"units: {name!r} has no {min(strangers)!r}; name one of {_listed(names)}")
-    usual = {feature.variable: _usual(name, modality, k, sources) for k, feature in leading(modality)}
-    by_hand = {f.name: _by_hand(name, f, given, flags=not sources) for f in modality.features}
-    for k, feature in enumerate(modality.features):
+    given = options.units.get(name, {})
+    variables = [*dict.fromkeys(feature.variable for feature in modality.features)]
+    unknown = given.keys() - {*variables, *(feature.name for feature in modality.features)}
+    if unknown:
+        raise InvalidValueError(
+            f"units: {name!r} has no {min(unknown)!r}; name one of {_list_names(variables)}"
+        )
+    sources_by_variable = {
+        feature.variable: _skip_sources_in_other_units(name, modality, position, sources)
+        for position, feature in leading(modality)
+    }
+    by_hand = {
+        feature.name: _make_column_by_hand(name, feature, given, default_flags=not sources)
+        for feature in modality.features
+    }
+
+    # Units by hand go first, and then those of the first source in which the feature has any.
+    columns: dict[str, Column] = {}
+    for position, feature in enumerate(modality.features):
         column = by_hand[feature.name]
-        if column is None and not sources:
+        if column is not None:
+            columns[feature.name] = column
+            continue
+        if not sources:
             raise InvalidValueError(
                 f"{feature.name!r} of {name!r} has no standardisation: set publish_units = true to tell all "
                 "members your rounded means and spreads, or give a centre and a scale under `units`"
             )
-        values = (
-            modality.values[cases & modality.present, k] for cases in usual.get(feature.variable, sources)
-        )
-        offered = (column_of(name, feature, own, plain=options.is_plain, coarse=coarse) for own in values)
-        if (column := column or next(filter(None, offered), None)) is not None:
-            columns[feature.name] = column
-    widened = _widened(modality, columns)
+        for cases in sources_by_variable.get(feature.variable, sources):
+            values = modality.values[cases & modality.present, position]
+            column = column_of(name, feature, values, plain=options.is_plain, coarse=coarse)
+            if column is not None:
+                columns[feature.name] = column
+                break
+
+    widened = _widen_narrow_scales(modality, columns)
     if not coarse:
         return widened
+    # Of units that come from cases, only the range may be published.
     return {feature: by_hand[feature] or as_range(column) for feature, column in widened.items()}
 
 
-def _usual(name: str, modality: Encoded, k: int, sources: Sequence[Flags]) -> Sequence[Flags]:
+def _skip_sources_in_other_units(
+    name: str, modality: Encoded, position: int, sources: Sequence[Flags]
+) -> Sequence[Flags]:
     """Return the sources from the first one whose units of a feature most of those that record it share."""
-    values = [own for cases in sources if len(own := modality.values[cases, k])]
-    recorded = sum(int((~np.isnan(own)).sum() >= FEWEST_VALUES) for own in values)
-    for place, own in enumerate(values):
-        column = column_of(name, modality.features[k], own, plain=False)
-        if column and 2 * sum(off_by_a_factor(column, other) is not None for other in values) <= recorded:
+    selections = (modality.values[cases, position] for cases in sources)
+    values_by_source = [values for values in selections if len(values)]
+    recording = sum(int((~np.isnan(values)).sum() >= FEWEST_VALUES) for values in values_by_source)
+    for place, values in enumerate(values_by_source):
+        column = column_of(name, modality.features[position], values, plain=False)
+        if column is None:
+            continue
+        disagreeing = sum(off_by_a_factor(column, other) is not None for other in values_by_source)
+        if 2 * disagreeing <= recording:
             return sources[place:]
     return sources
 
 
-def _by_hand(
-    name: str, feature: Feature, given: Mapping[str, tuple[float, float]], *, flags: bool
+def _make_column_by_hand(
+    name: str, feature: Feature, given: Mapping[str, tuple[float, float]], *, default_flags: bool
 ) -> Column | None:
-    """Return the column with the units given for a feature or its variable; `flags` need none."""
+    """Return the column with the units given for a feature or its variable; None if there are none.
+
+    With `default_flags`, a flag needs none.
+    """
+    is_flag = feature.scale is Scale.FLAG
     if feature.name in given:
         centre, scale = given[feature.name]
-    elif feature.scale is Scale.FLAG:
-        return Column(name, feature.name, "0", FLAG_SCALE, flag=True) if flags else None
+    elif is_flag:
+        return Column(name, feature.name, "0", FLAG_SCALE, flag=True) if default_flags else None
     elif feature.variable not in given:
         return None
     elif feature.scale is Scale.MEASUREMENT:
         centre, scale = given[feature.variable]
-        centre = centre if feature.statistic in LEVELS else 0
-    else:
+        if feature.statistic not in LEVELS:  # a change or a spread does not lie near the variable's centre
+            centre = 0
+    else:  # the feature is not in the variable's unit of measurement
         centre, scale = 0, 1
-    flag = feature.scale is Scale.FLAG
-    return Column(name, feature.name, decimal(float(centre)), decimal(float(scale)), flag=flag)
+    return Column(name, feature.name, decimal(float(centre)), decimal(float(scale)), flag=is_flag)
 
 
-def _widened(modality: Encoded, columns: Mapping[str, Column]) -> dict[str, Column]:
+def _widen_narrow_scales(modality: Encoded, columns: Mapping[str, Column]) -> dict[str, Column]:
     """Return the columns with no value of a variable on less than half the scale of its first.
 
     A founder with two machines has two initial values of a sensor, which say nothing about its spread.
     """
-    first = {feature.variable: columns.get(feature.name) for _, feature in leading(modality)}
-    found = dict(columns)
+    first_columns = {feature.variable: columns.get(feature.name) for _, feature in leading(modality)}
+    widened = dict(columns)
     for feature in modality.features:
-        lead, column = first.get(feature.variable), columns.get(feature.name)
-        if lead and column and feature.statistic in LEVELS and 2 * _spread(column) < _spread(lead):
-            centre = column.centre if column.log_shift == lead.log_shift else lead.centre
-            scale = decimal(float(lead.scale) / 2)
-            found[feature.name] = replace(lead, feature=feature.name, centre=centre, scale=scale)
-    return found
+        first = first_columns.get(feature.variable)
+        column = columns.get(feature.name)
+        if first is None or column is None or feature.statistic not in LEVELS:
+            continue
+        if 2 * _compute_recorded_scale(column) < _compute_recorded_scale(first):
+            # The column takes over the first's logarithm, and its centre holds only under the same one.
+            centre = column.centre if column.log_shift == first.log_shift else first.centre
+            scale = decimal(float(first.scale) / 2)
+            widened[feature.name] = replace(first, feature=feature.name, centre=centre, scale=scale)
+    return widened
 
 
-def _spread(column: Column) -> float:
+def _compute_recorded_scale(column: Column) -> float:
     """Return a column's scale in recorded units."""
-    return float(column.scale) * (1.0 if column.log_shift is None else float(np.exp(float(column.centre))))
+    if column.log_shift is None:
+        return float(column.scale)
+    return float(column.scale) * float(np.exp(float(column.centre)))  # the slope of exp at the centre
 
 
-def _listed(names: Sequence[str]) -> str:
+def _list_names(names: Sequence[str]) -> str:
     more = f" and {len(names) - SHOWN} more" if len(names) > SHOWN else ""
     return ", ".join(map(repr, names[:SHOWN])) + more
 

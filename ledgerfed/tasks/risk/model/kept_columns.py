@@ -14,6 +14,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from math import exp, nan
+from typing import Final
 
 from ledgerfed.data.modalities.encoder import ModalityTable
 from ledgerfed.data.modalities.labels import label
@@ -25,26 +26,40 @@ from ledgerfed.tasks.risk.model.options import NONE, RiskOptions
 from ledgerfed.tasks.risk.model.products import Founding, with_products
 from ledgerfed.tasks.risk.model.units import rounded_units
 
+_LARGEST_EXPONENT: Final = 40
+"""It keeps the recorded units of a logarithm finite and above zero, whatever the earlier basis says."""
+
 
 def kept_units(name: str, options: RiskOptions, *, coarse: bool) -> dict[str, Column]:
     """Return the kept units of a modality's features, by the feature's name."""
-    linear = (one for one in options.kept if one.modality == name and one.shape is Shape.LINEAR)
-    return {one.feature: _suited(one, options, coarse=coarse) for one in linear}
+    return {
+        column.feature: _adapt_column(column, options, coarse=coarse)
+        for column in options.kept
+        if column.modality == name and column.shape is Shape.LINEAR
+    }
 
 
 def kept_offers(encoding: Encoding, options: RiskOptions, *, coarse: bool) -> Iterator[Offer]:
     """Yield the columns of a modality that the proposer lacks, but for those of operating points."""
-    statistics = defaultdict[str, list[str]](list)
-    bends = options.nonlinear and not options.is_plain
-    for column in (one for one in options.kept if one.modality == encoding.name and one.point is None):
-        is_statistic = encoding.encoder == "window" and not column.flag
-        variable, _, kind = column.feature.rpartition(".") if is_statistic else (column.feature, "", "")
-        if kind not in (known := statistics[variable]):
-            known.append(kind)
-        if bends or column.shape is not Shape.DEVIATION:
-            rank = rank_of(column.shape, kind, known[: known.index(kind)])
-            group = encoding.name, column.shape, str(column.group)
-            yield Offer(_suited(column, options, coarse=coarse), group, rank)
+    statistics_by_variable = defaultdict[str, list[str]](list)
+    has_deviations = options.nonlinear and not options.is_plain
+    for column in options.kept:
+        if column.modality != encoding.name or column.point is not None:
+            continue
+        # Only the name, such as "pulse.mean", tells which statistic of which variable a column is.
+        if encoding.encoder == "window" and not column.flag:
+            variable, _, statistic = column.feature.rpartition(".")
+        else:
+            variable, statistic = column.feature, ""
+        statistics = statistics_by_variable[variable]
+        if statistic not in statistics:
+            statistics.append(statistic)
+
+        if column.shape is Shape.DEVIATION and not has_deviations:
+            continue
+        rank = rank_of(column.shape, statistic, before=statistics[: statistics.index(statistic)])
+        group = encoding.name, column.shape, str(column.group)
+        yield Offer(_adapt_column(column, options, coarse=coarse), group, rank)
 
 
 def with_regime(founding: Founding, taken: Sequence[Offer], room: int) -> tuple[list[Offer], list[str]]:
@@ -53,54 +68,70 @@ def with_regime(founding: Founding, taken: Sequence[Offer], room: int) -> tuple[
     A kept regime that the founder lacks stays, unless it names another, or none.
     """
     options = founding.options
-    is_left_open = options.regime == AUTO and not options.is_plain
-    points = {
-        c.point
-        for c in options.kept
-        if c.shape is Shape.POINT and c.modality not in founding.encoded and is_left_open
-    }
-    if points or (is_left_open and options.interactions):  # rules replace the search for a regime
-        founding = replace(founding, options=replace(options, regime=NONE))
-    offers, notes = with_products(founding, [o for o in taken if o.column.modality in founding.encoded], room)
-    offers += (offer for offer in taken if offer.column.modality not in founding.encoded)
+    points: set[Point | None] = set()
+    if options.regime == AUTO and not options.is_plain:
+        points = {
+            column.point
+            for column in options.kept
+            if column.shape is Shape.POINT and column.modality not in founding.encoded
+        }
+        # A model has one regime, so a kept one ends the search for another. Rules replace that search too.
+        if points or options.interactions:
+            founding = replace(founding, options=replace(options, regime=NONE))
+
+    of_founder = [offer for offer in taken if offer.column.modality in founding.encoded]
+    of_partners = [offer for offer in taken if offer.column.modality not in founding.encoded]
+    offers, notes = with_products(founding, of_founder, room)
+    offers += of_partners
+
     points |= {offer.column.point for offer in offers}
-    offers, on_kept = _with_kept_products(offers, options, points, room + len(taken) - len(offers))
-    return offers, [*notes, *on_kept]
+    room_left = room + len(taken) - len(offers)
+    offers, kept_notes = _add_kept_products(offers, options, points, room_left)
+    return offers, [*notes, *kept_notes]
 
 
-def _with_kept_products(
+def _add_kept_products(
     taken: Sequence[Offer], options: RiskOptions, points: Collection[Point | None], room: int
 ) -> tuple[list[Offer], list[str]]:
     """Return the offers with at most `room` kept columns at these points, and a note on the others."""
     lacking = {encoding.name for encoding in options.lacking}
-    asked = [column for column in options.kept if column.point is not None and column.modalities & lacking]
-    shared = {(offer.column.modality, offer.column.feature) for offer in taken}
-    fitting = [
-        Offer(column, ("", column.shape, str(column.group)), 0)
-        for column in asked
-        if column.point in points
-        and (column.shape is Shape.POINT or (column.modality, column.feature) in shared)
-    ]
-    kept = fitting if len(fitting) <= room else []
-    why = "their regime or feature is gone" if len(fitting) <= room else "there is no room for them"
-    note = f"left out {len(asked) - len(kept)} earlier columns of operating points: {why}"
-    notes = [note] if len(kept) < len(asked) else []
+    earlier = [column for column in options.kept if column.point is not None and column.modalities & lacking]
+    taken_features = {(offer.column.modality, offer.column.feature) for offer in taken}
+
+    kept = []
+    for column in earlier:
+        is_intercept = column.shape is Shape.POINT
+        has_feature = (column.modality, column.feature) in taken_features
+        if column.point in points and (is_intercept or has_feature):
+            kept.append(Offer(column, group=("", column.shape, str(column.group)), rank=0))
+
+    why = "their regime or feature is gone"
+    if len(kept) > room:
+        kept = []
+        why = "there is no room for them"
+    notes = []
+    if len(kept) < len(earlier):
+        notes.append(f"left out {len(earlier) - len(kept)} earlier columns of operating points: {why}")
     return [*taken, *kept], notes
 
 
 def with_kept_predictors(name: str, table: ModalityTable, options: RiskOptions) -> ModalityTable:
     """Return the proposer's attributes with an empty column for each kept predictor that it lacks."""
-    headings, chosen = [*map(label, table.frame.columns)], options.encoders[name].get("variables", ())
-    kept = (one.feature for one in options.kept if one.modality == name and one.feature in chosen)
+    headings = [*map(label, table.frame.columns)]
+    chosen = options.encoders[name].get("variables", ())
+    kept = [column.feature for column in options.kept if column.modality == name and column.feature in chosen]
     empty = {feature: nan for feature in kept if find_name(headings, feature) is None}
     return replace(table, frame=table.frame.assign(**empty)) if empty else table
 
 
-def _suited(column: Column, options: RiskOptions, *, coarse: bool) -> Column:
+def _adapt_column(column: Column, options: RiskOptions, *, coarse: bool) -> Column:
     """Return a column that is a range only where totals refine it, and no logarithm in a plain model."""
     column = replace(column, coarse=column.coarse and coarse, group=0)
     if column.log_shift is None or not options.is_plain:
         return column
-    median = exp(min(max(float(column.centre), -40), 40))
-    recorded = replace(column, log_shift=None)
-    return rounded_units(recorded, median - float(column.log_shift), median * float(column.scale))
+    median = exp(min(max(float(column.centre), -_LARGEST_EXPONENT), _LARGEST_EXPONENT))
+    return rounded_units(
+        replace(column, log_shift=None),
+        centre=median - float(column.log_shift),
+        scale=median * float(column.scale),  # the slope of exp at the centre
+    )

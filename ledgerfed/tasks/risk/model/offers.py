@@ -32,11 +32,23 @@ REDUNDANT: Final = 0.98
 """Two statistics with this correlation say the same."""
 _SPREADS: Final = ("recent_std", "std")
 _FEWEST_CASES: Final = 30
+"""A correlation of fewer cases makes no statistic redundant."""
+_LEVEL_RANK: Final = 0
+_FIRST_SPREAD_RANK: Final = 1
+_FIRST_DEVIATION_RANK: Final = 3
+"""Further statistics have the even ranks, so each goes before the deviation of the statistic before it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Offer:
-    """A column that the basis may take; the `rank` of a level is 0, and that of the first spread 1."""
+    """A column that the basis may take.
+
+    Attributes:
+        column: the column, with its units.
+        group: what it has in common with the columns that share its ridge: modality, shape, and maybe more.
+        rank: lower ranks are taken first; that of a level is 0, and that of the first spread 1.
+        is_redundant: whether it repeats an earlier statistic of its variable.
+    """
 
     column: Column
     group: tuple[str, ...]
@@ -52,67 +64,90 @@ def offers_of(
     cases: Flags | None,
 ) -> Iterator[Offer]:
     """Yield a modality's columns, and the deviations of each variable's first; `cases` are the founder's."""
-    earlier, kinds = defaultdict[str, list[Floats]](list), defaultdict[str, list[str]](list)
-    for k, feature in enumerate(modality.features):
-        if (column := columns.get(feature.name)) is None:
+    values_by_variable = defaultdict[str, list[Floats]](list)
+    statistics_by_variable = defaultdict[str, list[str]](list)
+    has_deviations = options.nonlinear and not options.is_plain
+    for position, feature in enumerate(modality.features):
+        column = columns.get(feature.name)
+        if column is None:
             continue
-        is_statistic = encoding.encoder == "window" and feature.scale is not Scale.FLAG
-        place, kind = (len(earlier[feature.variable]), feature.statistic) if is_statistic else (0, "")
-        values = np.empty(0) if cases is None else standardised(column, modality.values[cases, k])
-        repeats = place > 0 and any(_repeats(values, other) for other in earlier[feature.variable])
-        earlier[feature.variable].append(values)
-        before = kinds[feature.variable][:place]
-        kinds[feature.variable].append(kind)
-        rank = rank_of(Shape.LINEAR, kind, before)
-        yield Offer(column, (encoding.name, Shape.LINEAR, kind), rank, repeats and rank != 1)
-        bends = options.nonlinear and not options.is_plain and place < BENT
-        if bends and feature.scale in (Scale.MEASUREMENT, Scale.SCORE):
-            bent = replace(column, shape=Shape.DEVIATION)
+        values = np.empty(0) if cases is None else standardised(column, modality.values[cases, position])
+
+        # Only a window's statistics compete within their variable; any other feature ranks as a level.
+        statistic = ""
+        before: list[str] = []
+        repeats = False
+        if encoding.encoder == "window" and feature.scale is not Scale.FLAG:
+            statistic = feature.statistic
+            before = [*statistics_by_variable[feature.variable]]
+            repeats = any(_repeats_statistic(values, other) for other in values_by_variable[feature.variable])
+        values_by_variable[feature.variable].append(values)
+        statistics_by_variable[feature.variable].append(statistic)
+
+        rank = rank_of(Shape.LINEAR, statistic, before)
+        yield Offer(
+            column=column,
+            group=(encoding.name, Shape.LINEAR, statistic),
+            rank=rank,
+            is_redundant=repeats and rank != _FIRST_SPREAD_RANK,  # every variable keeps one spread
+        )
+        if has_deviations and len(before) < BENT and feature.scale in (Scale.MEASUREMENT, Scale.SCORE):
             yield Offer(
-                bent, (encoding.name, Shape.DEVIATION), rank_of(Shape.DEVIATION, kind, before), repeats
+                column=replace(column, shape=Shape.DEVIATION),
+                group=(encoding.name, Shape.DEVIATION),
+                rank=rank_of(Shape.DEVIATION, statistic, before),
+                is_redundant=repeats,
             )
 
 
 def rank_of(shape: Shape, statistic: str, before: Sequence[str]) -> int:
     """Return the rank of a column whose variable has the statistics `before` this one."""
     if shape is Shape.DEVIATION:
-        return 2 * len(before) + 3
+        return 2 * len(before) + _FIRST_DEVIATION_RANK
     is_first_spread = bool(before) and statistic in _SPREADS and not {*before} & {*_SPREADS}
-    return 1 if is_first_spread else 2 * len(before)
+    return _FIRST_SPREAD_RANK if is_first_spread else 2 * len(before)
 
 
 def within_width(
     offers: Sequence[Offer], intercepts: int, *, by_descent: bool
 ) -> tuple[list[Offer], list[str]]:
     """Return the offers that fit, and a note on the others; InvalidValueError: none, or far too many."""
-    widest, levels = MAX_WIDTH - intercepts, sum(offer.rank == 0 for offer in offers)
+    widest = MAX_WIDTH - intercepts
+    levels = sum(offer.rank == _LEVEL_RANK for offer in offers)
     if not 0 < levels <= widest:
         raise InvalidValueError(
             f"the modalities give {levels} features that vary, and a risk model takes 1 to {widest}; check "
             "the tables, or choose `variables`"
         )
     most = widest if by_descent else MOST_COLUMNS
-    distinct = [offer for offer in offers if len(offers) <= most or not offer.is_redundant]
-    by_rank, ranks = Counter(offer.rank for offer in distinct), {0}
-    for rank in sorted(by_rank):
-        if sum(by_rank[other] for other in {*ranks, rank}) <= (widest if rank == 1 else most):
-            ranks.add(rank)
-    taken = [offer for offer in distinct if offer.rank in ranks]
+    distinct = [*offers]
+    if len(offers) > most:
+        distinct = [offer for offer in offers if not offer.is_redundant]
+
+    # A rank is taken for all variables or for none. The levels always are, and the spreads where possible.
+    offers_by_rank = Counter(offer.rank for offer in distinct)
+    taken_ranks = {_LEVEL_RANK}
+    for rank in sorted(offers_by_rank):
+        width = sum(offers_by_rank[other] for other in {*taken_ranks, rank})
+        allowed = widest if rank == _FIRST_SPREAD_RANK else most
+        if width <= allowed:
+            taken_ranks.add(rank)
+    taken = [offer for offer in distinct if offer.rank in taken_ranks]
+
     counts = {"repeat others": len(offers) - len(distinct), "rank last": len(distinct) - len(taken)}
-    said = " and ".join(f"{count} that {what}" for what, count in counts.items() if count)
-    if not said:
+    left_out = " and ".join(f"{count} that {what}" for what, count in counts.items() if count)
+    if not left_out:
         return taken, []
     remedy = "choose `variables` or `statistics` to have others"
-    return taken, [f"to stay within {most} columns, statistics are left out: {said}; {remedy}"]
+    return taken, [f"to stay within {most} columns, statistics are left out: {left_out}; {remedy}"]
 
 
-def _repeats(one: Floats, other: Floats) -> bool:
-    """Return whether a statistic is known in the same cases as another, and follows from it there."""
-    known = ~np.isnan(one)
-    if known.sum() < _FEWEST_CASES or np.isnan(other[known]).any():
+def _repeats_statistic(values: Floats, earlier: Floats) -> bool:
+    """Return whether a statistic is known only where an earlier one is, and follows from it there."""
+    known = ~np.isnan(values)
+    if known.sum() < _FEWEST_CASES or np.isnan(earlier[known]).any():
         return False
-    return bool(
-        np.ptp(one[known])
-        and np.ptp(other[known])
-        and abs(np.corrcoef(one[known], other[known])[0, 1]) > REDUNDANT
-    )
+    if not np.ptp(values[known]) or not np.ptp(earlier[known]):  # a constant has no correlation
+        return False
+    correlation = np.corrcoef(values[known], earlier[known])[0, 1]
+    return bool(abs(correlation) > REDUNDANT)

@@ -31,13 +31,27 @@ APART: Final = 4.2
 NEAREST: Final = 0.02
 """Clusters within this share of the range are only the steps in which a sensor records."""
 _QUANTILES: Final = 120
+"""Clusters are sought among so many quantiles, since the search grows with the square of their number."""
+_DECILES: Final = (0.1, 0.5, 0.9)
+_OUTLIERS_ONE_IN: Final = 50
+"""One value in so many is winsorised at each end."""
+_SMALLEST_CLUSTER_ONE_IN: Final = 20
+"""A cluster has at least one value in so many."""
+_FINE_STEPS: Final = 20
+_COARSE_STEPS: Final = 4
+"""Points are rounded so that at least so many steps lie between two; a public range tells less."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Candidate:
-    """A variable that may be the regime, with the `values` [n, features] of its `features`.
+    """A variable that may be the regime.
 
-    A category has its `levels`, and a flag for each but the first. A number has one feature.
+    Attributes:
+        modality: the name of its modality.
+        variable: its own name.
+        features: a number's one feature, or a category's flags: one for each level but the first.
+        values: those of the features [n, features], NaN where unknown.
+        levels: a category's levels; a number has none.
     """
 
     modality: str
@@ -46,114 +60,153 @@ class Candidate:
     values: Floats
     levels: tuple[str, ...] = ()
 
-    def at_levels(self) -> tuple[Point, ...]:
+    def level_points(self) -> tuple[Point, ...]:
         """Return the points of a category."""
-        name, ramp = (self.modality, self.variable), ("0", "1")
-        flagged = zip(self.levels[1:], self.features, strict=True)
-        others = (Point(*name, level, (feature,), rises=ramp) for level, feature in flagged)
-        return (Point(*name, self.levels[0], self.features, falls=ramp), *others)
+        ramp = ("0", "1")
+        # A case is at the first level where none of the flags is set.
+        points = [Point(self.modality, self.variable, self.levels[0], self.features, falls=ramp)]
+        for level, flag in zip(self.levels[1:], self.features, strict=True):
+            points.append(Point(self.modality, self.variable, level, (flag,), rises=ramp))
+        return tuple(points)
 
-    def at(self, numbers: Sequence[float]) -> tuple[Point, ...]:
+    def points_at(self, numbers: Sequence[float]) -> tuple[Point, ...]:
         """Return the points of a number at these ascending values; () for fewer than two."""
         if len(numbers) < 2:
             return ()
-        ramps = [(), *(_middle_third(*pair) for pair in pairwise(numbers)), ()]
+        # One point falls where the next rises. The first does not rise, and the last does not fall.
+        ramps = [(), *(_find_middle_third(low, high) for low, high in pairwise(numbers)), ()]
         return tuple(
             Point(self.modality, self.variable, decimal(number), self.features, rises, falls)
             for number, (rises, falls) in zip(numbers, pairwise(ramps), strict=True)
         )
 
-    def distinct(self, cases: Flags, *, coarse: bool) -> tuple[Point, ...]:
+    def distinct_points(self, cases: Flags, *, coarse: bool) -> tuple[Point, ...]:
         """Return a category's levels, or the clusters of a number among these cases; () if there are none."""
         if self.levels:
-            return self.at_levels() if len(self.levels) <= MOST_POINTS else ()
-        return self.at(_rounded(_clusters(self._known(cases)), coarse=coarse))
+            return self.level_points() if len(self.levels) <= MOST_POINTS else ()
+        centres = _find_clusters(self._select_known(cases))
+        return self.points_at(_round_points(centres, coarse=coarse))
 
-    def spread(self, cases: Flags, *, coarse: bool) -> tuple[Point, ...]:
+    def decile_points(self, cases: Flags, *, coarse: bool) -> tuple[Point, ...]:
         """Return points at a number's first, fifth and ninth decile; () if too few cases differ."""
-        known = self._known(cases)
-        if self.levels or len(known) < 3 * FEWEST_CASES:
+        known = self._select_known(cases)
+        if self.levels or len(known) < len(_DECILES) * FEWEST_CASES:
             return ()
-        deciles = np.unique(np.quantile(known, [0.1, 0.5, 0.9], method="nearest")).tolist()
-        return self.at(_rounded(deciles, coarse=coarse))
+        deciles = np.unique(np.quantile(known, _DECILES, method="nearest")).tolist()
+        return self.points_at(_round_points(deciles, coarse=coarse))
 
     def weights(self, points: Sequence[Point]) -> Floats:
         """Return how far each case is at each point, [n, points]; 0 where the variable is unknown."""
-        sums = (self.values[:, [*map(self.features.index, point.features)]].sum(1) for point in points)
-        return np.column_stack([*map(weight_at, points, sums)])
+        weights = []
+        for point in points:
+            positions = [self.features.index(feature) for feature in point.features]
+            weights.append(weight_at(point, self.values[:, positions].sum(1)))
+        return np.column_stack(weights)
 
-    def _known(self, cases: Flags) -> Floats:
+    def _select_known(self, cases: Flags) -> Floats:
         values = self.values[cases, 0]
         return np.asarray(values[~np.isnan(values)])
 
 
 def candidates_of(encoding: Encoding, modality: Encoded) -> Iterator[Candidate]:
     """Yield a modality's categories, and each other variable by its first feature that is a value of it."""
-    places: dict[str, list[int]] = {}
-    for k, feature in enumerate(modality.features):
+    positions_by_variable: dict[str, list[int]] = {}
+    for position, feature in enumerate(modality.features):
         if feature.scale is Scale.FLAG and not isinstance(feature, Indicator):
-            places.setdefault(feature.variable, []).append(k)
+            positions_by_variable.setdefault(feature.variable, []).append(position)
         elif feature.scale is not Scale.EMBEDDING and feature.statistic in LEVELS:
-            places.setdefault(feature.variable, [k])
-    for variable, own in places.items():
-        features = [modality.features[k] for k in own]
-        values = np.where(modality.present[:, None], modality.values[:, own], np.nan)
-        levels = [one.statistic for one in features if one.scale is Scale.FLAG and one.statistic]
-        reference = encoding.settings.get("levels", {}).get(variable, ["other"])[:1] if levels else []
-        names = tuple(one.name for one in features)
-        yield Candidate(encoding.name, variable, names, values, (*map(str, reference), *levels))
+            positions_by_variable.setdefault(feature.variable, [position])
+
+    for variable, positions in positions_by_variable.items():
+        features = [modality.features[position] for position in positions]
+        # The `statistic` of a flag is its level. The first level has no flag, so the settings must name it.
+        levels = [flag.statistic for flag in features if flag.scale is Scale.FLAG and flag.statistic]
+        if levels:
+            reference = encoding.settings.get("levels", {}).get(variable, ["other"])[:1]
+            levels = [*map(str, reference), *levels]
+        yield Candidate(
+            modality=encoding.name,
+            variable=variable,
+            features=tuple(feature.name for feature in features),
+            values=np.where(modality.present[:, None], modality.values[:, positions], np.nan),
+            levels=tuple(levels),
+        )
 
 
-def _clusters(values: Floats) -> list[float]:
+def _find_clusters(values: Floats) -> list[float]:
     """Return the centres of the most clusters that all lie APART; none if the values have no such."""
     if len(values) < 2 * FEWEST_CASES or not np.ptp(values):
         return []
+
+    # 1. Take evenly spaced quantiles, and winsorise them: a few outliers would otherwise widen a cluster.
     count = min(len(values), _QUANTILES)
-    sample = np.sort(values)[((np.arange(count) + 0.5) * len(values) / count).astype(int)]
-    # a few outliers would otherwise widen a cluster
-    sample = np.clip(sample, sample[count // 50], sample[-1 - count // 50])
-    sums, squares = (np.r_[0, np.cumsum((sample - sample.mean()) ** power)] for power in (1, 2))
+    ranks = ((np.arange(count) + 0.5) * len(values) / count).astype(int)
+    sample = np.sort(values)[ranks]
+    outliers = count // _OUTLIERS_ONE_IN
+    sample = np.clip(sample, sample[outliers], sample[-1 - outliers])
+
+    # 2. The cost [i, j] of the cluster sample[i:j] is its sum of squares about its mean.
+    centred = sample - sample.mean()
+    sums = np.r_[0, np.cumsum(centred)]
+    squares = np.r_[0, np.cumsum(centred**2)]
     sizes = np.arange(count + 1) - np.arange(count + 1)[:, None]
-    within = np.maximum(squares - squares[:, None] - (sums - sums[:, None]) ** 2 / np.maximum(sizes, 1), 0)
-    fewest = max(count // 20, FEWEST_CASES * count // len(values))
-    within[(sizes < fewest) | np.r_[False, np.diff(sample) == 0, False]] = np.inf
-    found: list[float] = []
-    for ends in _k_means(within):
-        size = np.diff(ends)
-        gaps, variances = np.diff(np.diff(sums[ends]) / size), within[ends[:-1], ends[1:]] / size
-        # a few values often look like a cluster by chance
-        apart = (
-            APART * (1 + 2 / np.minimum(size[1:], size[:-1])) * np.sqrt((variances[1:] + variances[:-1]) / 2)
-        )
-        if (gaps > np.maximum(apart, NEAREST * (sample[-1] - sample[0]))).all():
-            found = [float(np.median(part)) for part in np.split(sample, ends[1:-1])]
-    return found
+    costs = np.maximum(squares - squares[:, None] - (sums - sums[:, None]) ** 2 / np.maximum(sizes, 1), 0)
+
+    # 3. Rule out clusters that are too small, or that end between two equal values.
+    fewest = max(count // _SMALLEST_CLUSTER_ONE_IN, FEWEST_CASES * count // len(values))
+    ends_in_tie = np.r_[False, np.diff(sample) == 0, False]
+    costs[(sizes < fewest) | ends_in_tie] = np.inf
+
+    # 4. Of the best partitions into 2, 3, ... clusters, take the last in which all neighbours lie apart.
+    centres: list[float] = []
+    for bounds in _partition_by_k_means(costs):
+        size = np.diff(bounds)
+        means = np.diff(sums[bounds]) / size
+        variances = costs[bounds[:-1], bounds[1:]] / size
+        pooled_deviation = np.sqrt((variances[1:] + variances[:-1]) / 2)
+        # A few values often look like a cluster by chance, so small clusters must lie further apart.
+        least_d = APART * (1 + 2 / np.minimum(size[1:], size[:-1]))
+        least_gaps = np.maximum(least_d * pooled_deviation, NEAREST * (sample[-1] - sample[0]))
+        if (np.diff(means) > least_gaps).all():
+            centres = [float(np.median(cluster)) for cluster in np.split(sample, bounds[1:-1])]
+    return centres
 
 
-def _k_means(within: Floats) -> Iterator[list[int]]:
-    """Yield the bounds of the best 2 to MOST_POINTS runs of sorted values; i to j cost `within` [i, j]."""
-    best, starts = within[0], list[list[int]]()
+def _partition_by_k_means(costs: Floats) -> Iterator[list[int]]:
+    """Yield the bounds of the best 2 to MOST_POINTS runs of sorted values; i to j cost `costs` [i, j].
+
+    In one dimension, dynamic programming solves k-means exactly.
+    """
+    least_costs = costs[0]  # [j]: of the first j values, in the number of runs so far
+    last_run_starts: list[list[int]] = []
     for _ in range(MOST_POINTS - 1):
-        costs = best[:, None] + within
-        starts.append(costs.argmin(0).tolist())
-        if np.isinf((best := costs.min(0))[-1]):
+        with_another_run = least_costs[:, None] + costs
+        last_run_starts.append(with_another_run.argmin(0).tolist())
+        least_costs = with_another_run.min(0)
+        if np.isinf(least_costs[-1]):  # the values do not fill so many runs
             return
-        ends = [len(within) - 1]
-        for start in reversed(starts):
-            ends.insert(0, start[ends[0]])
-        yield [0, *ends]
+        bounds = [len(costs) - 1]
+        for starts in reversed(last_run_starts):
+            bounds.insert(0, starts[bounds[0]])
+        yield [0, *bounds]
 
 
-def _rounded(numbers: Sequence[float], *, coarse: bool) -> list[float]:
+def _round_points(numbers: Sequence[float], *, coarse: bool) -> list[float]:
     """Return numbers in round steps: a twentieth of their least distance at most, a quarter if `coarse`."""
     if len(numbers) < 2:
         return []
-    most = float(np.diff(numbers).min()) / (4 if coarse else 20)
-    power = 10 ** np.floor(np.log10(most))
-    step = max(factor * power for factor in (1, 2, 5) if factor == 1 or factor * power <= most)
+    steps_between = _COARSE_STEPS if coarse else _FINE_STEPS
+    largest_step = float(np.diff(numbers).min()) / steps_between
+    power = 10 ** np.floor(np.log10(largest_step))
+    step = power
+    for factor in (2, 5):
+        if factor * power <= largest_step:
+            step = factor * power
+    # Ten digits drop the error of the product, as in 0.30000000000000004.
     return sorted({float(f"{step * round(number / step):.10g}") for number in numbers})
 
 
-def _middle_third(low: float, high: float) -> tuple[str, ...]:
+def _find_middle_third(low: float, high: float) -> tuple[str, ...]:
+    """Return where the middle third begins and ends, rounded at the third digit of the distance."""
     digits = 2 - int(np.floor(np.log10(high - low)))
-    return tuple(decimal(round(low + (high - low) * k / 3, digits)) for k in (1, 2))
+    return tuple(decimal(round(low + (high - low) * thirds / 3, digits)) for thirds in (1, 2))

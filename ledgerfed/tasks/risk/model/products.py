@@ -30,7 +30,7 @@ from ledgerfed.tasks.risk.model.offers import Offer
 from ledgerfed.tasks.risk.model.operating_points import FEWEST_CASES, candidates_of
 from ledgerfed.tasks.risk.model.options import NONE, RiskOptions, read_regime, regime_setting
 from ledgerfed.tasks.risk.model.other_units import Level, counted_as_missing, levels_among
-from ledgerfed.tasks.risk.model.regime import Regime, Sample, found_regime, named_regime
+from ledgerfed.tasks.risk.model.regime import Regime, Sample, find_regime, named_regime
 from ledgerfed.tasks.risk.model.units import as_range, column_of, rounded_units, standardised
 
 MOST_PRODUCTS: Final = 256
@@ -41,7 +41,17 @@ WIDEST: Final = 384
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Founding:
-    """What the founder has read and chosen; `founding.basis_of` explains the last three."""
+    """What the founder has read and chosen.
+
+    Attributes:
+        options: its choices.
+        encodings: those of the modalities of which it has a file.
+        encoded: the cases' features, by modality.
+        outcomes: the cases with their outcomes.
+        sources: the cases [n] of each member that publishes its units, the founder's first.
+        coarse: whether only the ranges of these units are published.
+        by_descent: whether the model is fitted by descent.
+    """
 
     options: RiskOptions
     encodings: Sequence[Encoding]
@@ -54,13 +64,19 @@ class Founding:
     def recorded(self, column: Column) -> tuple[Feature, Floats]:
         """Return a column's feature and its values [n], NaN where unknown."""
         modality = self.encoded[column.modality]
-        k = next(k for k, feature in enumerate(modality.features) if feature.name == column.feature)
-        return modality.features[k], np.where(modality.present, modality.values[:, k], np.nan)
+        position = next(
+            place for place, feature in enumerate(modality.features) if feature.name == column.feature
+        )
+        values = np.where(modality.present, modality.values[:, position], np.nan)
+        return modality.features[position], values
 
     def is_by_hand(self, column: Column) -> bool:
         """Return whether the founder gives a column's units."""
         given = self.options.units.get(column.modality, {})
-        return column.feature in given or self.recorded(column)[0].variable in given
+        if column.feature in given:
+            return True
+        feature, _ = self.recorded(column)
+        return feature.variable in given
 
 
 def with_products(founding: Founding, taken: Sequence[Offer], room: int) -> tuple[list[Offer], list[str]]:
@@ -69,29 +85,45 @@ def with_products(founding: Founding, taken: Sequence[Offer], room: int) -> tupl
     Raises:
         InvalidValueError: the named regime cannot be used.
     """
+    # 1. Choose the regime.
     linear = (offer for offer in taken if offer.column.shape is Shape.LINEAR and not offer.column.flag)
     slopes = sorted(linear, key=lambda offer: offer.rank)
-    regime = _regime(founding, [offer.column for offer in slopes])
+    regime = _choose_regime(founding, [offer.column for offer in slopes])
     if regime is None:
         return [*taken], []
-    if room < 2 * len(points := regime.points):
-        return [*taken], [
-            f"there is no room for the regime {regime_in_words(points)}; choose fewer `variables`"
-        ]
-    weights = regime.candidate.weights(points).T
-    there = [
-        [cases for source in founding.sources if (cases := source & (weight > 0.5)).sum() >= FEWEST_CASES]
-        for weight in weights
+    points = regime.points
+    if room < 2 * len(points):  # each point needs an intercept and at least one product
+        note = f"there is no room for the regime {regime_in_words(points)}; choose fewer `variables`"
+        return [*taken], [note]
+
+    # 2. Find each source's cases at each point. Units are published only of enough cases.
+    sources_by_point = []
+    for weights in regime.candidate.weights(points).T:
+        at_point = [source & (weights > 0.5) for source in founding.sources]
+        sources_by_point.append([cases for cases in at_point if cases.sum() >= FEWEST_CASES])
+
+    # 3. Widen the shared units to cover all points.
+    offers = [
+        replace(offer, column=_cover_points(founding, offer.column, points, sources_by_point))
+        for offer in taken
     ]
-    taken = [replace(offer, column=_covering(founding, offer.column, points, there)) for offer in taken]
-    shared = {(o.column.modality, o.column.feature): o for o in taken if o.column.shape is Shape.LINEAR}
-    fitting = [shared[o.column.modality, o.column.feature] for o in _fitting(founding, slopes, regime, room)]
-    for point, sources in zip(points, there, strict=True):
-        taken += _offers_at(founding, point, fitting, sources)
-    return taken, [*_notes(regime, len(slopes) - len(fitting))]
+    widened = {
+        (offer.column.modality, offer.column.feature): offer
+        for offer in offers
+        if offer.column.shape is Shape.LINEAR
+    }
+
+    # 4. Add each point's intercept and products.
+    chosen = [
+        widened[offer.column.modality, offer.column.feature]
+        for offer in _choose_slopes(founding, slopes, regime, room)
+    ]
+    for point, sources in zip(points, sources_by_point, strict=True):
+        offers += _offer_point_columns(founding, point, chosen, sources)
+    return offers, [*_describe_regime(regime, left_out=len(slopes) - len(chosen))]
 
 
-def _notes(regime: Regime, left_out: int) -> Iterator[str]:
+def _describe_regime(regime: Regime, left_out: int) -> Iterator[str]:
     chosen = f"the regime is {regime_in_words(regime.points)}, {regime.why}"
     remedy = f'on real nodes, set regime = "{regime_setting(regime.points)}"'
     unseen = "" if regime.is_founders else f". The founder's own cases do not show it; {remedy}"
@@ -100,34 +132,48 @@ def _notes(regime: Regime, left_out: int) -> Iterator[str]:
         yield f"{left_out} features keep one slope at all operating points, to keep the model narrow"
 
 
-def _regime(founding: Founding, columns: Sequence[Column]) -> Regime | None:
+def _choose_regime(founding: Founding, columns: Sequence[Column]) -> Regime | None:
+    """Return the regime that the founder names, or else one that these columns give evidence of."""
     options, sources = founding.options, founding.sources
     name, numbers = read_regime(options.regime)
-    is_sought = options.nonlinear and not options.is_plain and bool(sources and columns)
-    if name == NONE or (name == AUTO and not is_sought):
+    if name == NONE:
         return None
-    candidates = [c for one in founding.encodings for c in candidates_of(one, founding.encoded[one.name])]
+    can_search = options.nonlinear and not options.is_plain and bool(sources and columns)
+    if name == AUTO and not can_search:
+        return None
+    candidates = [
+        candidate
+        for encoding in founding.encodings
+        for candidate in candidates_of(encoding, founding.encoded[encoding.name])
+    ]
     if name != AUTO:
         return named_regime(name, numbers, candidates, sources, coarse=founding.coarse)
-    read = [(column, *founding.recorded(column)) for column in columns]
-    missing = [*_missing_at_partners(founding, columns)]
+
+    recorded = [(column, *founding.recorded(column)) for column in columns]
+    missing = [*_find_missing_at_partners(founding, columns)]
     sample = Sample(
-        Z=np.column_stack([standardised(column, values) for column, _, values in read]),
-        variables=[(column.modality, feature.variable) for column, feature, _ in read],
+        Z=np.column_stack([standardised(column, values) for column, _, values in recorded]),
+        variables=[(column.modality, feature.variable) for column, feature, _ in recorded],
         y=founding.outcomes.y,
         units=founding.outcomes.cases.clusters,
         doubted={level.variable for level in missing},
     )
-    mistaken = {level.variable for level in missing if level.conversion}
-    candidates = [one for one in candidates if (one.modality, one.variable) not in mistaken]
-    return found_regime(sample, candidates, sources, coarse=founding.coarse)
+    # A partner's other unit of measurement would look like an operating point.
+    in_other_units = {level.variable for level in missing if level.conversion}
+    candidates = [
+        candidate
+        for candidate in candidates
+        if (candidate.modality, candidate.variable) not in in_other_units
+    ]
+    return find_regime(sample, candidates, sources, coarse=founding.coarse)
 
 
-def _missing_at_partners(founding: Founding, columns: Sequence[Column]) -> Iterator[Level]:
+def _find_missing_at_partners(founding: Founding, columns: Sequence[Column]) -> Iterator[Level]:
     """Yield the variables that would count as missing at a partner."""
-    for own in founding.sources[1:]:
+    for cases in founding.sources[1:]:
         encoded = {
-            n: replace(e, values=e.values[own], present=e.present[own]) for n, e in founding.encoded.items()
+            name: replace(modality, values=modality.values[cases], present=modality.present[cases])
+            for name, modality in founding.encoded.items()
         }
         yield from counted_as_missing(levels_among(columns, encoded), RULES_10)
 
@@ -138,71 +184,93 @@ def _is_doubted(column: Column, feature: Feature, values: Floats, sources: Seque
         return False
     exact = replace(column, coarse=False)
     is_far = np.abs(standardised(column, values)) > 1
-    return any(
-        is_far[own].mean() > 0.5 and off_by_a_factor(exact, values[own]) is not None for own in sources
-    )
+    for cases in sources:
+        is_mostly_far = is_far[cases].mean() > 0.5
+        if is_mostly_far and off_by_a_factor(exact, values[cases]) is not None:
+            return True
+    return False
 
 
-def _fitting(founding: Founding, slopes: Sequence[Offer], regime: Regime, room: int) -> list[Offer]:
-    """Return the offers that get products: the hinted ones first, then the others by rank.
-
-    A descent has one ridge for all columns, so products without evidence would only add noise there.
-    """
-    points, ranks = len(regime.points), [offer.rank for offer in slopes]
-    ranked = (j for j, rank in enumerate(ranks) if not rank or points * bisect(ranks, rank) <= MOST_PRODUCTS)
+def _choose_slopes(founding: Founding, slopes: Sequence[Offer], regime: Regime, room: int) -> list[Offer]:
+    """Return the offers that get products: the hinted ones first, then the others by rank."""
+    points = len(regime.points)
     if founding.by_descent and regime.is_tested:
-        variables = [(o.column.modality, founding.recorded(o.column)[0].variable) for o in slopes]
-        kept = {variables[j] for j in regime.hinted} | {
-            (regime.candidate.modality, regime.candidate.variable)
-        }
-        ranked = (j for j, variable in enumerate(variables) if variable in kept)
-    chosen = [*dict.fromkeys([*regime.hinted, *ranked])][: room // points - 1]
-    return [slopes[j] for j in sorted(chosen)]
+        # A descent has one ridge for all columns, so products without evidence would only add noise there.
+        variables = [(offer.column.modality, founding.recorded(offer.column)[0].variable) for offer in slopes]
+        with_evidence = {variables[position] for position in regime.hinted}
+        with_evidence.add((regime.candidate.modality, regime.candidate.variable))
+        others = [position for position, variable in enumerate(variables) if variable in with_evidence]
+    else:
+        ranks = [offer.rank for offer in slopes]  # ascending
+        others = []
+        for position, rank in enumerate(ranks):
+            is_level = rank == 0
+            products_up_to_rank = points * bisect(ranks, rank)
+            if is_level or products_up_to_rank <= MOST_PRODUCTS:
+                others.append(position)
+
+    most = room // points - 1  # one column of each point is its intercept
+    chosen = [*dict.fromkeys([*regime.hinted, *others])][:most]
+    return [slopes[position] for position in sorted(chosen)]
 
 
-def _covering(
-    founding: Founding, column: Column, points: Sequence[Point], there: Sequence[Sequence[Flags]]
+def _cover_points(
+    founding: Founding, column: Column, points: Sequence[Point], sources_by_point: Sequence[Sequence[Flags]]
 ) -> Column:
-    """Return a column in units that cover all points; `there` has the sources' cases at each."""
+    """Return a column in units that cover all points; the first source at each point stands for it."""
     if column.flag or founding.is_by_hand(column):
         return column
     feature, values = founding.recorded(column)
-    firsts = [sources[0] for sources in there if sources]
-    if (column.modality, (column.feature,)) == (points[0].modality, points[0].features):
-        parts = [np.array([float(point.value)]) for point in points]
-    elif _is_doubted(column, feature, values, firsts):
+    cases_by_point = [sources[0] for sources in sources_by_point if sources]
+
+    is_regime = (column.modality, (column.feature,)) == (points[0].modality, points[0].features)
+    if is_regime:
+        values_by_point = [np.array([float(point.value)]) for point in points]
+    elif _is_doubted(column, feature, values, cases_by_point):  # wider units would hide a wrong unit
         return column
     else:
-        parts = [own for cases in firsts if len(own := values[cases & ~np.isnan(values)]) >= FEWEST_CASES]
-    middles = np.array([np.median(standardised(column, own)) for own in parts])
-    if np.abs(middles).max(initial=0) <= FAR:
+        known_by_point = [values[cases & ~np.isnan(values)] for cases in cases_by_point]
+        values_by_point = [known for known in known_by_point if len(known) >= FEWEST_CASES]
+
+    medians = np.array([np.median(standardised(column, known)) for known in values_by_point])
+    if np.abs(medians).max(initial=0) <= FAR:
         return column
+    # The new variance is the old one, which is 1 in scales, plus that between the points.
     centre, scale = float(column.centre), float(column.scale)
-    wide = rounded_units(column, centre + scale * middles.mean(), scale * np.sqrt(1 + middles.var()))
+    wide = rounded_units(column, centre + scale * medians.mean(), scale * np.sqrt(1 + medians.var()))
     return as_range(wide) if founding.coarse else wide
 
 
-def _offers_at(
+def _offer_point_columns(
     founding: Founding, point: Point, slopes: Sequence[Offer], sources: Sequence[Flags]
 ) -> Iterator[Offer]:
     """Yield a point's intercept and its products; `sources` mark the cases at it."""
-    own = Column(point.modality, point.features[0], "0", FLAG_SCALE, shape=Shape.POINT, point=point)
-    yield Offer(own, ("", Shape.POINT), 0)
+    intercept = Column(point.modality, point.features[0], "0", FLAG_SCALE, shape=Shape.POINT, point=point)
+    yield Offer(intercept, group=("", Shape.POINT), rank=0)
     for offer in slopes:
-        if column := _units_among(founding, offer.column, sources):
-            group = (column.modality, Shape.PRODUCT, *offer.group[2:])
+        column = _find_units_at_point(founding, offer.column, sources)
+        if column is not None:
+            _, _, *statistic = offer.group
+            group = (column.modality, Shape.PRODUCT, *statistic)
             yield Offer(replace(column, shape=Shape.PRODUCT, point=point), group, offer.rank)
 
 
-def _units_among(founding: Founding, shared: Column, sources: Sequence[Flags]) -> Column | None:
+def _find_units_at_point(founding: Founding, shared: Column, sources: Sequence[Flags]) -> Column | None:
     """Return a feature's units in the first of the sources in which it varies; None if there is none."""
     if not sources or founding.is_by_hand(shared):
         return shared
-    values = standardised(replace(shared, centre="0", scale="1"), founding.recorded(shared)[1])
+    # A product keeps the logarithm of the shared units, if they have one, and must not get another.
+    _, recorded = founding.recorded(shared)
+    values = standardised(replace(shared, centre="0", scale="1"), recorded)
     feature = Feature(shared.feature, scale=Scale.SCORE)
-    known = (values[cases] for cases in sources if (~np.isnan(values[cases])).sum() >= FEWEST_CASES)
-    found = next(filter(None, (column_of(shared.modality, feature, own, plain=True) for own in known)), None)
-    if found is None:
-        return None
-    # the totals refine only a feature's shared units, so this range stays as it is
-    return replace(as_range(found) if founding.coarse else found, log_shift=shared.log_shift, coarse=False)
+    for cases in sources:
+        if (~np.isnan(values[cases])).sum() < FEWEST_CASES:
+            continue
+        column = column_of(shared.modality, feature, values[cases], plain=True)
+        if column is None:
+            continue
+        if founding.coarse:
+            column = as_range(column)
+        # The totals refine only a feature's shared units, so this range stays as it is.
+        return replace(column, log_shift=shared.log_shift, coarse=False)
+    return None

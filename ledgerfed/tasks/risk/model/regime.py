@@ -1,7 +1,7 @@
 """Chooses the regime: the one variable on whose operating points the other features' effects may depend.
 
-Unless the founder names it, it is known in half of the cases, and needs one
-of two kinds of evidence in the founder's cases:
+Unless the founder names it, it is known in half of the cases, and needs one of two kinds of evidence in the
+founder's cases:
 - it has distinct points, and several measurements *follow* them, as a rig's sensors follow its load;
 - a score test finds a clear and sizeable product of it with a feature.
 
@@ -29,6 +29,7 @@ from ledgerfed.tasks.risk.model.options import MOST_POINTS
 from ledgerfed.tasks.risk.model.product_scores import ScoreTest
 
 FOLLOWERS: Final = 3
+"""So many variables must follow a candidate's points."""
 FOLLOWS: Final = 0.75
 """A measurement follows the points if they explain this share of its variance."""
 CHANCE: Final = 0.002
@@ -42,14 +43,27 @@ HINTED: Final = 2.5
 MOST_CASES: Final = 1500
 MOST_TRIED: Final = 256
 """The search reads at most so many cases, and tries so many candidates and features."""
+_MOST_LISTED: Final = 8
+"""An error lists so many of the variables that could be named."""
+_AGREEMENT: Final = 0.9
+"""Two regimes are alike if they put this share of the cases at the same points."""
+_LEAST_UNEXPLAINED: Final = 1e-4
+"""A smaller unexplained share of a variance counts as this one, so that its logarithm is finite."""
+_LEAST_DIVISOR: Final = 1e-9
+"""It gives a constant feature an explained share of 0."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Regime:
-    """A variable with its operating `points`, and `why` it was chosen, in words.
+    """The variable that was chosen, with its operating points.
 
-    `hinted` are the positions of the sample's features whose products the score test speaks for, best first.
-    It `is_tested` if these are its only evidence, and `is_founders` unless only other members' cases show it.
+    Attributes:
+        candidate: the variable.
+        points: its operating points.
+        why: the reason for the choice, in words.
+        hinted: the positions of the sample's features whose products the score test speaks for, best first.
+        is_tested: whether these are its only evidence.
+        is_founders: whether the founder's cases show it, and not only those of other members.
     """
 
     candidate: Candidate
@@ -62,10 +76,14 @@ class Regime:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Sample:
-    """All cases: features `Z` [n, p] in shared units, NaN if unknown, their outcomes `y` and `units` [n].
+    """The cases of all members, in which the regime is sought.
 
-    `variables` [p] are the features' modality and variable. Some member may have the `doubted` ones in other
-    units, so they count as no followers.
+    Attributes:
+        Z: the features [n, p] in shared units, NaN if unknown.
+        variables: each feature's modality and variable [p].
+        y: the outcomes [n].
+        units: each case's subject [n].
+        doubted: the variables that some member may have in other units; they count as no followers.
     """
 
     Z: Floats
@@ -99,8 +117,8 @@ def named_regime(
         else:
             names = [candidate.variable for candidate in candidates]
         what = "is in several modalities" if fitting else "is no number or category of the model"
-        shown = ", ".join(map(repr, names[:8]))
-        if len(names) > 8:
+        shown = ", ".join(map(repr, names[:_MOST_LISTED]))
+        if len(names) > _MOST_LISTED:
             shown += ", …"
         raise InvalidValueError(f"regime: {name!r} {what}; name one of {shown}")
     (chosen,) = fitting
@@ -109,74 +127,115 @@ def named_regime(
             f"regime: {name!r} is a category of {len(chosen.levels)} levels; name one of up to "
             f"{MOST_POINTS}, without numbers"
         )
-    points = chosen.at_levels() if chosen.levels else chosen.at(numbers) if numbers else ()
+
+    points = chosen.level_points() if chosen.levels else chosen.points_at(numbers)
     if not points and sources:
         everybody = np.any(sources, 0)
-        points = chosen.distinct(everybody, coarse=coarse) or chosen.spread(everybody, coarse=coarse)
+        points = chosen.distinct_points(everybody, coarse=coarse)
+        if not points:
+            points = chosen.decile_points(everybody, coarse=coarse)
     if not points:
         raise InvalidValueError(
             f"regime: the published cases show no operating points of {name!r}; name them, as in "
             f'"{name}: 20, 60, 100"'
         )
-    is_named = bool(numbers or chosen.levels)
-    is_founders = is_named or chosen.weights(points)[sources[0]].sum(0).min() >= FEWEST_CASES
-    return Regime(chosen, points, "as named", is_founders=bool(is_founders))
+
+    if numbers or chosen.levels:
+        return Regime(chosen, points, "as named")
+    # The points come from all sources. A real founder would find them only if it has cases at each.
+    founder_cases_by_point = chosen.weights(points)[sources[0]].sum(0)
+    return Regime(chosen, points, "as named", is_founders=bool(founder_cases_by_point.min() >= FEWEST_CASES))
 
 
-def found_regime(
+def find_regime(
     sample: Sample, candidates: Sequence[Candidate], sources: Sequence[Flags], *, coarse: bool
 ) -> Regime | None:
     """Return the regime that the cases give evidence of; the first of the `sources` is the founder."""
     candidates = candidates[:MOST_TRIED]
-    found = _best(sample, _thinned(np.any(sources, 0)), candidates, coarse=coarse)
+    of_everybody = _search_cases(sample, _subsample_cases(np.any(sources, 0)), candidates, coarse=coarse)
     if len(sources) == 1:
-        return found
-    own = _best(sample, _thinned(sources[0]), candidates, coarse=coarse)
-    return own if found is None or (own and _are_alike(own, found)) else replace(found, is_founders=False)
+        return of_everybody
+
+    # Real nodes would get the founder's regime, so it stands unless all cases together show another.
+    of_founder = _search_cases(sample, _subsample_cases(sources[0]), candidates, coarse=coarse)
+    if of_everybody is None:
+        return of_founder
+    if of_founder is not None and _are_alike(of_founder, of_everybody):
+        return of_founder
+    return replace(of_everybody, is_founders=False)
 
 
-def _are_alike(one: Regime, other: Regime) -> bool:
+def _are_alike(first: Regime, second: Regime) -> bool:
     """Return whether two regimes put nine in ten cases at the same points."""
-    ours, theirs = (regime.candidate.weights(regime.points) for regime in (one, other))
-    return ours.shape == theirs.shape and bool((ours.T @ theirs).max(1).sum() > 0.9 * (theirs**2).sum())
+    first_weights = first.candidate.weights(first.points)
+    second_weights = second.candidate.weights(second.points)
+    if first_weights.shape != second_weights.shape:
+        return False
+    # Each point of the first is matched with that of the second with which it shares most cases.
+    shared_cases = (first_weights.T @ second_weights).max(1).sum()
+    return bool(shared_cases > _AGREEMENT * (second_weights**2).sum())
 
 
-def _thinned(cases: Flags) -> Flags:
-    """Return MOST_CASES of the cases at most, by a fixed lot: a stride could meet a period of the rows."""
-    lots = np.random.default_rng(0).permutation(np.flatnonzero(cases))
-    return np.isin(np.arange(len(cases)), lots[:MOST_CASES])
+def _subsample_cases(cases: Flags) -> Flags:
+    """Return at most MOST_CASES of the cases, drawn with a fixed seed: a stride could meet a period."""
+    shuffled = np.random.default_rng(0).permutation(np.flatnonzero(cases))
+    return np.isin(np.arange(len(cases)), shuffled[:MOST_CASES])
 
 
-def _best(sample: Sample, cases: Flags, candidates: Sequence[Candidate], *, coarse: bool) -> Regime | None:
+def _search_cases(
+    sample: Sample, cases: Flags, candidates: Sequence[Candidate], *, coarse: bool
+) -> Regime | None:
     """Return the candidate that others follow best, unless only an unrelated one has a clear product."""
-    Z, variables = sample.Z[cases, :MOST_TRIED], sample.variables[:MOST_TRIED]
-    tried = [*_trials(candidates, cases, variables, coarse=coarse)]
-    is_measured = np.array([len(np.unique(z[~np.isnan(z)])) >= FEWEST_CASES for z in Z.T])
-    is_measured &= [variable not in sample.doubted for variable in variables]
-    shares = {one: _explained(Z, one.weights) * is_measured for one in tried if one.is_distinct}
-    followers = {
-        one: {variables[j] for j in np.flatnonzero(one.others & (share >= FOLLOWS)).tolist()}
-        for one, share in shares.items()
-    }
-    # of the variables that follow each other, the one that leaves least of them unexplained
-    followed = (one for one in shares if len(followers[one]) >= FOLLOWERS)
-    lead = min(followed, key=lambda one: np.log(np.maximum(1 - shares[one], 1e-4)).sum(), default=None)
+    Z = sample.Z[cases, :MOST_TRIED]
+    variables = sample.variables[:MOST_TRIED]
+    trials = [*_make_trials(candidates, cases, variables, coarse=coarse)]
+
+    # 1. Find the variables that follow each candidate with distinct points. Only measurements can.
+    can_follow = np.array([len(np.unique(values[~np.isnan(values)])) >= FEWEST_CASES for values in Z.T])
+    can_follow &= [variable not in sample.doubted for variable in variables]
+    explained: dict[_Trial, Floats] = {}
+    followers: dict[_Trial, set[Variable]] = {}
+    for trial in trials:
+        if trial.is_distinct:
+            explained[trial] = _compute_explained_shares(Z, trial.weights) * can_follow
+            follows = trial.others & (explained[trial] >= FOLLOWS)
+            followers[trial] = {variables[position] for position in np.flatnonzero(follows).tolist()}
+
+    # 2. Of the variables that follow each other, the leader is the one that leaves least of them unexplained.
+    def sum_log_unexplained(trial: _Trial) -> float:
+        return float(np.log(np.maximum(1 - explained[trial], _LEAST_UNEXPLAINED)).sum())
+
+    followed = [trial for trial in followers if len(followers[trial]) >= FOLLOWERS]
+    leader = min(followed, key=sum_log_unexplained, default=None)
+
+    # 3. Find the candidate whose products have the strongest evidence.
     test = ScoreTest.of(Z, sample.y[cases], sample.units[cases])
-    evidence = _evidence(test, tried)
-    clear = max(evidence, key=evidence.__getitem__, default=None)
-    if lead and (clear is None or lead in evidence or clear.variable in followers[lead]):
-        why = f"as {len(followers[lead])} variables follow it"
-        return Regime(lead.candidate, lead.points, why, lead.hinted(test))
-    if clear is None:
+    evidence = _weigh_evidence(test, trials)
+    clearest = max(evidence, key=evidence.__getitem__, default=None)
+
+    # 4. The leader wins, unless it has no clear product, and a variable that does not follow it has one.
+    if leader and (clearest is None or leader in evidence or clearest.variable in followers[leader]):
+        why = f"as {len(followers[leader])} variables follow it"
+        return Regime(leader.candidate, leader.points, why, hinted=leader.hinted(test))
+    if clearest is None:
         return None
-    hinted = clear.hinted(test)
-    why = f"as the effect of {variables[hinted[0]][1]!r} depends on it"
-    return Regime(clear.candidate, clear.points, why, hinted, is_tested=True)
+    hinted = clearest.hinted(test)
+    _, affected_variable = variables[hinted[0]]
+    why = f"as the effect of {affected_variable!r} depends on it"
+    return Regime(clearest.candidate, clearest.points, why, hinted=hinted, is_tested=True)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Trial:
-    """A candidate with the cases' `weights` [n, points]; `others` [p] are the features of other variables."""
+    """A candidate with the points at which it is tried.
+
+    Attributes:
+        candidate: the variable.
+        points: its operating points among the searched cases.
+        is_distinct: whether they are levels or clusters, and not deciles.
+        weights: how far each of these cases is at each point, [n, points].
+        others: which features [p] are of other variables.
+    """
 
     candidate: Candidate
     points: tuple[Point, ...]
@@ -189,35 +248,59 @@ class _Trial:
         return self.candidate.modality, self.candidate.variable
 
     def hinted(self, test: ScoreTest) -> tuple[int, ...]:
-        scores = test.scores(self.weights, HINTED) * self.others
+        """Return the positions of the features whose products the test speaks for, best first."""
+        scores = np.where(self.others, test.scores(self.weights, HINTED), 0.0)
         return tuple(np.argsort(-scores)[: np.count_nonzero(scores)].tolist())
 
 
-def _trials(
+def _make_trials(
     candidates: Sequence[Candidate], cases: Flags, variables: Sequence[Variable], *, coarse: bool
 ) -> Iterator[_Trial]:
-    for one in candidates:
-        if np.isnan(one.values[cases]).any(1).mean() > 1 / 2:
-            continue  # it may be known of a few units only, and whatever else they have would follow it
-        distinct = one.distinct(cases, coarse=coarse)
-        if points := distinct or one.spread(cases, coarse=coarse):
-            others = np.array([variable != (one.modality, one.variable) for variable in variables])
-            yield _Trial(one, points, bool(distinct), one.weights(points)[cases], others)
+    """Yield each candidate that has operating points among these cases."""
+    for candidate in candidates:
+        # One that is mostly unknown may be known of a few units only, and all else they have would follow it.
+        unknown_share = np.isnan(candidate.values[cases]).any(1).mean()
+        if unknown_share > 1 / 2:
+            continue
+        distinct_points = candidate.distinct_points(cases, coarse=coarse)
+        points = distinct_points or candidate.decile_points(cases, coarse=coarse)
+        if points:
+            yield _Trial(
+                candidate=candidate,
+                points=points,
+                is_distinct=bool(distinct_points),
+                weights=candidate.weights(points)[cases],
+                others=np.array(
+                    [variable != (candidate.modality, candidate.variable) for variable in variables]
+                ),
+            )
 
 
-def _evidence(test: ScoreTest, tried: Sequence[_Trial]) -> dict[_Trial, float]:
+def _weigh_evidence(test: ScoreTest, trials: Sequence[_Trial]) -> dict[_Trial, float]:
     """Return the candidates that have a clear product, with the sum of their large squared scores."""
-    pairs = sum(int(one.others.sum()) * len(one.points) for one in tried)
-    least = max(-NormalDist().inv_cdf(CHANCE / 2 / max(1, pairs)), SIZEABLE * np.sqrt(test.units))
-    scores = {one: test.scores(one.weights, EVIDENT * least) * one.others for one in tried}
-    # a product reads both ways, and distinct points are the likelier regime
-    return {one: float(z @ z) * (1 + one.is_distinct) for one, z in scores.items() if z.max() > least}
+    # A clear product is significant by Bonferroni's two-sided bound over all products, and sizeable too.
+    products = sum(int(trial.others.sum()) * len(trial.points) for trial in trials)
+    significant_score = -NormalDist().inv_cdf(CHANCE / 2 / max(1, products))
+    clear_score = max(significant_score, SIZEABLE * np.sqrt(test.units))
+
+    evidence = {}
+    for trial in trials:
+        scores = np.where(trial.others, test.scores(trial.weights, EVIDENT * clear_score), 0.0)
+        if scores.max() > clear_score:
+            evidence[trial] = float(scores @ scores)
+            # A product reads both ways, and distinct points are the likelier regime.
+            if trial.is_distinct:
+                evidence[trial] *= 2
+    return evidence
 
 
-def _explained(Z: Floats, weights: Floats) -> Floats:
-    """Return the share [p] of each feature's variance that lies between the points."""
+def _compute_explained_shares(Z: Floats, weights: Floats) -> Floats:
+    """Return the share [p] of each feature's variance that lies between the points; 0 with too few cases."""
     known = ~np.isnan(Z) & weights.any(1, keepdims=True)
-    values, counts = np.where(known, Z, 0), np.maximum(known.sum(0), 1)
+    values = np.where(known, Z, 0)
+    counts = np.maximum(known.sum(0), 1)
     centred = (values - values.sum(0) / counts) * known
     between = ((weights.T @ centred) ** 2 / np.maximum(weights.T @ known, 1)).sum(0)
-    return np.asarray(between / np.maximum((centred**2).sum(0), 1e-9) * (counts >= 2 * FEWEST_CASES))
+    total = np.maximum((centred**2).sum(0), _LEAST_DIVISOR)
+    has_enough_cases = counts >= 2 * FEWEST_CASES
+    return np.asarray(between / total * has_enough_cases)
