@@ -24,17 +24,24 @@ from ledgerfed.tasks.risk.model.role_checks import RoleChecks
 
 Tables = Mapping[str, ModalityTable]
 """A member's modalities by name, as they were read."""
-_HEADER: Final = 4096
+_LONGEST_HEADER: Final = 4096
 """A larger file has more than its line of headings."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class RiskData:
-    """A table of outcomes, or an event log, and the modalities by name; each a data frame, path or URL.
+    """A member's tables, each a data frame, path or URL, and how to read them.
 
-    It `is_joint` where the outcomes' table also gave a modality (`risk.model.one_table`). Unless it
-    `has_ids`, its units are the numbers of its rows. The member has `confirmed` some variables' units, and
-    `recoded` the values of some columns. A joint table comes with the `checks` of its roles.
+    Attributes:
+        outcomes: a table of outcomes, or an event log.
+        modalities: the tables of predictors, by name.
+        id_col: the column with the subjects' ids.
+        time_col: the column with the times.
+        is_joint: whether the table of outcomes also gave a modality (`risk.model.one_table`).
+        has_ids: whether that table has ids; otherwise its units are the numbers of its rows.
+        confirmed: the variables whose units of measurement the member has confirmed.
+        recoded: the columns whose values the member has recoded.
+        checks: the findings on the roles of a joint table's columns.
     """
 
     outcomes: Data
@@ -69,8 +76,9 @@ def read_tables(
         if kept and name in kept:
             tables[name] = kept[name]
             continue
-        own = with_categories(data, categories_in((settings or {}).get(name) or {}))
-        tables[name] = read_modality(name, own, id_col=id_col, time_col=time_col, member_col=member_col)
+        encoder_settings = (settings or {}).get(name) or {}
+        source = with_categories(data, categories_in(encoder_settings))
+        tables[name] = read_modality(name, source, id_col=id_col, time_col=time_col, member_col=member_col)
     return tables
 
 
@@ -83,7 +91,9 @@ def with_rows(modalities: Mapping[str, Data]) -> Mapping[str, Data]:
     """Return the modalities without empty tables: a selection of a few cases' rows may well have none."""
     if not isinstance(modalities, Mapping):
         return modalities
-    return {name: data for name, data in modalities.items() if has_rows(data)} or modalities
+    filled = {name: data for name, data in modalities.items() if has_rows(data)}
+    # If all are empty they stay, so that reading them says what is wrong.
+    return filled or modalities
 
 
 def has_rows(data: Data) -> bool:
@@ -91,10 +101,14 @@ def has_rows(data: Data) -> bool:
     if isinstance(data, Changed):
         return has_rows(data.data)
     if not isinstance(data, str | os.PathLike):
-        return bool(getattr(data, "shape", (1,))[0])
+        shape = getattr(data, "shape", None)
+        return shape is None or bool(shape[0])
     path = Path(data).expanduser()
-    is_short = path.suffix.lower() == ".csv" and path.is_file() and path.stat().st_size < _HEADER
-    return not is_short or len(path.read_bytes().strip().splitlines()) != 1
+    is_short_csv = path.suffix.lower() == ".csv" and path.is_file() and path.stat().st_size < _LONGEST_HEADER
+    if not is_short_csv:
+        return True
+    lines = path.read_bytes().strip().splitlines()
+    return len(lines) != 1
 
 
 def labelled(
@@ -114,7 +128,7 @@ def labelled(
     are of events.
     """
     columns = {"id_col": data.id_col, "time_col": data.time_col}
-    found = read_outcomes(
+    outcomes = read_outcomes(
         data.outcomes,
         outcome=outcome,
         member_col=member_col,
@@ -123,18 +137,25 @@ def labelled(
         **columns,
     )
     if not horizon:
-        return data.checks.applied(found)
-    entries = read_entries("outcomes", data.outcomes, timed=found.cases, **columns) if from_entry else None
+        return data.checks.applied(outcomes)
+
+    entries = None
+    if from_entry:
+        entries = read_entries("outcomes", data.outcomes, timed=outcomes.cases, **columns)
     if data.is_joint:  # a row without an outcome is no unit without events
-        tables = theirs(tables, found.cases)
-    observed = [*timelines(encodings, tables, found.cases.units).values()]
-    return data.checks.applied(at_risk(found, observed, horizon, every, entries))
+        tables = theirs(tables, outcomes.cases)
+    observed = [*timelines(encodings, tables, outcomes.cases.units).values()]
+    return data.checks.applied(at_risk(outcomes, observed, horizon, every, entries))
 
 
 def encode_all(encodings: Sequence[Encoding], tables: Tables, cases: Cases, work: Work) -> dict[str, Encoded]:
     """Return the features of each modality that has a table; InvalidValueError: one has no encoder."""
     require_known(tables, [encoding.name for encoding in encodings])
-    return {e.name: encode(e, tables[e.name], cases, work) for e in encodings if e.name in tables}
+    return {
+        encoding.name: encode(encoding, tables[encoding.name], cases, work)
+        for encoding in encodings
+        if encoding.name in tables
+    }
 
 
 def encode_asked(
@@ -148,8 +169,12 @@ def encode_asked(
         InvalidValueError: no table has any of the cases' ids.
     """
     require_known(tables, [encoding.name for encoding in encodings])
-    own, empty = theirs(tables, cases), lists_without_rows(encodings, tables, named, cases)
-    return encode_all(encodings, {**empty, **own} if own else {**tables, **empty}, cases, work)
+    rows_of_cases = theirs(tables, cases)
+    empty_lists = lists_without_rows(encodings, tables, named, cases)
+    if rows_of_cases:
+        return encode_all(encodings, {**empty_lists, **rows_of_cases}, cases, work)
+    # No table has a row of the cases. Those that are no lists stay whole, for `encode` to refuse their ids.
+    return encode_all(encodings, {**tables, **empty_lists}, cases, work)
 
 
 def theirs(tables: Tables, cases: Cases) -> Tables:
@@ -161,8 +186,9 @@ def theirs(tables: Tables, cases: Cases) -> Tables:
 
 def require_known(named: Iterable[str], known: Sequence[str]) -> None:
     """Raise InvalidValueError if a name is none of the known modalities."""
-    if strangers := [name for name in named if name not in known]:
-        raise InvalidValueError(f"there is no modality {strangers[0]!r}; name one of {', '.join(known)}")
+    unknown = [name for name in named if name not in known]
+    if unknown:
+        raise InvalidValueError(f"there is no modality {unknown[0]!r}; name one of {', '.join(known)}")
 
 
 def notes_of(encoded: Mapping[str, Encoded]) -> tuple[str, ...]:

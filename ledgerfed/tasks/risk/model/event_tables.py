@@ -26,11 +26,17 @@ _MANY_CASES: Final = 20
 def members_by_unit(data: Data, id_col: str, time_col: str, member_col: str | None) -> dict[str, str]:
     """Return the member of each unit of a table of outcomes or cases, "" if it names none."""
     source = open_with_ids("outcomes", data, (id_col, member_col), time_col)
-    if (ids := source.find(id_col)) is None:
+    id_heading = source.find(id_col)
+    if id_heading is None:
         return {}
-    units, member = labels(source.frame[ids]), source.find(member_col)
-    members = [""] * len(units) if member is None else labels(source.frame[member])
-    return dict.fromkeys(units, "") | {unit: name for unit, name in zip(units, members, strict=True) if name}
+    units = labels(source.frame[id_heading])
+    members = dict.fromkeys(units, "")
+    member_heading = source.find(member_col)
+    if member_heading is not None:
+        names = labels(source.frame[member_heading])
+        # An empty cell must not undo what another row of the unit says.
+        members.update({unit: name for unit, name in zip(units, names, strict=True) if name})
+    return members
 
 
 def expected_in(table: ModalityTable, outcomes: Data, columns: tuple[str, str, str | None]) -> list[str]:
@@ -38,8 +44,8 @@ def expected_in(table: ModalityTable, outcomes: Data, columns: tuple[str, str, s
     if code_column(table) is None:
         return []
     members = members_by_unit(outcomes, *columns)
-    having = {members.get(unit) for unit in {*table.units}}
-    return [unit for unit, member in members.items() if member in having]
+    members_with_rows = {members.get(unit) for unit in {*table.units}}
+    return [unit for unit, member in members.items() if member in members_with_rows]
 
 
 def timelines(
@@ -50,42 +56,48 @@ def timelines(
     A birth does not, nor a first alarm: a machine without any would never be at risk. Where only lists have
     times, and these are numbers, all units are observed from 0 on.
     """
-    of_events = {e.name: e for e in encodings if e.encoder == Events.name}
-    found = {name: _dated(table, name in of_events) for name, table in tables.items()}
-    timed = [name for name, table in found.items() if table.clock is not Clock.NONE]
-    lists = [name for name in timed if name in of_events and is_list(of_events[name])]
+    of_events = {encoding.name: encoding for encoding in encodings if encoding.encoder == Events.name}
+    dated = {name: _keep_dated_rows(table, of_events=name in of_events) for name, table in tables.items()}
+    lists = [name for name, encoding in of_events.items() if name in dated and is_list(encoding)]
+    timed = [name for name, table in dated.items() if table.clock is not Clock.NONE]
+    only_lists_are_timed = all(name in lists for name in timed)
+
     for name in lists:
-        table = found[name]
-        if len(lists) < len(timed):
-            found[name] = replace(table, times=np.full(len(table.times), -np.inf), clock=Clock.NONE)
+        table = dated[name]
+        if table.clock is Clock.NONE or not only_lists_are_timed:
+            # The list tells no time. It names every unit, since one without a code was observed too.
+            everybody = np.array([*dict.fromkeys([*table.units, *units])], dtype=object)
+            no_times = np.full(len(everybody), -np.inf)
+            dated[name] = _replace_rows(replace(table, clock=Clock.NONE), everybody, no_times)
         elif table.clock is Clock.NUMBERS:
             everybody = np.array([*{*table.units, *units}], dtype=object)
-            found[name] = _rows(
-                table, np.r_[everybody, table.units], np.r_[np.zeros(len(everybody)), table.times]
-            )
-    for name in (name for name, one in of_events.items() if name in found and is_list(one)):
-        if found[name].clock is Clock.NONE:
-            everybody = np.array([*dict.fromkeys([*found[name].units, *units])], dtype=object)
-            found[name] = _rows(found[name], everybody, np.full(len(everybody), -np.inf))
-    return found
+            times = np.r_[np.zeros(len(everybody)), table.times]
+            dated[name] = _replace_rows(table, np.r_[everybody, table.units], times)
+    return dated
 
 
 def lists_without_rows(
     encodings: Iterable[Encoding], tables: Mapping[str, ModalityTable], named: Collection[str], cases: Cases
 ) -> dict[str, ModalityTable]:
     """Return an empty table for each list that is `named` or among the `tables`: the cases have no row."""
-    found = {}
-    for name in (e.name for e in encodings if is_list(e) and e.name in (*tables, *named)):
-        origin, notes = f"the table {name!r}", tuple[str, ...]()
-        if name in tables and len(tables[name].units) and len({*cases.units}) >= _MANY_CASES:
-            origin, example = tables[name].origin, tables[name].units[0]
+    empty_lists = {}
+    for encoding in encodings:
+        name = encoding.name
+        if not is_list(encoding) or name not in (*tables, *named):
+            continue
+        origin = f"the table {name!r}"
+        notes: tuple[str, ...] = ()
+        has_rows = name in tables and len(tables[name].units) > 0
+        if has_rows and len({*cases.units}) >= _MANY_CASES:
+            origin = tables[name].origin
+            example = tables[name].units[0]
             notes = (
                 f"no id of {origin}, such as {example!r}, is that of a case, so none has any of its codes; "
                 "if some do, write the ids alike in both tables",
             )
         empty = ModalityTable(origin, None, np.empty(0, object), np.empty(0), Clock.NONE, notes=notes)
-        found[name] = _rows(empty, empty.units, empty.times)
-    return found
+        empty_lists[name] = _replace_rows(empty, empty.units, empty.times)
+    return empty_lists
 
 
 def without_lacking(
@@ -100,19 +112,24 @@ def without_lacking(
 
     `have` names the members that are known to keep each list.
     """
-    found = dict(encoded)
+    blanked = dict(encoded)
     if members is None:
-        return found
-    for name in (e.name for e in encodings if is_list(e) and e.name in encoded):
-        listed = positions([*{*tables[name].units}] if name in tables else (), units) >= 0
-        keeping = {"", *members[listed], *(have or {}).get(name, ())}
-        present: Flags = positions([*keeping], members) >= 0
-        values = np.where(present[:, None], found[name].values, np.nan)
-        found[name] = replace(found[name], values=values, present=present)
-    return found
+        return blanked
+    for encoding in encodings:
+        name = encoding.name
+        if not is_list(encoding) or name not in encoded:
+            continue
+        listed_units = [*{*tables[name].units}] if name in tables else []
+        has_row = positions(listed_units, units) >= 0
+        known_keepers = (have or {}).get(name, ())
+        keepers = {"", *members[has_row], *known_keepers}  # "": a case that names no member
+        present: Flags = positions([*keepers], members) >= 0
+        values = np.where(present[:, None], blanked[name].values, np.nan)
+        blanked[name] = replace(blanked[name], values=values, present=present)
+    return blanked
 
 
-def _dated(table: ModalityTable, of_events: bool) -> ModalityTable:
+def _keep_dated_rows(table: ModalityTable, *, of_events: bool) -> ModalityTable:
     if table.clock is Clock.NONE:
         return table
     if of_events:
@@ -121,7 +138,7 @@ def _dated(table: ModalityTable, of_events: bool) -> ModalityTable:
     return table if dated.all() else table[dated]
 
 
-def _rows(table: ModalityTable, units: Texts, times: Floats) -> ModalityTable:
+def _replace_rows(table: ModalityTable, units: Texts, times: Floats) -> ModalityTable:
     """Return the table with other rows, which have no code."""
     import pandas as pd
 

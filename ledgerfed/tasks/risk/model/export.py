@@ -31,7 +31,9 @@ from ledgerfed.tasks.risk.model.shared_model import global_theta, in_floats
 FORMAT: Final = "ledgerfed-risk-model"
 VERSION: Final = 4
 WITHOUT_RULES: Final = 3
+"""The version of a model without rules, and without modalities that were never seen together."""
 WITHOUT_POINTS: Final = 2
+"""The version of one that has no operating points either."""
 NOTES: Final = (
     "This is the federation's global model, not a member's personal model. `ledgerfed predict` blends it "
     "with the member's own model and base rate, so its risks differ.",
@@ -51,44 +53,66 @@ _UNFINISHED: Final = "The fit had not converged in this round."
 
 def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dict[str, Any]:
     """Return the document of the model of the round `number`; `basis` has the units of that round."""
-    shared, features = in_floats(model), len(basis.columns)
-    kept, theta = [*range(features), basis.width - 1], global_theta(model, fit)[features:]
-    changes = theta[basis.intervals - max(1, len(basis.knots)) : -1]
+    shared = in_floats(model)
+    features = len(basis.columns)
+
+    # After the features come the later intervals, the changes from knot to knot, and the common intercept.
+    of_time = global_theta(model, fit)[features:]
+    later_intervals = basis.intervals - max(1, len(basis.knots))
+    knot_changes = of_time[later_intervals:-1]
+    interval_intercepts = intercepts(np.r_[of_time[:later_intervals], of_time[-1]])
+
+    # The document has the precision of the features and the common intercept alone.
+    kept = [*range(features), basis.width - 1]
     has_precision = fit.information is None
     precision = shared.precision[np.ix_(kept, kept)] if has_precision else np.eye(len(kept))
+
+    notes = [*NOTES]
+    if not has_precision:
+        notes.append(_NO_PRECISION)
+    if basis.site_intercepts:
+        notes.append(_OWN_BASE_RATES)
+    if not fit.converged:
+        notes.append(_UNFINISHED)
+
+    # The earliest version that can hold the model keeps scripts working that were copied then.
     apart = [[basis.modalities[position] for position in pair] for pair in fit.apart or ()]
-    applies = {
-        _NO_PRECISION: not has_precision,
-        _OWN_BASE_RATES: basis.site_intercepts,
-        _UNFINISHED: not fit.converged,
-    }
-    return {
+    if basis.rules or apart:
+        version = VERSION
+    elif basis.points:
+        version = WITHOUT_RULES
+    else:
+        version = WITHOUT_POINTS
+
+    document: dict[str, Any] = {
         "format": FORMAT,
-        "version": VERSION if basis.rules or apart else WITHOUT_RULES if basis.points else WITHOUT_POINTS,
+        "version": version,
         "round": number,
         "model": to_hex(model.hash()),
         KIND: CERTIFIED,
         "converged": fit.converged,
-        "notes": [*NOTES, *filter(applies.get, applies)],
+        "notes": notes,
         "outcome": basis.outcome,
         "horizon": basis.horizon or None,
         "encoders": [encoding.document() for encoding in basis.encodings],
-        "history": [_history(basis, need) for need in needs_of(basis)],
+        "history": [_export_need(basis, need) for need in needs_of(basis)],
         "limit": basis.limit or None,
         "mean_deviation": MEAN_DEVIATION,
-        "columns": [*map(_column, basis.columns, shared.theta[:features].tolist())],
-        "intercepts": np.resize(
-            intercepts(np.r_[theta[: -1 - len(changes)], theta[-1]]), basis.parts
-        ).tolist(),
+        "columns": [*map(_export_column, basis.columns, shared.theta[:features].tolist())],
+        # Intervals without intercepts of their own all repeat the common one.
+        "intercepts": np.resize(interval_intercepts, basis.parts).tolist(),
         "middles": middles(basis).tolist(),
         "knots": [knot / KNOTS_A_HORIZON for knot in basis.knots] or [1.0],
-        "baseline": np.cumsum([0.0, *changes]).tolist(),
+        "baseline": np.cumsum([0.0, *knot_changes]).tolist(),
         "precision": precision.tolist(),
         "has_precision": has_precision,
-    } | ({"apart": apart, "discount": DISCOUNT} if apart else {})
+    }
+    if apart:
+        document.update(apart=apart, discount=DISCOUNT)
+    return document
 
 
-def _history(basis: RiskBasis, need: Need) -> dict[str, Any]:
+def _export_need(basis: RiskBasis, need: Need) -> dict[str, Any]:
     return {
         "modality": need.modality,
         "needs": history_in_words(basis)[need.modality],
@@ -98,8 +122,8 @@ def _history(basis: RiskBasis, need: Need) -> dict[str, Any]:
     }
 
 
-def _column(column: Column, coefficient: float) -> dict[str, Any]:
-    return {
+def _export_column(column: Column, coefficient: float) -> dict[str, Any]:
+    document: dict[str, Any] = {
         "modality": column.modality,
         "feature": column.feature,
         "log_shift": None if column.log_shift is None else float(column.log_shift),
@@ -107,19 +131,30 @@ def _column(column: Column, coefficient: float) -> dict[str, Any]:
         "scale": float(column.scale),
         "shape": column.shape.value,
         "coefficient": coefficient,
-        **({} if column.rule is None else {"rule": [*map(_condition, column.rule.conditions)]}),
-    } | ({} if column.point is None else {"point": _point(column.point)})
+    }
+    if column.rule is not None:
+        document["rule"] = [_export_condition(condition) for condition in column.rule.conditions]
+    if column.point is not None:
+        document["point"] = _export_point(column.point)
+    return document
 
 
-def _condition(one: Condition) -> dict[str, Any]:
-    return {"feature": one.feature, "above": one.above, "threshold": float(one.threshold or 0)}
+def _export_condition(condition: Condition) -> dict[str, Any]:
+    threshold = float(condition.threshold or 0)
+    return {"feature": condition.feature, "above": condition.above, "threshold": threshold}
 
 
-def _point(point: Point) -> dict[str, Any]:
+def _export_point(point: Point) -> dict[str, Any]:
+    """Return a point with the `weights` that a case has at its `values`, between which they are linear."""
+    weights = []
+    if point.rises:
+        weights += [0, 1]
+    if point.falls:
+        weights += [1, 0]
     return {
         "name": point.label,
         "modality": point.modality,
         "features": [*point.features],
         "values": [*map(float, (*point.rises, *point.falls))],
-        "weights": [0, 1][: len(point.rises)] + [1, 0][: len(point.falls)],
+        "weights": weights,
     }

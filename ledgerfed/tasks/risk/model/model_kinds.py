@@ -11,7 +11,9 @@ from ledgerfed.display.wording import Wording
 
 KIND: Final = "model_kind"
 """The column with these names."""
-CERTIFIED, PERSONAL, LOCAL = "certified", "personal", "local"
+CERTIFIED: Final = "certified"
+PERSONAL: Final = "personal"
+LOCAL: Final = "local"
 FEDERATED: Final = "federated"
 """What the column `model` of a comparison calls the personal model."""
 LEGEND: Final = Wording(

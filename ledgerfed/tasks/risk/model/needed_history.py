@@ -27,10 +27,15 @@ _CODES: Final = "codes"
 
 @dataclass(frozen=True, slots=True)
 class Need:
-    """What a model needs of a `modality`: the rows of the last `window`, or without one all since entry.
+    """Which rows of a modality a model needs.
 
-    If `values` is not 0, so many of each of the `variables` suffice. `features` are the statistics that need
-    more. The window ends `delay` before the case; both are durations, or empty.
+    Attributes:
+        modality: the modality's name.
+        window: the duration whose rows are needed; if it is empty, all rows since entry are.
+        delay: how long before the case the window ends, or empty.
+        values: if it is not 0, so many of the newest values of each variable suffice.
+        variables: the variables of which the model has statistics.
+        features: the statistics that need more than the newest values.
     """
 
     modality: str
@@ -56,37 +61,50 @@ class Need:
 
 def needs_of(basis: RiskBasis) -> list[Need]:
     """Return the need of each modality that has columns made from a history."""
-    found = (_need(one, basis) for one in basis.encodings if one.encoder in _OF_HISTORIES)
-    return [need for need in found if need is not None]
+    needs = [_find_need(encoding, basis) for encoding in basis.encodings if encoding.encoder in _OF_HISTORIES]
+    return [need for need in needs if need is not None]
 
 
 def history_in_words(basis: RiskBasis) -> dict[str, str]:
-    """Return `Need.words` by modality; a part of a log does not tell the entry, on which a hazard depends."""
-    entry = ", and the unit's entry" if basis.knots else ""
+    """Return `Need.words` by modality, with the unit's entry where the model needs that too."""
     words = {}
     for need in needs_of(basis):
-        words[need.modality] = need.words + (entry if need.window or need.values else "")
+        words[need.modality] = need.words
+        # With knots the hazard depends on the entry, which a part of a log does not tell.
+        if basis.knots and (need.window or need.values):
+            words[need.modality] += ", and the unit's entry"
     return words
 
 
-def _need(encoding: Encoding, basis: RiskBasis) -> Need | None:
-    settings, columns = encoding.settings, [c for c in basis.columns if c.modality == encoding.name]
+def _find_need(encoding: Encoding, basis: RiskBasis) -> Need | None:
+    """Return what the model needs of a modality; None if it has no column of it."""
+    settings = encoding.settings
+    columns = [column for column in basis.columns if column.modality == encoding.name]
     if not columns:
         return None
-    variables, codes = (names_of(settings.get(key)) or () for key in ("variables", _CODES))
-    parts = (column.feature.rpartition(".") for column in columns if not column.flag)
-    used = [(name, statistic) for name, _, statistic in parts if name in variables]
+    variables = names_of(settings.get("variables")) or ()
+    codes = names_of(settings.get(_CODES)) or ()
+
+    # Only the name, such as "pulse.mean", tells which statistic of which variable a column is.
+    names = [column.feature.rpartition(".") for column in columns if not column.flag]
+    used = [(variable, statistic) for variable, _, statistic in names if variable in variables]
     statistics = dict.fromkeys(statistic for _, statistic in used)
-    features = [name for name in statistics if name not in _OF_NEWEST | _OF_RECENT]
+    of_all_rows = [statistic for statistic in statistics if statistic not in _OF_NEWEST | _OF_RECENT]
     if any(column.feature in codes for column in columns):
-        features.append(_CODES)
+        of_all_rows.append(_CODES)
+
     recent = label(settings.get("recent", RECENT))
-    newest = int(recent) if statistics.keys() & _OF_RECENT and recent.isdecimal() else 1
+    if of_all_rows:
+        newest_values = 0
+    elif statistics.keys() & _OF_RECENT and recent.isdecimal():
+        newest_values = int(recent)
+    else:
+        newest_values = 1
     return Need(
         encoding.name,
         window=str(settings.get("window", "")),
         delay=str(settings.get("delay", "")),
-        values=0 if features else newest,
-        variables=frozenset(name for name, _ in used),
-        features=tuple(features),
+        values=newest_values,
+        variables=frozenset(variable for variable, _ in used),
+        features=tuple(of_all_rows),
     )

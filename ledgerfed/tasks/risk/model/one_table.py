@@ -39,12 +39,13 @@ def own_columns(
         InvalidValueError: one of the modalities has the name of the attributes.
     """
     given = {"variables": predictors, "ignore": ignore, "categories": categories}
-    named = {
-        key: names if isinstance(names, str) else [*names]
-        for key, names in given.items()
-        if names is not None
-    }
-    named = {key: names for key, names in named.items() if names}
+    named = {}
+    for key, names in given.items():
+        if names is None:
+            continue
+        setting = names if isinstance(names, str) else [*names]
+        if setting:
+            named[key] = setting
     if modalities is not None and not isinstance(modalities, Mapping):
         return {}  # `read_tables` says what is wrong
     if modalities and not named:
@@ -59,12 +60,18 @@ def own_columns(
 
 def with_own_columns(encoders: Encoders, own: Encoders) -> Encoders:
     """Return the settings by modality, with those of `own_columns` added."""
-    return {**encoders, **{name: {**encoders.get(name, {}), **chosen} for name, chosen in own.items()}}
+    merged = dict(encoders)
+    for name, settings in own.items():
+        merged[name] = {**encoders.get(name, {}), **settings}
+    return merged
 
 
 def chosen_modality(encoders: Encoders) -> str | None:
     """Return the modality that a founder's settings take from the table of outcomes, if any."""
-    return next((name for name, own in encoders.items() if own.get("encoder") == OwnColumns.name), None)
+    for name, settings in encoders.items():
+        if settings.get("encoder") == OwnColumns.name:
+            return name
+    return None
 
 
 def own_encoding(encodings: Iterable[Encoding]) -> Encoding | None:
@@ -89,8 +96,9 @@ def joined(data: RiskData, name: str | None, roles: Roles) -> RiskData:
             f"{table.source.origin} has no column {roles.id_col!r}, and further modalities are joined by it; "
             "name the column of ids with --series, or `id_col` in Python"
         )
-    modalities = {name: (attributes := table.attributes()), **data.modalities}
-    if not {*attributes.frame.columns} - {table.id_col, attributes.find(data.time_col)}:
+    attributes = table.attributes()
+    predictors = {*attributes.frame.columns} - {table.id_col, attributes.find(data.time_col)}
+    if not predictors:
         raise InvalidValueError(
             f"{table.source.origin} has no attributes beside its outcomes, and a risk model needs a "
             "modality; add columns to it, or a table such as --modality labs=labs.csv"
@@ -98,7 +106,7 @@ def joined(data: RiskData, name: str | None, roles: Roles) -> RiskData:
     return replace(
         data,
         outcomes=table.source,
-        modalities=modalities,
+        modalities={name: attributes, **data.modalities},
         id_col=table.id_col,
         is_joint=True,
         has_ids=table.has_ids,
@@ -114,43 +122,58 @@ def roles_of(data: RiskData, outcome: str, horizon: object, member_col: str | No
 def knowing(roles: Roles, settings: Mapping[str, Any] | None) -> Roles:
     """Return the roles with the predictors and categories that the attributes' settings name, if any."""
 
-    def each(names: Iterable[str]) -> tuple[str, ...]:
+    def add_parts(names: Iterable[str]) -> tuple[str, ...]:
+        # A text with commas may be one heading or a list of them, so it counts as both.
         return tuple(part for name in names for part in (name, *name.split(",")))
 
-    named, categories = named_in(settings or {}), categories_in(settings or {})
-    return replace(roles, predictors=each(named), categories=each(categories))
+    predictors = named_in(settings or {})
+    categories = categories_in(settings or {})
+    return replace(roles, predictors=add_parts(predictors), categories=add_parts(categories))
 
 
 def joined_by(basis: RiskBasis, data: RiskData, member_col: str | None = None) -> RiskData:
     """Return `joined` for a federation that exists."""
-    own, roles = own_encoding(basis.encodings), roles_of(data, basis.outcome, basis.horizon, member_col)
-    if own is None or own.name in data.modalities:
+    encoding = own_encoding(basis.encodings)
+    roles = roles_of(data, basis.outcome, basis.horizon, member_col)
+    if encoding is None or encoding.name in data.modalities:
         return data
-    roles = knowing(roles, own.settings)
-    if data.modalities and not has_predictors(own, open_patients("outcomes", data.outcomes, roles).source):
-        return data  # the member lacks this modality
-    return joined(data, own.name, roles)
+    roles = knowing(roles, encoding.settings)
+    if data.modalities:  # a member with other tables may lack this modality
+        table = open_patients("outcomes", data.outcomes, roles)
+        if not has_predictors(encoding, table.source):
+            return data
+    return joined(data, encoding.name, roles)
 
 
 def with_ids(basis: RiskBasis, data: RiskData) -> Data:
     """Return the table of outcomes; if it has the attributes too, with ids or row numbers under `id_col`."""
-    if (own := own_encoding(basis.encodings)) is None:
+    encoding = own_encoding(basis.encodings)
+    if encoding is None:
         return data.outcomes
-    roles = knowing(roles_of(data, basis.outcome, basis.horizon), own.settings)
-    return _with_usual_id(open_patients("outcomes", data.outcomes, roles)).source
+    roles = knowing(roles_of(data, basis.outcome, basis.horizon), encoding.settings)
+    return _rename_id_column(open_patients("outcomes", data.outcomes, roles)).source
 
 
 def for_test(basis: RiskBasis, data: RiskData, member_col: str) -> RiskData:
     """Return the data of test cases; their attributes are those in their table of outcomes, if it has any."""
-    own, roles = own_encoding(basis.encodings), roles_of(data, basis.outcome, basis.horizon, member_col)
-    if own is None:
+    encoding = own_encoding(basis.encodings)
+    roles = roles_of(data, basis.outcome, basis.horizon, member_col)
+    if encoding is None:
         return data
-    roles, data = knowing(roles, own.settings), replace(data, checks=RoleChecks())
+    roles = knowing(roles, encoding.settings)
     cases, modalities = as_asked(basis, data.outcomes, data.modalities, roles)
-    table = _with_usual_id(open_patients("outcomes", data.outcomes, roles))
-    if cases is not None and has_predictors(own, table.source) and modalities.keys() == {own.name}:
+    table = _rename_id_column(open_patients("outcomes", data.outcomes, roles))
+    # The outcomes need the ids that `as_asked` has given the attributes.
+    if cases is not None and has_predictors(encoding, table.source) and modalities.keys() == {encoding.name}:
         table = table.with_ids_by_member()
-    return replace(data, outcomes=table.source, modalities=modalities, is_joint=True, has_ids=table.has_ids)
+    return replace(
+        data,
+        outcomes=table.source,
+        modalities=modalities,
+        is_joint=True,
+        has_ids=table.has_ids,
+        checks=RoleChecks(),  # earlier findings are about the table for training
+    )
 
 
 def predictors_of(
@@ -170,25 +193,30 @@ def as_asked(
     Raises:
         InvalidValueError: the cases have neither attributes nor ids.
     """
-    own = own_encoding(basis.encodings)
-    if own is None or not isinstance(modalities, Mapping):
+    encoding = own_encoding(basis.encodings)
+    if encoding is None or not isinstance(modalities, Mapping):
         return cases, modalities
-    roles = knowing(roles, own.settings)
+    roles = knowing(roles, encoding.settings)
     if cases is not None:
-        table = _with_usual_id(open_patients("cases", cases, roles))
-        if has_predictors(own, table.source):
-            table = table if modalities.keys() - {own.name} else table.with_ids_by_member()
-            return table.cases(), {**modalities, own.name: _attributes(table)}
+        table = _rename_id_column(open_patients("cases", cases, roles))
+        if has_predictors(encoding, table.source):
+            # Other tables are joined by the ids, which must then stay as they are.
+            other_modalities = modalities.keys() - {encoding.name}
+            if not other_modalities:
+                table = table.with_ids_by_member()
+            return table.cases(), {**modalities, encoding.name: _extract_attributes(table)}
         if not table.has_ids:
             raise InvalidValueError(
                 f"{table.source.origin} has neither ids nor any of the predictors "
-                f"{listed(own.settings['variables'])}; name the columns as the federation does"
+                f"{listed(encoding.settings['variables'])}; name the columns as the federation does"
             )
         cases = table.source
-    if own.name not in modalities:
+
+    # The cases have no attributes, but these may come in a table of their own.
+    if encoding.name not in modalities:
         return cases, modalities
-    table = _with_usual_id(open_patients(own.name, modalities[own.name], roles))
-    return cases, {**modalities, own.name: _attributes(table)}
+    table = _rename_id_column(open_patients(encoding.name, modalities[encoding.name], roles))
+    return cases, {**modalities, encoding.name: _extract_attributes(table)}
 
 
 def has_predictors(own: Encoding, source: Source) -> bool:
@@ -196,11 +224,11 @@ def has_predictors(own: Encoding, source: Source) -> bool:
     return any(map(source.find, own.settings["variables"]))
 
 
-def _attributes(table: PatientTable) -> Source:
+def _extract_attributes(table: PatientTable) -> Source:
     return replace(table.attributes(), notes=table.source.notes)
 
 
-def _with_usual_id(table: PatientTable) -> PatientTable:
+def _rename_id_column(table: PatientTable) -> PatientTable:
     """Return the table with its ids under the heading by which all tables of a prediction are read."""
     frame = table.source.frame.rename(columns={table.id_col: table.roles.id_col})
     return replace(table, source=replace(table.source, frame=frame), id_col=table.roles.id_col)

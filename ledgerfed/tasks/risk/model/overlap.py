@@ -30,7 +30,12 @@ DISCOUNT: Final = 0.75
 
 @dataclass(frozen=True, slots=True)
 class Overlap:
-    """Pairs of modalities by position: those that a fit certifies as `apart`, and those that are `unseen`."""
+    """Pairs of modalities, by position, that the model may never have seen together.
+
+    Attributes:
+        apart: the pairs that a fit certifies no member has trained on.
+        unseen: for a fit that names none, the pairs that no case at hand has.
+    """
 
     apart: tuple[tuple[int, ...], ...] = ()
     unseen: tuple[tuple[int, ...], ...] = ()
@@ -38,32 +43,44 @@ class Overlap:
     @classmethod
     def of(cls, fit: Fit, cohorts: Iterable[Cohort] = ()) -> Overlap:
         """Return the pairs that the fit names, or else those that no case of the `cohorts` at hand has."""
-        known = [cohort.design.present for cohort in cohorts if cohort.rules.fits_unlike_members]
-        if fit.apart is not None or not known:
-            return cls(apart=fit.apart or ())
-        present = np.vstack(known)
+        present_by_cohort = [cohort.design.present for cohort in cohorts if cohort.rules.fits_unlike_members]
+        if fit.apart is not None:
+            return cls(apart=fit.apart)
+        if not present_by_cohort:
+            return cls()
+        present = np.vstack(present_by_cohort)
         pairs = combinations(range(present.shape[1]), 2)
         return cls(unseen=tuple(pair for pair in pairs if not present[:, pair].all(1).any()))
 
     def factors(self, basis: RiskBasis, design: Design) -> Floats:
         """Return by how much each column counts in each case, [n, p]; also one that is filled in."""
-        found = np.ones(design.present.shape)
-        for one, other in (turned for pair in self.apart for turned in (pair, pair[::-1])):
-            beside = design.present[:, other]
-            found[beside, one] = DISCOUNT * design.present[beside, one]
-        return found[:, modality_of_columns(basis)]
+        by_modality = np.ones(design.present.shape)
+        for pair in self.apart:
+            for modality, other in (pair, pair[::-1]):
+                # Beside the other one, a modality is discounted if the case has it, and else not filled in.
+                has_other = design.present[:, other]
+                by_modality[has_other, modality] = np.where(
+                    design.present[has_other, modality], DISCOUNT, 0.0
+                )
+        return by_modality[:, modality_of_columns(basis)]
 
     def doubts(self, basis: RiskBasis, design: Design, others: Sequence[str]) -> list[str]:
         """Return each case's `others` doubts, followed by one about the pairs that it has."""
-        named: list[list[str]] = [[] for _ in others]
+        pairs_by_case: list[list[str]] = [[] for _ in others]
         for pair in (*self.apart, *self.unseen):
             words = " with ".join(basis.modalities[position] for position in pair)
             for case in np.flatnonzero(design.present[:, pair].all(1)):
-                named[case].append(words)
-        own = (self._doubt(" or ".join(pairs)) if pairs else "" for pairs in named)
-        return ["; ".join(filter(None, texts)) for texts in zip(others, own, strict=True)]
+                pairs_by_case[case].append(words)
 
-    def _doubt(self, pairs: str) -> str:
+        doubts = []
+        for earlier, pairs in zip(others, pairs_by_case, strict=True):
+            texts = [earlier] if earlier else []
+            if pairs:
+                texts.append(self._describe_doubt(" or ".join(pairs)))
+            doubts.append("; ".join(texts))
+        return doubts
+
+    def _describe_doubt(self, pairs: str) -> str:
         if self.apart:
             return (
                 f"no member trained on {pairs}, so each counts by {DISCOUNT:g} for evidence that they may "

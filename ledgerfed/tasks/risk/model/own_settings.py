@@ -36,16 +36,23 @@ from ledgerfed.tasks.risk.model.data import RiskData, has_rows
 from ledgerfed.tasks.risk.model.event_tables import members_by_unit
 from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, own_encoding
 
-OUTCOMES, MEMBERS = "outcomes", "members"
+OUTCOMES: Final = "outcomes"
+MEMBERS: Final = "members"
 _EVERYBODY: Final = ""
 
 
 @dataclass(frozen=True, slots=True)
 class OwnSettings:
-    """Settings by member and table; the member "" is everybody. `origin` names them in messages.
+    """The column settings of a member, or of a simulation's members.
 
-    In a simulation, a row is a member's by its column `member_col`, or by the member that `of_unit` names.
-    Its `events` are read after all settings.
+    Attributes:
+        origin: what messages call them.
+        tables: the settings by member and table; the member "" is everybody.
+        id_col: the column with the subjects' ids.
+        time_col: the column with the times.
+        member_col: in a simulation, the column that says whose a row is.
+        of_unit: the member of each id, for tables without that column.
+        events: which outcomes are events; they are read after all settings.
     """
 
     origin: str = ""
@@ -63,33 +70,42 @@ class OwnSettings:
         Raises:
             InvalidValueError: they are malformed, or name a member that the outcomes do not.
         """
-        origin, document = ("columns", given) if given is not None else _beside(data.outcomes)
-        document = dict(_mapping(document, origin))
-        of_members = _mapping(document.pop(MEMBERS, {}), f"{origin}, {MEMBERS}") if member_col else {}
-        tables = {
-            label(member): {
-                name: column_settings(one, f"{origin}, {name}") for name, one in _mapping(own, origin).items()
+        origin = "columns"
+        if given is None:
+            origin, given = _read_file_beside(data.outcomes)
+        of_everybody = dict(_require_mapping(given, origin))
+        of_members: Mapping[str, object] = {}
+        if member_col:
+            of_members = _require_mapping(of_everybody.pop(MEMBERS, {}), f"{origin}, {MEMBERS}")
+
+        # Everybody's settings come last, since `table` applies them in this order.
+        tables = {}
+        for member, document in {**of_members, _EVERYBODY: of_everybody}.items():
+            tables[label(member)] = {
+                name: column_settings(columns, f"{origin}, {name}")
+                for name, columns in _require_mapping(document, origin).items()
             }
-            for member, own in {**of_members, _EVERYBODY: document}.items()
-        }
-        found = cls(origin, tables, data.id_col, data.time_col, member_col).knowing(data.outcomes)
-        known = {_EVERYBODY, *found.of_unit.values()}
-        if found.of_unit and (strangers := sorted(tables.keys() - known)):
+        settings = cls(origin, tables, data.id_col, data.time_col, member_col).knowing(data.outcomes)
+
+        members = {*settings.of_unit.values()} - {_EVERYBODY}
+        unknown = sorted(tables.keys() - members - {_EVERYBODY})
+        if settings.of_unit and unknown:
             raise InvalidValueError(
-                f"{origin}: {strangers[0]!r} is no member; name one of {listed(sorted(known)[1:])}"
+                f"{origin}: {unknown[0]!r} is no member; name one of {listed(sorted(members))}"
             )
-        return found
+        return settings
 
     def knowing(self, cases: Data | None) -> OwnSettings:
         """Return the settings with the members of these cases' units, if any member has its own."""
         if cases is None or self.tables.keys() <= {_EVERYBODY}:
             return self
-        more = members_by_unit(cases, self.id_col, self.time_col, self.member_col)
-        return replace(self, of_unit={**self.of_unit, **{unit: name for unit, name in more.items() if name}})
+        members = members_by_unit(cases, self.id_col, self.time_col, self.member_col)
+        named = {unit: member for unit, member in members.items() if member}
+        return replace(self, of_unit={**self.of_unit, **named})
 
     def require_known(self, modalities: Collection[str]) -> None:
         """Raise InvalidValueError if there are settings for a table that is none of these."""
-        for name in (name for own in self.tables.values() for name in own):
+        for name in self._list_tables():
             if name not in (OUTCOMES, STATISTICS, *modalities):
                 raise InvalidValueError(
                     f"{self.origin} has settings for {name!r}, and the tables are "
@@ -99,69 +115,91 @@ class OwnSettings:
     def for_other_tables(self) -> OwnSettings:
         """Return the settings for the tables of a prediction, which no codebook describes."""
         tables = {
-            member: {name: without_listing(settings) for name, settings in own.items()}
-            for member, own in self.tables.items()
+            member: {name: without_listing(settings) for name, settings in by_table.items()}
+            for member, by_table in self.tables.items()
         }
         return replace(self, tables=tables)
 
     def applied(self, data: RiskData) -> RiskData:
         """Return the data with each table to be opened by its settings."""
-        outcomes, modalities = self.table(OUTCOMES, data.outcomes), self.each(data.modalities)
         return replace(
-            data, outcomes=outcomes, modalities=modalities, confirmed=self.confirmed(), recoded=self.recoded
+            data,
+            outcomes=self.table(OUTCOMES, data.outcomes),
+            modalities=self.each(data.modalities),
+            confirmed=self.confirmed(),
+            recoded=self.recoded,
         )
 
     @property
     def recoded(self) -> frozenset[str]:
         """The columns of the outcomes whose values anybody has recoded, by their `plain` names."""
         names = [] if self.events is None else [self.events.outcome]
-        for tables in self.tables.values():
-            names += [new.name or own for own, new in tables.get(OUTCOMES, {}).items() if new.values]
+        for by_table in self.tables.values():
+            columns = by_table.get(OUTCOMES, {})
+            names += [setting.name or heading for heading, setting in columns.items() if setting.values]
         return frozenset(map(plain, names))
 
     def confirmed(self, member: str = _EVERYBODY) -> frozenset[str]:
         """Return the variables whose units a member has confirmed, by their `plain` names."""
-        tables = (one for name in (_EVERYBODY, member) for one in self.tables.get(name, {}).values())
+        tables = [*self.tables.get(_EVERYBODY, {}).values(), *self.tables.get(member, {}).values()]
         return frozenset(
-            plain(one.name or own) for table in tables for own, one in table.items() if one.unit_confirmed
+            plain(setting.name or heading)
+            for columns in tables
+            for heading, setting in columns.items()
+            if setting.unit_confirmed
         )
 
     def cases(self, basis: RiskBasis, cases: Data | None) -> Data | None:
         """Return the cases of a prediction; where they may have attributes, with the outcomes' settings."""
-        return cases if cases is None or not own_encoding(basis.encodings) else self.table(OUTCOMES, cases)
+        if cases is None or not own_encoding(basis.encodings):
+            return cases
+        return self.table(OUTCOMES, cases)
 
     def each(self, modalities: Mapping[str, Data]) -> Mapping[str, Data]:
         """Return `table` of each modality; attributes without settings have those of the outcomes."""
         if not isinstance(modalities, Mapping):
             return modalities
-        named = {name for own in self.tables.values() for name in own}
-        return {
-            name: self.table(OUTCOMES if name == ATTRIBUTES and name not in named else name, data)
-            for name, data in modalities.items()
-        }
+        with_own_settings = self._list_tables()
+        tables = {}
+        for name, data in modalities.items():
+            follows_outcomes = name == ATTRIBUTES and name not in with_own_settings
+            tables[name] = self.table(OUTCOMES if follows_outcomes else name, data)
+        return tables
 
     def table(self, name: str, data: Data) -> Data:
         """Return a table that is opened with each member's settings for it, and then with everybody's."""
-        for member, own in self.tables.items():
-            if name in own and has_rows(data):
-                rows = partial(self._rows_of, member) if member else None
-                data = with_settings(
-                    data, own[name], f"{self.origin} for {member!r}" if member else self.origin, rows
-                )
+        for member, by_table in self.tables.items():
+            if name not in by_table or not has_rows(data):
+                continue
+            if member == _EVERYBODY:
+                data = with_settings(data, by_table[name], self.origin, None)
+            else:
+                find_rows = partial(self._find_rows, member)
+                data = with_settings(data, by_table[name], f"{self.origin} for {member!r}", find_rows)
         if self.events is not None and name == OUTCOMES and has_rows(data):
             return Changed(data, self.events.applied, {})
         return data
 
-    def _rows_of(self, member: str, source: Source) -> Flags:
-        if (column := source.find(self.member_col)) is not None:
+    def _list_tables(self) -> list[str]:
+        """Return the names of the tables for which anybody has settings."""
+        return [name for by_table in self.tables.values() for name in by_table]
+
+    def _find_rows(self, member: str, source: Source) -> Flags:
+        """Return which rows of a simulation's table are a member's."""
+        column = source.find(self.member_col)
+        if column is not None:
             return np.asarray(labels(source.frame[column]) == member)
-        units = labels(source.frame[source.require(self.id_col, "the id of the patient or machine")])
+        units = labels(source.frame[source.require(self.id_col, "the id of the subject")])
         return np.array([self.of_unit.get(unit) == member for unit in units], np.bool_)
 
 
-def _beside(outcomes: Data) -> tuple[str, object]:
+def _read_file_beside(outcomes: Data) -> tuple[str, object]:
+    """Return the name and the content of the outcomes' file of settings; both are empty if there is none."""
     place = os.fspath(outcomes) if isinstance(outcomes, str | os.PathLike) else ""
-    if not place or "://" in place or (file := settings_beside(Path(place).expanduser())) is None:
+    if not place or "://" in place:  # a data frame, or a URL
+        return "", {}
+    file = settings_beside(Path(place).expanduser())
+    if file is None:
         return "", {}
     try:
         return file.name, tomllib.loads(file.read_text(encoding="utf-8-sig"))
@@ -169,7 +207,7 @@ def _beside(outcomes: Data) -> tuple[str, object]:
         raise InvalidValueError(f"{file} cannot be read as TOML: {error}; correct it") from error
 
 
-def _mapping(given: object, where: str) -> Mapping[str, object]:
+def _require_mapping(given: object, where: str) -> Mapping[str, object]:
     if not isinstance(given, Mapping):
         example = '{"labs": {"hgb": {"name": "hb"}}}'
         raise InvalidValueError(f"{where} has settings by table and column, such as {example}; got {given!r}")

@@ -77,10 +77,21 @@ class Predictions:
 class Predictor:
     """The global model, or a member's blend of it with its own (`risk.model.personal`).
 
-    The log odds are those of `shared_part` [d] on features that the global model has completed, plus those
-    of `own_part` [d] on the columns of the `local` model. `covariance` and `own_covariance` [d, d] are
-    theirs; the first is None if the model has no precision, and the member too few cases to estimate it.
-    With `labels`, which may be empty, reasons and doubts name features as a page does.
+    The log odds are the sum of those of `shared_part` and of `own_part`.
+
+    Attributes:
+        basis: the columns and their units.
+        shared: the global model, which completes the features of a modality that a case lacks.
+        shared_part: the coefficients [d] on these completed features.
+        own_part: the coefficients [d] on the columns of the `local` model.
+        covariance: that of `shared_part` [d, d]; None if the model has no precision, and the member too few
+            cases to estimate it.
+        left_out: the variables that count as missing at the member.
+        confirmed: the ranges of values that the member has confirmed.
+        local: the member's own model; None where the global one answers alone.
+        own_covariance: that of `own_part` [d, d].
+        overlap: the modalities that the model has not seen together.
+        labels: if given, even empty, reasons and doubts name features as a page does.
     """
 
     basis: RiskBasis
@@ -109,31 +120,40 @@ class Predictor:
 
         `local` is the member's own model, if it is fitted already.
         """
-        effect, has_precision = fit.design_effect / ONE, fit.information is None
+        design_effect = fit.design_effect / ONE
+        has_precision = fit.information is None
+
+        # Without cases there is nothing to adapt the global model to.
         if own is None or not len(own):
             shared = in_floats(model)
-            certified = effect * shared.covariance if has_precision else None
-            confirmed = () if own is None else own.confirmed
             return cls(
-                basis,
-                shared,
-                global_theta(model, fit),
-                np.zeros(basis.width),
-                certified,
-                confirmed=confirmed,
+                basis=basis,
+                shared=shared,
+                shared_part=global_theta(model, fit),
+                own_part=np.zeros(basis.width),
+                covariance=design_effect * shared.covariance if has_precision else None,
+                confirmed=() if own is None else own.confirmed,
                 overlap=Overlap.of(fit),
             )
+
         shared = as_member_sees(basis, model, fit, own)
         local = local or own_model(own, basis)
         rows = own.rows(basis, local.columns(own.design))
         overlap = Overlap.of(fit, [own])
-        mixed = blend(own, basis, shared, local, weight, effect, overlap)
+        mixed = blend(own, basis, shared, local, weight, design_effect, overlap)
         share = mixed.share
-        theta, covariance = shared.theta.copy(), (1 - share**2) * effect * shared.covariance
+
+        # The global model, with the member's offset on its common intercept, which is the last coefficient.
+        theta = shared.theta.copy()
         theta[-1] += mixed.offset
+        covariance = (1 - share**2) * design_effect * shared.covariance
         covariance[-1, -1] += (1 - share) ** 2 * mixed.variance
-        precision = rows.information(rows.residuals(rows.log_odds(local.theta))[1])
-        inverse = np.asarray(np.linalg.inv(precision + np.diag(rows.penalty(local.ridge))), np.float64)
+
+        # The local model's covariance is the inverse of its penalised information.
+        _, variances = rows.residuals(rows.log_odds(local.theta))
+        local_precision = rows.information(variances) + np.diag(rows.penalty(local.ridge))
+        local_covariance = np.asarray(np.linalg.inv(local_precision), np.float64)
+
         has_intervals = has_precision or len(own) >= FEWEST_CASES
         return cls(
             basis=basis,
@@ -144,7 +164,7 @@ class Predictor:
             left_out=own.left_out,
             confirmed=own.confirmed,
             local=local,
-            own_covariance=share**2 * effect * inverse,
+            own_covariance=share**2 * design_effect * local_covariance,
             overlap=overlap,
         )
 
@@ -174,16 +194,21 @@ class Predictor:
         Raises:
             InvalidValueError: a table cannot be used, or the level is no percentage.
         """
-        normal_quantile(level)
+        normal_quantile(level)  # refuses a wrong level before any table is read
         roles = Roles(self.basis.outcome, id_col, time_col, survival=bool(self.basis.horizon))
         cases, modalities = as_asked(self.basis, cases, modalities, roles)
-        tables, found, frame = asked_cases(cases, modalities, id_col, time_col, self.basis.encodings)
-        tables, found, frame, left_out = for_prediction(tables, found, frame, work.withdrawn())
-        encoded = encode_asked(self.basis.encodings, tables, found, work, modalities.keys())
-        found, assumed = with_entry(self.basis, found, cases, tables, log, (id_col, time_col))
-        columns = self.columns(encoded, len(found), level, found.since_entry)
-        notes = (*doubts(self.basis, tables, encoded, self.confirmed), *assumed, *left_out, *self.notes)
-        return Predictions(with_short_histories(frame.assign(**columns), self.basis, tables, found), notes)
+        tables, asked, frame = asked_cases(cases, modalities, id_col, time_col, self.basis.encodings)
+        # Withdrawn subjects go before anything is encoded.
+        tables, asked, frame, withdrawal_notes = for_prediction(tables, asked, frame, work.withdrawn())
+        encoded = encode_asked(self.basis.encodings, tables, asked, work, named=modalities.keys())
+        asked, entry_notes = with_entry(
+            self.basis, asked, given=cases, tables=tables, log=log, columns=(id_col, time_col)
+        )
+
+        columns = self.columns(encoded, len(asked), level, asked.since_entry)
+        input_notes = doubts(self.basis, tables, encoded, self.confirmed)
+        frame = with_short_histories(frame.assign(**columns), self.basis, tables, asked)
+        return Predictions(frame, notes=(*input_notes, *entry_notes, *withdrawal_notes, *self.notes))
 
     def columns(
         self, encoded: Mapping[str, Encoded], cases: int, level: float, since_entry: Floats | None = None
@@ -196,32 +221,43 @@ class Predictor:
         done with them; `clipped` names the others that were cut.
         `since_entry` [n] is in horizons; without it, all cases are at entry.
         """
-        checked = checked_values(self.basis, encoded, cases, self.left_out, self.confirmed, self.labels)
-        basis, encoded = self.basis, without(encoded, self.left_out)
+        basis = self.basis
+        # The doubts name the values that are left out, so the check comes before these are blanked.
+        checked = checked_values(basis, encoded, cases, self.left_out, self.confirmed, self.labels)
+        encoded = without(encoded, self.left_out)
         design = design_of(basis, encoded, cases)
-        terms, baseline = self._terms(design)
+        terms, baseline = self._compute_terms(design)
         of_time = intercept_terms(basis, since_entry, cases)
-        log_odds = self._log_odds(terms, baseline, of_time)
-        X = completed(design, basis, self.shared.cross_products) * (self.overlap.factors(basis, design) > 0)
+        log_odds = self._compute_log_odds(terms, baseline, of_time)
+
+        # The confidence interval needs what each coefficient is multiplied by: first those of the features,
+        # with 0 for a modality that is not filled in, and then the intercepts, averaged over the horizon.
+        is_used = self.overlap.factors(basis, design) > 0
+        X = completed(design, basis, self.shared.cross_products) * is_used
         if of_time is None:
-            X = np.c_[X, np.full((cases, basis.intervals - 1), 1 / basis.intervals), np.ones(cases)]
+            later_intervals = np.full((cases, basis.intervals - 1), 1 / basis.intervals)
+            X = np.c_[X, later_intervals, np.ones(cases)]
         else:  # an interval counts by its hazard, since one without events has very uncertain log odds
             hazards = expit(log_odds) + np.finfo(float).tiny
-            X = np.c_[X, np.einsum("nk,nkq->nq", hazards / hazards.sum(1)[:, None], of_time)]
+            interval_weights = hazards / hazards.sum(1)[:, None]
+            X = np.c_[X, np.einsum("nk,nkq->nq", interval_weights, of_time)]
             baseline = log_odds[:, 0] - terms.sum(1)
-        lower, upper = self._interval(X, design, log_odds, level)
-        owner = modality_of_columns(basis)
+        lower, upper = self._compute_interval(X, design, log_odds, level)
+
+        column_modalities = modality_of_columns(basis)
+        contributions = {
+            f"contribution-{name}": terms[:, column_modalities == position].sum(1)
+            for position, name in enumerate(basis.modalities)
+        }
         return {
             "risk": risk_of(log_odds),
             f"risk-lo-{level:g}": lower,
             f"risk-hi-{level:g}": upper,
             "baseline": baseline,
-            **{
-                f"contribution-{name}": terms[:, owner == m].sum(1) for m, name in enumerate(basis.modalities)
-            },
+            **contributions,
             "reasons": reasons(basis, encoded, design, terms, self.labels),
-            **checked,
             "doubts": self.overlap.doubts(basis, design, checked["doubts"]),
+            "clipped": checked["clipped"],
             **shown_since_entry(basis, since_entry, cases),
             KIND: [self.kind] * cases,
         }
@@ -229,50 +265,58 @@ class Predictor:
     def risk(self, design: Design, since_entry: Floats | None = None) -> Floats:
         """Return the risks [n] alone."""
         of_time = intercept_terms(self.basis, since_entry, len(design.X))
-        return risk_of(self._log_odds(*self._terms(design), of_time))
+        terms, baseline = self._compute_terms(design)
+        return risk_of(self._compute_log_odds(terms, baseline, of_time))
 
-    def _interval(self, X: Floats, design: Design, log_odds: Floats, level: float) -> tuple[Floats, Floats]:
+    def _compute_interval(
+        self, X: Floats, design: Design, log_odds: Floats, level: float
+    ) -> tuple[Floats, Floats]:
         """Return the risks' bounds [n] for the terms X [n, d] of their log odds; NaN without a covariance."""
-        width = normal_quantile(level)
+        quantile = normal_quantile(level)
         if self.covariance is None:
             return np.full(len(X), np.nan), np.full(len(X), np.nan)
         variance = np.sum(X @ self.covariance * X, 1)
         if self.local is not None and self.own_covariance is not None:
-            if self.local.units is not None:
+            if self.local.units is not None:  # the local model has the features in units of its own
                 X = np.c_[self.local.columns(design), X[:, len(self.basis.columns) :]]
             variance += np.sum(X @ self.own_covariance * X, 1)
-        half = width * np.sqrt(np.maximum(variance, 0))[:, None]
-        return risk_of(log_odds - half), risk_of(log_odds + half)
+        half_width = quantile * np.sqrt(np.maximum(variance, 0))[:, None]
+        return risk_of(log_odds - half_width), risk_of(log_odds + half_width)
 
-    def _log_odds(self, terms: Floats, baseline: Floats, of_time: Floats | None) -> Floats:
+    def _compute_log_odds(self, terms: Floats, baseline: Floats, of_time: Floats | None) -> Floats:
+        """Return the log odds of each case in each interval of the horizon, [n, K]."""
         theta = (self.shared_part + self.own_part)[-self.basis.intervals :]
+        # Both `baseline` and `intercepts` hold the common intercept, so it is taken off once.
         return np.asarray((terms.sum(1) + baseline)[:, None] + intercepts(theta, of_time) - theta[-1])
 
-    def _terms(self, design: Design) -> tuple[Floats, Floats]:
+    def _compute_terms(self, design: Design) -> tuple[Floats, Floats]:
         """Return each column's part of the log odds [n, p], and the rest [n].
 
         The part of a modality that is filled in goes to the columns that it is filled in from.
         """
-        features, theta = len(self.basis.columns), self.shared_part + self.own_part
-        own = design.X if self.local is None else self.local.columns(design)
-        counted = self.overlap.factors(self.basis, design) * self.shared_part[:features]
-        terms = design.X * counted + own * self.own_part[:features]
+        features = len(self.basis.columns)
+        theta = self.shared_part + self.own_part
+        local_X = design.X if self.local is None else self.local.columns(design)
+        shared_slopes = self.overlap.factors(self.basis, design) * self.shared_part[:features]
+        terms = design.X * shared_slopes + local_X * self.own_part[:features]
         baseline = np.full(len(design.X), theta[-1])
         for pattern in patterns(design, self.basis, self.shared.cross_products):
-            filled = counted[pattern.cases.argmax(), pattern.missing]
+            # The cases of a pattern have the same modalities, so the first one's slopes are those of all.
+            missing_slopes = shared_slopes[pattern.cases.argmax(), pattern.missing]
             known = np.ix_(pattern.cases, ~pattern.missing)
-            terms[known] += design.X[known] * (pattern.slopes @ filled)
-            baseline[pattern.cases] += pattern.intercepts @ filled
+            terms[known] += design.X[known] * (pattern.slopes @ missing_slopes)
+            baseline[pattern.cases] += pattern.intercepts @ missing_slopes
         return terms, baseline
 
 
 def require_round(number: int, rounds: Collection[int]) -> None:
     """Raise NotFoundError unless `number` is one of the `rounds` that have a certified model."""
-    if number not in rounds:
-        known = f"the first is of round {min(rounds)} and the last of round {max(rounds)}" if rounds else ""
-        raise NotFoundError(
-            f"round {number!r} has no certified risk model here; {known or 'wait for the first model'}"
-        )
+    if number in rounds:
+        return
+    remedy = "wait for the first model"
+    if rounds:
+        remedy = f"the first is of round {min(rounds)} and the last of round {max(rounds)}"
+    raise NotFoundError(f"round {number!r} has no certified risk model here; {remedy}")
 
 
 def traced(frame: pd.DataFrame, number: int, model: str) -> pd.DataFrame:
@@ -280,8 +324,11 @@ def traced(frame: pd.DataFrame, number: int, model: str) -> pd.DataFrame:
 
     Where the cases have a column of such a name, it stays, and the new one begins with "ledgerfed-".
     """
-    source = {"round": number, "model": model}
-    frame = frame.assign(**{f"ledgerfed-{k}" if k in frame else k: value for k, value in source.items()})
+    added = {}
+    for name, value in {"round": number, "model": model}.items():
+        heading = f"ledgerfed-{name}" if name in frame else name
+        added[heading] = value
+    frame = frame.assign(**added)
     if KIND in frame:  # last, so that the released columns keep their places
         frame[KIND] = frame.pop(KIND)
     return frame
@@ -298,8 +345,8 @@ def asked_cases(
     tables = read_tables(with_rows(modalities), id_col, time_col, settings=settings_of(encodings))
     if cases is None:
         return tables, *latest_cases(tables.values(), id_col=id_col, time_col=time_col)
-    found, _, frame = read_cases(cases, id_col=id_col, time_col=time_col)
-    return tables, found, frame
+    asked, _, frame = read_cases(cases, id_col=id_col, time_col=time_col)
+    return tables, asked, frame
 
 
 def doubts(
@@ -307,11 +354,12 @@ def doubts(
 ) -> tuple[str, ...]:
     """Return notes on the input of a prediction: what was not read, other units, cases without any data."""
     origins = {name: table.origin for name, table in tables.items()}
-    found = levels(basis, encoded)
-    wrong = in_wrong_units(
-        [one for one in found if not any(c.has(one.column, one.median) for c in confirmed)]
-    )
-    notes = [*notes_of(encoded), *questions(wrong, origins)]
+    unconfirmed = [
+        level
+        for level in levels(basis, encoded)
+        if not any(confirmed_range.has(level.column, level.median) for confirmed_range in confirmed)
+    ]
+    notes = [*notes_of(encoded), *questions(in_wrong_units(unconfirmed), origins)]
     has_data = np.any([modality.present for modality in encoded.values()], 0)
     notes += [
         decisive(
@@ -322,10 +370,11 @@ def doubts(
         for name, table in tables.items()
         if name not in encoded and len(has_data) >= MANY_CASES
     ]
-    if empty := int(np.sum(~has_data)):
+    without_data = int(np.sum(~has_data))
+    if without_data:
         notes.append(
             decisive(
-                f"there are no data of {counted(empty, 'case')} by their time; check their ids and ds",
+                f"there are no data of {counted(without_data, 'case')} by their time; check their ids and ds",
                 "cases without data",
             )
         )

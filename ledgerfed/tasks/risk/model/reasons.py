@@ -36,41 +36,53 @@ def reasons(
     embedding count as one variable, and so does a rule, where it holds. With `labels`, which may be empty,
     features are in the words of a page.
     """
-    places = {(name, f.name): (f, k) for name, found in encoded.items() for k, f in enumerate(found.features)}
+    features = {
+        (name, feature.name): (feature, place)
+        for name, modality in encoded.items()
+        for place, feature in enumerate(modality.features)
+    }
+
+    # 1. Group the columns by variable.
     by_variable: dict[Variable, list[int]] = defaultdict(list)
-    for j, column in enumerate(basis.columns):
+    for position, column in enumerate(basis.columns):
         if column.rule is not None:
-            by_variable[column.modality, column.feature].append(j)
-        elif (place := places.get((column.modality, column.feature))) is not None:
-            by_variable[
-                column.modality, "" if place[0].scale is Scale.EMBEDDING else place[0].variable
-            ].append(j)
-    terms = np.where((design.X == 0) & [column.rule is not None for column in basis.columns], 0, terms)
+            by_variable[column.modality, column.feature].append(position)
+        elif (column.modality, column.feature) in features:
+            feature, _ = features[column.modality, column.feature]
+            variable = "" if feature.scale is Scale.EMBEDDING else feature.variable
+            by_variable[column.modality, variable].append(position)
+
+    # 2. Sum the terms of each variable, [variables, n]. A rule that does not hold is no reason.
+    is_rule = [column.rule is not None for column in basis.columns]
+    terms = np.where((design.X == 0) & is_rule, 0, terms)
     groups = [np.array(columns) for columns in by_variable.values()]
     sums = np.array([terms[:, columns].sum(1) for columns in groups]).reshape(len(groups), len(terms))
     largest = [columns[terms[:, columns].argmax(1)] for columns in groups]
 
-    def reason(case: int, group: int) -> str:
+    def name_variable(case: int, group: int) -> str:
         column = basis.columns[largest[group][case]]
         if column.rule is not None:
-            said = column.label if labels is None else plain_of(column_words(basis, column), labels)
-            return f"{said} ({sums[group, case]:+.2f})"
-        feature, k = places[column.modality, column.feature]
-        value = encoded[column.modality].values[case, k]
+            return column.label if labels is None else plain_of(column_words(basis, column), labels)
+        feature, place = features[column.modality, column.feature]
+        value = encoded[column.modality].values[case, place]
         if labels is None:
-            said = _in_words(column.modality, feature, value)
-        else:
-            said = plain_of(_for_page(basis, column.modality, feature, value), labels)
-        return f"{said} ({sums[group, case]:+.2f})"
+            return _describe_value(column.modality, feature, value)
+        return plain_of(_describe_value_for_page(basis, column.modality, feature, value), labels)
 
-    order, has_data = np.argsort(-sums, 0)[:SHOWN].T, np.asarray(design.present.any(1))
-    return [
-        "; ".join(reason(case, g) for g in top if sums[g, case] >= LEAST) if has_data[case] else "no data"
-        for case, top in enumerate(order)
-    ]
+    # 3. Name each case's largest sums.
+    top_groups_by_case = np.argsort(-sums, 0)[:SHOWN].T
+    has_data = np.asarray(design.present.any(1))
+    texts = []
+    for case, top_groups in enumerate(top_groups_by_case):
+        if not has_data[case]:
+            texts.append("no data")
+            continue
+        shown = [group for group in top_groups if sums[group, case] >= LEAST]
+        texts.append("; ".join(f"{name_variable(case, group)} ({sums[group, case]:+.2f})" for group in shown))
+    return texts
 
 
-def _in_words(modality: str, feature: Feature, value: float) -> str:
+def _describe_value(modality: str, feature: Feature, value: float) -> str:
     if feature.scale is Scale.EMBEDDING:
         return modality
     if isinstance(feature, Indicator):
@@ -82,7 +94,7 @@ def _in_words(modality: str, feature: Feature, value: float) -> str:
     return f"{feature.name} {value:.4g}"
 
 
-def _for_page(basis: RiskBasis, modality: str, feature: Feature, value: float) -> str:
+def _describe_value_for_page(basis: RiskBasis, modality: str, feature: Feature, value: float) -> str:
     if feature.scale is Scale.EMBEDDING:
         return modality
     if isinstance(feature, Indicator):

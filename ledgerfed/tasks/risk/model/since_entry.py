@@ -30,6 +30,8 @@ from ledgerfed.tasks.risk.model.one_table import with_ids
 from ledgerfed.tasks.risk.model.short_history import UNKNOWN, taken_for_young
 
 SINCE_ENTRY: Final = "since_entry"
+_DECIMALS: Final = 6
+"""A shown time is rounded, since it was divided by the horizon and multiplied by it again."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -44,7 +46,8 @@ class OwnLog:
         """Read the log, if the hazard depends on the time since entry; raises as `read_entries`."""
         if not basis.knots:
             return cls({}, has_same_ids)
-        return cls(read_entries("outcomes", with_ids(basis, data), data.id_col, data.time_col), has_same_ids)
+        entries = read_entries("outcomes", with_ids(basis, data), data.id_col, data.time_col)
+        return cls(entries, has_same_ids)
 
 
 def with_entry(
@@ -63,16 +66,24 @@ def with_entry(
         InvalidValueError: an entry is malformed.
     """
     clocks: list[Timed] = [cases, *tables.values()]
-    timed = next((one for one in clocks if one.clock is not Clock.NONE), cases)
+    timed = next((source for source in clocks if source.clock is not Clock.NONE), cases)
+
+    # 1. Collect the entries. The event log's hold only for the same ids, and the cases' own go before them.
     logged: Entries = {} if log is None else log.entries
-    is_own = log is not None and log.has_same_ids
-    entries = {**(logged if is_own else {}), **_stated(basis, given, columns, timed)}
-    unstated = UNKNOWN if timed.clock is Clock.NUMBERS and not is_own else np.nan
-    if entries or (unstated == UNKNOWN and needs_of(basis)):
+    has_same_ids = log is not None and log.has_same_ids
+    entries = dict(logged) if has_same_ids else {}
+    entries.update(_read_stated_entries(basis, given, columns, timed))
+
+    # 2. Tables other than those that were trained on may have been cut (`risk.model.short_history`).
+    may_be_cut = timed.clock is Clock.NUMBERS and not has_same_ids
+    if entries or (may_be_cut and needs_of(basis)):
+        unstated = UNKNOWN if may_be_cut else np.nan
         cases = replace(cases, entry=np.array([entries.get(unit, unstated) for unit in cases.units]))
-    notes = [] if is_own else [*taken_for_young(basis, tables, cases)]
+    notes = [] if has_same_ids else [*taken_for_young(basis, tables, cases)]
     if not basis.knots:
         return cases, notes
+
+    # 3. Compute the time since entry, for which the times must be on the horizon's clock.
     clock = clock_of(basis.horizon)
     if timed.clock not in (clock, Clock.NONE):
         other = decisive(
@@ -81,13 +92,16 @@ def with_entry(
         return replace(cases, since_entry=np.zeros(len(cases))), [other]
     horizon = parse_duration(basis.horizon, clock)
     since = time_since_entry(cases, timelines(basis.encodings, tables, cases.units).values(), entries)
-    is_unstated = np.array([unit not in entries for unit in cases.units], np.bool_)
-    differs = is_unstated & (since >= 0) & (bool(logged) and timed.clock is not Clock.NONE)
+
+    # 4. Note the cases for which that time is doubtful.
     doubts = {
         "nothing tells the entry, so the risk is that at entry": np.isnan(since),
         "the time is before the entry, so the risk is that at entry": since < 0,
-        "the event log states entries, but here the time counts from the first row, or from 0": differs,
     }
+    if logged and timed.clock is not Clock.NONE:
+        is_unstated = np.array([unit not in entries for unit in cases.units], np.bool_)
+        doubt = "the event log states entries, but here the time counts from the first row, or from 0"
+        doubts[doubt] = is_unstated & (since >= 0)
     notes += [
         decisive(
             f"{counted(int(chosen.sum()), 'case')}, such as {cases.units[chosen.argmax()]!r}: {what}; give "
@@ -100,13 +114,19 @@ def with_entry(
     return replace(cases, since_entry=np.maximum(np.nan_to_num(since), 0) / horizon), notes
 
 
-def _stated(basis: RiskBasis, given: Data | None, columns: tuple[str, str], timed: Timed) -> Entries:
+def _read_stated_entries(
+    basis: RiskBasis, given: Data | None, columns: tuple[str, str], timed: Timed
+) -> Entries:
     """Return the cases' own entries. Where the hazard does not use them, their column may mean anything."""
     if given is None:
         return {}
     if basis.knots and timed.clock in (clock_of(basis.horizon), Clock.NONE):
         return read_entries("cases", given, *columns, timed)
-    if needs_of(basis) and not any(find_name(named_in(one.settings), ENTRY) for one in basis.encodings):
+    # Otherwise an entry serves only to tell a cut log from a young unit.
+    if not needs_of(basis):
+        return {}
+    is_predictor = any(find_name(named_in(encoding.settings), ENTRY) for encoding in basis.encodings)
+    if not is_predictor:
         with suppress(InvalidValueError):
             return read_entries("cases", given, *columns, timed)
     return {}
@@ -117,5 +137,9 @@ def shown_since_entry(basis: RiskBasis, since_entry: Floats | None, cases: int) 
     if not basis.knots:
         return {}
     clock = clock_of(basis.horizon)
-    horizon = parse_duration(basis.horizon, clock) / (DAY if clock is Clock.DATES else 1)
-    return {SINCE_ENTRY: np.zeros(cases) if since_entry is None else np.round(since_entry * horizon, 6)}
+    horizon = parse_duration(basis.horizon, clock)
+    if clock is Clock.DATES:
+        horizon /= DAY
+    if since_entry is None:
+        return {SINCE_ENTRY: np.zeros(cases)}
+    return {SINCE_ENTRY: np.round(since_entry * horizon, _DECIMALS)}
