@@ -18,6 +18,7 @@ from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.founding import propose_basis
 from ledgerfed.tasks.risk.model.newton import newton_step
 from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.task import RiskTask
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 DAY_0 = pd.Timestamp("2024-01-01")
@@ -183,3 +184,28 @@ def test_the_own_model_of_a_member_without_events_has_a_flat_baseline():
     ids = [*range(6)]
     basis, _, cohort = cases_of({"unique_id": ids, "ds": 90, "y": 0}, {"unique_id": ids, "x": ids})
     assert np.abs(cohort.rows(basis).fit(1.0)[-basis.intervals : -1]).max() < 1e-4
+
+
+def test_spellings_of_one_id_hide_no_less_than_the_id_does():
+    spellings = ["P7", "p7", "P07", "p07", "P007", "p007"]
+    ids = [*(f"Q{number}" for number in range(39)), *spellings]
+    log = {"unique_id": ids, "ds": [*np.linspace(1, 18, 39), *[300] * 6], "y": [*np.arange(39) % 2, *[0] * 6]}
+    basis, _, cohort = cases_of(log, {"unique_id": ids, "x": [0] * 39 + [3] * 6}, ridge=0)
+    assert len(set(cohort.patients)) == 40 < cohort.units
+
+    task = RiskTask(cohort, basis)
+    assert not task._shown_terms[:, :, -4].any()
+    assert np.ptp(task._masked_design.X[:, 0]) == 0
+
+
+def test_a_prediction_needs_no_log_beside_the_attributes():
+    rng = np.random.default_rng(1)
+    log = pd.MultiIndex.from_product([range(30), range(120)], names=["unique_id", "ds"]).to_frame(index=False)
+    attributes = pd.DataFrame({"unique_id": range(30), "age": rng.normal(60, 9, 30)})
+    ends = log.groupby("unique_id").tail(1)
+    outcomes = ends.assign(y=ends.unique_id % 2, member=ends.unique_id % 3 > 0)
+    fed = trained(
+        outcomes, {"log": log.assign(heat=rng.normal(20, 1, len(log))), "att": attributes}, horizon=10
+    )
+    assert fed.basis.encodings[0].settings["window"]
+    assert fed.predict(modalities={"att": attributes}).risk.between(0, 1).sum() == 30

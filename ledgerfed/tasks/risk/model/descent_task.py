@@ -54,7 +54,7 @@ class DescentSums:
 
     read: Callable[[], Cohort]
     basis: RiskBasis
-    secret: bytes
+    secret: bytes = field(repr=False)
     _converted: dict[tuple[Cohort, tuple[int, ...]], tuple[RiskBasis, Cohort]] = field(
         default_factory=dict, init=False, repr=False
     )

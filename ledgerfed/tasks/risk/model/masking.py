@@ -9,6 +9,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.protocol.risk.basis import RiskBasis, Shape
+from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.measuring import measured_cases
 from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
@@ -16,7 +17,14 @@ from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
 
 def masked_design(cohort: Cohort, basis: RiskBasis) -> Design:
     """Return a member's masked design. With survival times, a patient's cases count as one."""
-    return masked(cohort.design, basis, measured_cases(basis, cohort))
+    if not is_validated_at_entry(basis):
+        return masked(cohort.design, basis)
+    # Each spelling of an id has a case at entry, and all spellings are one patient.
+    at_entry = np.flatnonzero(measured_cases(basis, cohort))
+    _, first_of_patient = np.unique(cohort.patients[at_entry].astype(str), return_index=True)
+    counted = np.zeros(len(cohort), np.bool_)
+    counted[at_entry[first_of_patient]] = True
+    return masked(cohort.design, basis, counted)
 
 
 def masked(design: Design, basis: RiskBasis, counted: Flags | None = None) -> Design:

@@ -96,6 +96,6 @@ def _note_dependent_rows(table: PatientTable) -> Iterator[str]:
     if ids and frame[ids].duplicated().any():
         yield decisive(
             f"{source.origin}: {ids!r} has too few values to hold each out, so the figures are for new rows "
-            "of these machines or patients, and not for others",
+            "of these subjects, and not for others",
             REPEATED,
         )

@@ -118,6 +118,8 @@ def taken_for_young(basis: RiskBasis, tables: Tables, cases: Cases) -> Iterator[
     if not unstated.any() or not any(need.window for need in needs_of(basis)):
         return
     logs = _collect_logs(basis, tables, cases)
+    if not logs:  # the cases come without the modalities that have a window
+        return
     entry = np.where(unstated, UNKNOWN, np.nan)
     for log, short in _find_short_logs(basis, logs, cases, entry):
         if short.any():

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import hmac
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Final
 
@@ -64,7 +64,7 @@ class RiskSums:
 
     read: Callable[[], Cohort]
     basis: RiskBasis
-    secret: bytes
+    secret: bytes = field(repr=False)
 
     def lacks(self, start: SumStart) -> str | None:
         """Return why the member has no batch now; None if it has one."""
