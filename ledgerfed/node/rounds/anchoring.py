@@ -1,9 +1,8 @@
 """Copies the newest certificate to a second chain, so that a rewritten history is noticed.
 
-The federation's contract, the *ledger*, may run on a chain that one member hosts. A round ends there with its
-*certificate*: the signatures of a quorum of the committee over the *transcript*, the ledger's running hash.
-That hash covers all earlier rounds, so one certificate on a second chain, an *anchor*, fixes the history up
-to its round. Anchoring is optional, and the rounds do not depend on it.
+The ledger may run on a chain that one member hosts. A round ends there with its certificate, which signs the
+transcript. That covers all earlier rounds, so one anchor (`ledger.anchors`) fixes the history up to its
+round. Anchoring is optional, and the rounds do not depend on it.
 
 Rules (ADR 46):
 1. The anchor is the certificate of the newest round that can no longer be challenged, that is, voided by the

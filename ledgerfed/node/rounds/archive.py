@@ -1,9 +1,8 @@
 """Models and documents of certified rounds, fetched by hash when needed and decoded once.
 
-For each certified round the contract keeps the hashes of its global model and of its *manifest*: the outcome,
-with a verdict on each update and the members' reputations. The manifest has the hash of the round's
-*evidence*, its signed messages, and these have the hashes of the updates. The archive follows that chain. A
-`view` is the contract's state, which lists the certified rounds.
+For each certified round the contract keeps the hashes of its global model and of its manifest. The manifest
+has the hash of the round's evidence, and that has the hashes of the updates. The archive follows that chain.
+A `view` is the contract's state, which lists the certified rounds.
 """
 
 from __future__ import annotations
@@ -70,8 +69,7 @@ class Archive:
     def earlier_models(self, config: FederationConfig, view: FederationState) -> tuple[bytes, ...]:
         """Return the hashes of the older models from which an update may still start, newest first.
 
-        These are the `stale_rounds` models before the one in force. The oldest possible is the federation's
-        first, its *genesis* model.
+        These are the `stale_rounds` models before the one in force. The oldest possible is the genesis model.
         """
         models = [certified.model for certified in reversed(view.certified)]
         models.append(config.genesis_model().hash())
@@ -107,8 +105,7 @@ class Archive:
         rounds = [
             (self.config(certified.config_hash), self.evidence(certified.manifest)) for certified in recent
         ]
-        # An *opening* reveals an update's hash. The update is *held* if so many validators had its bytes that
-        # one of them is honest; any other may be impossible to fetch.
+        # Only an update that an honest validator held (`consensus.history`) is sure to be found.
         update_hashes: set[bytes] = set()
         for round_config, evidence in rounds:
             update_hashes.update(opening.update_hash for opening in held_openings(round_config, evidence))

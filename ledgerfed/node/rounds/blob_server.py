@@ -1,7 +1,7 @@
 """Answers peers' requests for stored bytes, such as a model or an update, by their hash.
 
-The contract and the signed messages name a document only by its hash, so a node that lacks one asks its
-peers. A *blob* is any such byte string. There are two requests:
+The contract and the signed messages name a document only by its hash, so a node that lacks one asks its peers
+for the blob. There are two requests:
 
 - `blob` is one hash, and the answer is the blob. With the mark ANYBODY after the hash, the request has gone
   to all peers at once. A long blob would then arrive many times, so a peer answers with the hash alone, and

@@ -1,9 +1,8 @@
 """Reads the federation's state from the chain, and checks that a node may take part in that federation.
 
 A `view` is the state of the federation's contract, replayed from its events. It lists the members' addresses
-by index, and the *epochs*: runs of rounds with the same members, committee and configuration. The contract
-has only the hash of each configuration, and its own copy of the few settings that it enforces. So a node
-checks that:
+by index, and the epochs. The contract has only the hash of each configuration, and its own copy of the few
+settings that it enforces. So a node checks that:
 
 1. the contract lists its key at its index (`require_member`);
 2. its own configuration is that of some epoch (`require_known`);
@@ -74,7 +73,7 @@ def followed(before: FederationConfig, after: FederationConfig, view: Federation
     try:
         before.require_successor(after, view.contract, was_small=had_small_committee)
     except InvalidValueError as error:
-        # The *terms* are the settings that limit what a member discloses; the message names the laxer ones.
+        # The message names the terms that have become laxer (`membership.terms`).
         laxer_terms = "; ".join(weakened(MemberTerms.of(before), MemberTerms.of(after)))
         warning = f" and discloses more ({laxer_terms})" if laxer_terms else ""
         raise ConfigurationError(

@@ -1,10 +1,9 @@
-"""The federation's state on the ledger, its smart contract, as one node last read it.
+"""The federation's state on the *ledger*, its smart contract, as one node last read it.
 
 All roles of a node share one `ChainView`, so within a step they act on the same block. Blocks are the
 federation's clock: every deadline and every wait is counted in them.
 
-Some members form the *committee*. They are the *validators*, which check and aggregate the updates, and they
-take turns to send a round's transactions.
+The validators take turns to send a round's transactions.
 """
 
 from __future__ import annotations
@@ -61,7 +60,7 @@ class ChainView:
     def rank(self, index: int | None = None) -> int:
         """Return the place of validator `index` (by default this node) in the order of turns.
 
-        The one with rank 0 is the *relayer*, which sends the next transaction; the others stand in for it.
-        The order follows from the contract's state, so it is the same at all nodes.
+        The one with rank 0 is the relayer; the others stand in for it. The order follows from the contract's
+        state, so it is the same at all nodes.
         """
         return self.view.turns.index(self.index if index is None else index)

@@ -1,8 +1,7 @@
 """Finds proofs that a member broke the protocol, and sends them to the contract, which checks them itself.
 
-A member commits to its update by a signed hash, its *leaf*. A committee member, the relayer, signs a
-*receipt* for each leaf, and *seals* the round with their Merkle root. Validators commit to scores, and
-finally sign the outcome (the *manifest*) for the *certificate*. The contract can be shown these faults:
+Members sign their leaves, and the relayer signs a receipt for each before it seals the round. Validators sign
+their commitments to scores, and finally the outcome. The contract can be shown these faults:
 
 1. two different leaves, receipts or score commitments of one signer, where it may sign one;
 2. a validator's signatures under two outcomes of one round;
@@ -64,13 +63,12 @@ LAST_TURN = 3
 class Challenger:
     """Finds proofs of faults and sends them. The node calls `send_due_proof` at each step.
 
-    A proof tells the contract where the fault lies by a *transcript*, the contract's running hash over its
-    state changes, and may add the *tail*: the changes since then, which lead to the present transcript.
-    `opened_at` is the transcript at which the round opened.
+    A proof tells the contract where the fault lies by a transcript, and may add the tail that leads from
+    there to the present one (`protocol.transition`). `opened_at` is the transcript at which the round opened.
 
     Args:
         chain: has the newest block's number (`head`) and the contract's state (`view`).
-        inbox: has the evidence pools of this round and the last: the signed messages that were verified.
+        inbox: has the evidence pools of this round and the last.
         signing: has the key that sends the transaction.
         archive: fetches a certified manifest by its hash.
         reporter: writes the node's log.
@@ -245,7 +243,7 @@ class Challenger:
             manifest = self._archive.manifest(certified.manifest)
         except (NotFoundError, InvalidValueError):  # no peer has it, or it is malformed
             return
-        # A manifest has a *verdict* on each update, with the validators' scores and their median.
+        # Each verdict lists the validators' scores and their median.
         wrong = next((verdict for verdict in manifest.verdicts if not _is_median(verdict)), None)
         if wrong is None:
             self._checked_manifest = certified.manifest

@@ -1,10 +1,10 @@
 """Stops a node from sending while the federation's rules disclose more than its member has accepted.
 
-The *terms* are the settings that limit what a member discloses, such as the fewest patients behind an update
-or the noise of differential privacy. A new *epoch*, a run of rounds with the same members and configuration,
-can make them laxer. That becomes an *offer*, which the member's operator may accept by a command. The
-member's *consent* is the terms that it has accepted and the offers that are open; node and command share it
-in a file. An epoch is announced on the chain before it begins, so its offer can be accepted in advance.
+A new epoch can make the federation's terms (`membership.terms`) laxer, with fewer patients behind an update,
+say, or less noise of differential privacy. That becomes an *offer*, which the member's operator may accept by
+a command. The member's *consent* is the terms that it has accepted and the offers that are open; node and
+command share it in a file. An epoch is announced on the chain before it begins, so its offer can be accepted
+in advance.
 
 Rules:
 1. While the epoch in force discloses more than was accepted, the node sends nothing that comes from the
@@ -43,7 +43,7 @@ class Consenting:
         chain: has the contract's state (`view`) and the configuration in force. Its `obstacle` is a text
             while the node cannot follow the epoch's configuration, and `config` is then an earlier one.
         fetcher: gets a configuration by its hash, from a peer if need be; its `archive` decodes it.
-        reporter: writes the node's log, and keeps the *hindrances*, the lasting reasons why it sends nothing.
+        reporter: writes the node's log, and keeps its hindrances.
         blobs: the documents that this node has already, by hash.
         file: the consent on disk. Without it, the node keeps to the terms under which it joined.
 

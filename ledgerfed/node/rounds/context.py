@@ -2,16 +2,16 @@
 
 Trainer, validator and relayer need the same key, network and knowledge of the round. `Ports` are the adapters
 to the outside, and `NodeContext` builds the shared parts on them. At each step of the node,
-`NodeContext.follow` reads the new events of the *ledger*, the federation's contract, and then:
+`NodeContext.follow` reads the new events of the ledger, and then:
 
 1. stops the node if the ledger does not list its key, or lacks a round that is final here;
-2. adopts the configuration of a new *epoch*, a run of rounds with the same members and rules. The ledger has
-   only its hash, so the document may have to be fetched from a peer;
-3. resets the parts if another round has begun. Within a round, it checks the collected messages (the
-   evidence pool) again whenever the ledger has changed.
+2. adopts the configuration of a new epoch. The ledger has only its hash, so the document may have to be
+   fetched from a peer;
+3. resets the parts if another round has begun. Within a round, it checks the evidence pool again whenever the
+   ledger has changed.
 
-The ledger's *transcript* is a running hash over its state changes, so comparing two tells whether anything
-has happened. `opened_at`, the transcript at which a round opened, identifies the round even across forks.
+Comparing two transcripts tells whether anything has happened on the ledger. `opened_at`, the transcript at
+which a round opened, identifies the round even across forks.
 """
 
 from __future__ import annotations
@@ -116,8 +116,7 @@ class NodeContext:
         ports: the adapters.
         work: runs long jobs, such as training a network.
         chain: the ledger's state as last read (`view`), and the configuration in force (`config`).
-        inbox: holds the round's pool, and the sets of messages (*evidence*) from which committee members
-            propose to decide the round.
+        inbox: holds the round's pool, and the committee's proposals.
         timing: says whose turn it is, and how long to wait for slow members.
         signing: signs with the key, and records in the journal what it has signed.
         reporter: passes what the node does to `on_progress`.

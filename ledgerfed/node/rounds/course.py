@@ -2,7 +2,7 @@
 
 There is no server to sample clients or to stop early. Each node computes both from the same public inputs:
 the configuration's `training` settings, the certified rounds that the contract lists, and the last round's
-*manifest*, its certified outcome with a verdict on each member.
+manifest.
 
 - With a `fraction` below 1, only some members are *drawn* to train. The manifest says who has been reliable.
 - The training ends after an agreed number of certified rounds, or with a `patience` once most members' losses

@@ -1,14 +1,12 @@
 """The *evidence pool*: the pieces of one round's evidence that a node has received and verified.
 
-A round has two commit-reveals, and the *ledger*, the federation's contract, holds only a root of each:
+A round has two commit-reveals, and the ledger holds only a root of each (`protocol.evidence`):
 
-- each member signs a *leaf*, the hash that commits it to its update. The ledger's *seal* is the Merkle root
-  of the leaves, and a member that was left out can *force* its leaf in. An *opening* reveals the update;
-- each validator signs a *commitment* to its scores. Their root is *anchored* on the ledger, and a *reveal*
-  then holds the scores.
+- the members' leaves, which are sealed or forced in, and then their openings;
+- the validators' commitments to their scores, which are anchored, and then their reveals.
 
-Besides, the committee member that seals signs a *receipt* for each leaf, and validators sign the outcome, for
-the *certificate*. Pieces arrive in any order, in messages called *fragments*, and anybody may send them.
+The pool also keeps the receipts for leaves, and the validators' signatures of the outcome. Pieces arrive in
+fragments, in any order, and anybody may send them.
 
 Rules:
 - a piece enters only after a check: leaves by signature, openings by the leaf on the ledger, commitments by
@@ -70,8 +68,8 @@ class EvidencePool:
     """The pieces of one round, as one node has verified them. Members are named by their index.
 
     A round's phase is OPEN until the seal, SEALED until the commitments are anchored, and then SCORED.
-    Members sign over a *transcript*, the ledger's running hash, which ties a statement to one round on one
-    branch of the chain. A fragment is a `RoundEvidence` with only some pieces.
+    Members sign over a transcript, which ties a statement to one round on one branch of the chain. A fragment
+    is a `RoundEvidence` with only some pieces.
 
     Attributes:
         config: the federation's rules.

@@ -2,17 +2,16 @@
 
 The chain and the signed messages name models, updates and other documents only by their Keccak hash. So no
 peer has to be trusted: bytes with the right hash are the right bytes. The fetcher looks in this order, and
-puts what it finds into the node's *blob store*, from which it serves others in turn:
+puts what it finds into the node's blob store, from which it serves others in turn:
 
 1. the blob store;
-2. the committee's *proposals*: each is the round's signed messages (its *evidence*) as one validator has
-   them, and one becomes the certified document;
+2. the committee's proposals, one of which becomes the certified evidence;
 3. one peer: the author if it is known, or else a validator that depends on this node's index, to spread load;
-4. at a *light* member (one outside the committee) of a large federation, each validator;
+4. at a light member of a large federation, each validator;
 5. all peers at once.
 
-An update's bytes are its *payload*, and its *opening* is the message that reveals their hash. A neural
-network's payload only lists further parts, its *shards*, which are pulled in the background.
+A payload is fetched by the hash in its opening. A neural network's payload only lists its shards, which are
+pulled in the background.
 """
 
 from __future__ import annotations
@@ -213,7 +212,7 @@ class Fetcher:
             return True
         if opening not in self._shards_of:
             self._shards_of[opening] = needed_shards(config, opening, self.fetch(digest))
-            # Listed as *loose*, they are deleted later unless a certified round holds them.
+            # Listed as loose, they are deleted later unless a certified round holds them.
             self.shards.loose.note(self._shards_of[opening], self._chain.view.round)
         return self.shards.has_all(
             self._shards_of[opening], f"the update of node {opening.index}", opening.index

@@ -1,6 +1,6 @@
 """What a node has heard members sign in this round, so that it can tell one that has lost its journal.
 
-These *statements* are those of which a member may sign only one: leaves, commitments to scores, receipts and
+It keeps the statements of which a member may sign only one: leaves, commitments to scores, receipts and
 signatures of outcomes. They are written as lines. The first is a fragment of evidence with the leaves and
 commitments, and each further one a receipt or a signature. Peers' answers and the journal have that form.
 

@@ -1,17 +1,17 @@
 """Follows the events of the federation's contract, and replays them to the federation's present state.
 
 A node does not ask the contract for its round or its members. It reads the contract's events from an
-*endpoint*, the chain's JSON-RPC server, and applies them one by one. Three things can go wrong: the chain
-changes branch (a reorganisation); the endpoint *lags*, as when several chain nodes share one URL, and then
-leaves out events without an error; or the endpoint lies.
+endpoint, and applies them one by one. Three things can go wrong: the chain changes branch (a reorganisation);
+the endpoint lags, as when several chain nodes share one URL, and then leaves out events without an error; or
+the endpoint lies.
 
 Rules:
 1. A poll costs one call when there is no new block, or one new block without events.
-2. If the endpoint's newest block, its *head*, is an earlier block of the branch that was read, the endpoint
-   lags. The state stays as it is.
+2. If the endpoint's head is an earlier block of the branch that was read, the endpoint lags. The state stays
+   as it is.
 3. After a change of branch, reading goes on from the newest block that both branches have.
 4. Events from the cache on disk, or from answers that may have left some out, must be *confirmed*: the
-   replayed state is compared with a few values in the contract's storage, such as its running hash.
+   replayed state is compared with a few values in the contract's storage, such as its transcript.
 5. If events do not fit together or the contract contradicts them, some may have been left out. They are read
    again from the last block that had events, and then from the first block. Only after that is the endpoint
    distrusted.

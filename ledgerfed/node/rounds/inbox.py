@@ -1,7 +1,6 @@
 """Holds what a node has received of this round and the last.
 
-A round's *evidence* is its signed messages: the members' commitments and revealed updates, and the
-validators' scores. They arrive in *fragments*, and a `EvidencePool` collects those that pass their checks. A
+A round's evidence arrives in fragments, and an `EvidencePool` collects the pieces that pass their checks. A
 *proposal* is the whole evidence as one committee member has it, sent for the others to decide the round from.
 """
 

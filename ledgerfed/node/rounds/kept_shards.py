@@ -1,22 +1,21 @@
 """Decides which parts of certified models and updates a node fetches, keeps and deletes.
 
-A neural network's model or update is too large for one message. It is cut into *shards*, which are named by
-their hashes and pulled from peers in the background. A *certified* round is one whose outcome the committee
-has signed on the chain; a challenge can still void the newest certificate. An update may be trained from a
-model that is up to `stale_rounds` behind. So the newest `stale_rounds` + 2 rounds count as *recent*.
+A neural network's model or update is too large for one message, so its shards are pulled from peers in the
+background. A challenge can still void the newest certificate. An update may be trained from a model that is
+up to `stale_rounds` behind. So the newest `stale_rounds` + 2 rounds count as *recent*.
 
 Rules:
 1. A node keeps what an audit needs: the shards of the first model, and of every update that enough validators
-   *held* (had received) in its round. The exception is rounds that the member has *moved* out of its store,
-   into an audit bundle.
+   held in its round. The exception is rounds that the member has *moved* out of its store, into an audit
+   bundle.
 2. All other models can be computed from these. The node fetches only the newest, and deletes a model once its
    round is no longer recent. With early stopping it keeps at least the newest `patience` + 2 models, so that
    the best one is among them.
 3. If no peer has the updates of a round that is not recent, the node does not wait for them, since all may
    have moved them. The same holds for every round once the training has been finished for LONGEST_PAUSE. The
    node says so, and asks again after pauses that grow up to LONGEST_PAUSE, and after a restart.
-4. In a *plan of messages*, each round carries a message of every member instead of an update. Its *parts* are
-   pulled like shards. The node waits for those of the members that are in the next round too.
+4. In a plan of messages (`consensus.message_parts`), the parts of each member's message are pulled like
+   shards. The node waits for those of the members that are in the next round too.
 """
 
 from __future__ import annotations
@@ -61,7 +60,7 @@ class KeptShards:
 
     Args:
         chain: has the configuration in force and the contract's state (`view`), which lists the certified
-            rounds, each with the hashes of its model, its configuration and its outcome (the *manifest*).
+            rounds, each with the hashes of its model, its configuration and its manifest.
         fetcher: its `archive` decodes those documents, and its `shards.has_all` says whether shards are here
             and starts to pull the others. `shards.loose` lists the shards that may be deleted later, each
             with the last round that used it.

@@ -1,9 +1,8 @@
 """Reports after an aborted round which members were late with their updates, and by how much.
 
-Members first commit to their updates by hash. Once these commitments are fixed on the chain (*sealed*), each
-member reveals its update by an *opening*. A validator waits some time for the openings, and then commits to
-its scores of those that have come. An update is late if its opening arrives after that, or after the round
-has ended. Only validators are sure to receive the openings, so only they report.
+After the seal, a validator waits some time for the members' openings, and then commits to its scores of those
+that have come. An update is late if its opening arrives after that, or after the round has ended. Only
+validators are sure to receive the openings, so only they report.
 
 The reports help an operator to find the slow member. They decide nothing.
 
@@ -86,7 +85,7 @@ class Lateness:
     def _report_late_members(self, arrivals: _Arrivals, now: float) -> None:
         wait_ended = arrivals.wait_ended or now
         round_number = arrivals.pool.view.round
-        committed_members = sorted(arrivals.pool.effective_leaves())  # a *leaf* is such a commitment
+        committed_members = sorted(arrivals.pool.effective_leaves())
         for member in committed_members:
             arrived_at = arrivals.arrived_at.get(member)
             has_arrived = arrived_at is not None

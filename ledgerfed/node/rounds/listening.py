@@ -1,11 +1,8 @@
 """Puts what peers publish into the node's inbox, requests missing evidence, and answers such requests.
 
-A round's *evidence* is its signed messages: the members' commitments to their updates (*leaves*), the
-*openings* that reveal them, and the validators' scores. It arrives in *fragments*, or whole as a committee
-member's *proposal*. The inbox's pool verifies each piece. An update's bytes, its *payload*, come in a
-message of their own, and are stored once the opening has their hash. Committee members also send *receipts*
-for leaves, and their *signatures* of the outcome. A round is open until the Merkle root of its leaves is
-written to the chain, which *seals* it.
+A round's evidence (`protocol.evidence`) arrives in fragments, or whole as a committee member's proposal. The
+inbox's pool verifies each piece. A payload comes in a message of its own, and is stored once the opening has
+its hash. Committee members also send receipts for leaves, and their signatures of the outcome.
 
 A peer may read the chain sooner than this node. So a message of a round that has not begun here waits for it,
 and a payload for its opening. Each sender has its own limited room, so that nobody can fill the memory.
@@ -127,7 +124,7 @@ class Listener:
             if answer:
                 with suppress(InvalidValueError):
                     self._inbox.pool.merge(read_evidence(answer), peer)
-            # A *light* node, one outside the committee, stops asking once it has the sealed leaves.
+            # A light node stops asking once it has the sealed leaves.
             if chain.is_light(self._transport) and self._inbox.pool.sealed is not None:
                 return
 

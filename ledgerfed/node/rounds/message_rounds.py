@@ -1,10 +1,10 @@
 """Runs a node's rounds for a task whose members exchange messages instead of model updates.
 
-Such a task, like the private linkage of records, has a *plan*: a fixed list of steps. In each round every
-member sends its message for the next step, where it would otherwise send an update. It commits to the message
-by hash, and reveals it once the commitments are fixed on the chain (*sealed*). A certified round completes
-the step, and an aborted one is repeated. A long message names further *parts* by hash, which peers pull. A
-member that takes no part in a step sends a *refusal*. The task writes the messages, and this file sends them.
+Such a task, like the private linkage of records, follows a plan (`consensus.message_parts`). In each round
+every member sends its message for the next step, where it would otherwise send an update. It commits to the
+message by hash, and reveals it after the seal. A certified round completes the step, and an aborted one is
+repeated. Peers pull the parts of a long message. A member that takes no part in a step sends a *refusal*. The
+task writes the messages, and this file sends them.
 
 Rules:
 1. A member writes its message of a step only when it has all earlier ones, with their parts. So a member that
@@ -144,9 +144,9 @@ class _Job(Generic[_Result]):
 class MessageRounds(NodeTask):
     """The task that a node's agent runs for a plan of messages; the agent calls its methods again and again.
 
-    The rounds are those that otherwise add up the members' totals, so their words appear here. A *batch* is
-    the sum that is due, here the step. The configuration's *roster* gives each member a *size*, which is 0
-    for one that has left or only reads. And the global "model" only records the certified messages.
+    The rounds are those that otherwise add up the members' totals, so their words appear here. The batch is
+    here the step that is due. A member's size in the configuration's roster is 0 if it has left or only
+    reads. And the global "model" only records the certified messages.
 
     Args:
         node: the node's shared parts. `chain` has the configuration and the contract's state (`view`),

@@ -3,15 +3,13 @@
 A node *publishes* a message under a topic, or sends a *request* to a peer and gets an answer. Each name below
 says what its message holds. In a round:
 
-1. each member commits to its update by a signed hash, its *leaf*, and gets a *receipt* for it from the
-   committee. The Merkle root of the leaves goes on the chain, which *seals* the round;
-2. each member reveals its update by an *opening*, which has the hash of the update's bytes, the *payload*;
-3. the validators send *commitments* to their scores of the updates, and then *reveals* with the scores;
-4. a validator proposes the round's *evidence*: all leaves, openings, commitments and reveals. Each validator
-   computes the outcome from it and signs that. A quorum's signatures are the *certificate*.
+1. each member sends its leaf, and gets a receipt for it from the committee, which then seals the round;
+2. each member sends its opening and its payload;
+3. the validators send commitments to their scores, and then the reveals;
+4. a validator proposes the round's evidence (`protocol.evidence`). Each validator computes the outcome from
+   it, and sends its signature for the certificate.
 
-The *transcript* is the contract's running hash over its state changes; nodes compare it to find out whether
-they see the same history. Bytes that are stored and requested by their hash are a *blob*.
+Nodes also compare transcripts, to find out whether they see the same history, and request blobs by hash.
 """
 
 from __future__ import annotations
@@ -46,8 +44,8 @@ opened leaf, which ties the document to the update. It has nothing to do with th
 
 # The requests of every round.
 BLOB = "blob"
-"""A hash, such as that of a model, of a payload that the asker has missed, or of a part (*shard*) of either.
-The answer is the bytes, or nothing."""
+"""A hash, such as that of a model, of a payload that the asker has missed, or of a shard of either. The
+answer is the bytes, or nothing."""
 ANYBODY = b"?"
 """Follows the hash in a `blob` request that goes to all peers at once."""
 SHORT_BYTES = 2048
@@ -65,11 +63,11 @@ WORD = "word"
 A peer that sees the same transcript answers with what it knows that the asker has signed in this round: a
 fragment, then receipts and signatures of outcomes, one a line."""
 
-# Under secure aggregation, members split their updates into secret shares for the committee, the *holders*.
+# Under secure aggregation, members send secret shares of their updates to the holders.
 SHARE = "share"
 """A request, in the form of a `ShareRequest`. The answer is the holder's share, encrypted with HPKE."""
 VOTE = "vote"
-"""A holder's signature of the *roster*, the list of the members whose updates are in the sum."""
+"""A holder's signature of the sum's roster (`consensus.secure.roster`)."""
 PART = "part"
 """A holder's share of the sum."""
 

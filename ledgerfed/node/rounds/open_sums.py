@@ -1,8 +1,9 @@
 """A node's task in a study that adds up the members' vectors without secure aggregation.
 
-Such a study, as of statistics, has a *plan* that asks for a series of sums over a fixed list of members. The
-sum that the present round carries is its *batch*. A member's update is an `Entry` with its vector in clear.
-Validators do not rate entries. Their scores are *receipts*, which say whose entry has arrived and is valid.
+Such a study, as of statistics, has a plan that asks for a series of sums over a fixed list of members. The
+batch is here the sum that the present round carries. A member's update is an `Entry` with its vector in
+clear. Validators do not rate entries. Their scores are receipts, which say whose entry has arrived and is
+valid.
 
 Internal: it may change in any release.
 """

@@ -1,10 +1,8 @@
 """Decides how long nodes wait for each other when they train a network: by how long their work takes.
 
-Each phase of a round has a *window*, a number of blocks, and other tasks wait for fixed fractions of it. But
-training may take a second or an hour. So each member publishes its `Pace` for two stages. Training ends with
-its *leaf*, the signed hash that commits it to its update; a committee member then *seals* the leaves on the
-ledger. Scoring ends with a validator's commitment to its scores. A round may *draw* only some members to
-train (client sampling).
+Other tasks wait for fixed fractions of a phase's window. But training may take a second or an hour. So each
+member publishes its `Pace` for two stages. Training ends with its leaf, and scoring with a validator's
+commitment to its scores. A round may draw only some members to train (`node.rounds.course`).
 
 Rules:
 1. The *usual time* of a stage is the median of the members' times, so a minority cannot lower or raise it
@@ -17,7 +15,7 @@ Rules:
 4. Nobody waits for a member that is not drawn, and its leaf is not one of those that a seal needs.
 5. If too few of the drawn have delivered twice the usual time and a grace after the commit window, the round
    is aborted for a new draw. That is not done while all are drawn, or too few members are here for any round.
-6. An update travels in parts (*shards*). Validators wait for it while these arrive (`UpdateWait`).
+6. Validators wait for an update while its shards arrive (`UpdateWait`).
 """
 
 from __future__ import annotations

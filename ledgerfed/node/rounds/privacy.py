@@ -1,8 +1,8 @@
 """The privacy mode of a federation: who sees an update, and what that changes in a node's round.
 
 In every round, members commit to their updates and then reveal ("open") them. Validators commit to their
-scores; one of them, the *relayer*, *anchors* these commitments on the ledger; then the scores are revealed.
-The relayer proposes all these messages, the *evidence*, for the validators to compute the outcome from.
+scores; the relayer anchors these commitments on the ledger; then the scores are revealed. The relayer
+proposes the evidence, for the validators to compute the outcome from.
 
 - With *open updates* that is all.
 - Under *secure aggregation* members give validators secret shares of their updates. The "scores" are receipts

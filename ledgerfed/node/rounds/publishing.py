@@ -1,9 +1,8 @@
 """Publishes a node's messages once, and repeats them if the round stalls.
 
 The node's roles offer the same message at every step, under a *key* that names it within the round. The
-publisher decides whether it goes out, and to whom. Time is counted in blocks, and each phase of a round has a
-*window* of them. A *leaf* is a member's commitment to its update; the committee member whose turn it is
-answers it with a *receipt*, and *seals* the set of all leaves on the chain.
+publisher decides whether it goes out, and to whom. Time is counted in blocks, as the phases' windows are
+(`node.rounds.timing`).
 
 Links lose messages only when they break, so a repeat is the exception. *News* is a new message of the round,
 or a change on the chain. The *first pause* is a sixteenth of the shortest window. Rules:
@@ -11,9 +10,8 @@ or a change on the chain. The *first pause* is a sixteenth of the shortest windo
   lasts. After the seal no pause exceeds half of the open phase's ("commit") window, so that a link that comes
   back is served while the others still wait;
 - news delays a repeat to at most three first pauses, since slow members are awaited for four;
-- a leaf always waits these three, unless it seems lost: other leaves have receipts, and it has none. An
-  *idle* round, which stays open beyond its window, has no end, so there a leaf is repeated every quarter of
-  the commit window;
+- a leaf always waits these three, unless it seems lost: other leaves have receipts, and it has none. An idle
+  round has no end, so there a leaf is repeated every quarter of the commit window;
 - a repeat leaves out the members whose own messages show that they have it, and a receipt is repeated only to
   its member;
 - a peer that has just started gets the messages of the phase at once, and alone;

@@ -1,14 +1,10 @@
 """Keeps a node that lost its journal, or part of it, from signing contradictory statements.
 
-The *journal* is a node's record on disk of what it has signed. A node whose directory is lost, restored from
-a backup, or reset to a snapshot could sign another statement than before, and be expelled for it. So it is
-*silent* in a round of which its journal may lack something: it signs nothing new. It repeats what the journal
-holds, so an update that was committed is still revealed.
+A node whose directory is lost, restored from a backup, or reset to a snapshot could sign another statement
+than before, and be expelled for it. So it is *silent* in a round of which its journal may lack something: it
+signs nothing new. It repeats what the journal holds, so an update that was committed is still revealed.
 
-Up to f validators may be Byzantine. The *transcript* is the contract's running hash over its state changes,
-an *epoch* a run of rounds with the same members and rules, and a *leaf* a member's commitment to its update.
-
-Rules:
+Up to f validators may be Byzantine. Rules:
 - a node that starts signs nothing new before f + 1 validators have told it what its key has signed in this
   round: one of them is honest. They count if they see the same transcript on the ledger, so that neither they
   nor the node's own chain endpoint are behind, and if they have read all messages that the node sent them. No
@@ -71,15 +67,15 @@ early can still commit in time."""
 class Recovery:
     """Finds out what the node's key has signed in this round, from its journal and its peers.
 
-    The peers' answers go into the evidence pool. `check`
-    compares it with the journal. A round is identified by `opened_at`, the transcript at which it opened.
+    The peers' answers go into the evidence pool. `check` compares it with the journal. A round is identified
+    by `opened_at`, the transcript at which it opened.
 
     Args:
         chain: the ledger's state as last read (`view`), the newest block (`head`), and this member's `index`.
         inbox: holds the evidence pool.
         signing: the journal, whose entries `recalled` loads, and the flag `silent`.
         publisher: sends this node's messages again to a peer that has just started.
-        archive: fetches the outcome (*manifest*) of a certified round.
+        archive: fetches the manifest of a certified round.
         reporter: tells the member why the node signs nothing.
         transport: carries the question, a `WORD` request with the asker's transcript, and its answers.
         witnesses: knows the validators that count, how many more must answer, and which epochs are confirmed.

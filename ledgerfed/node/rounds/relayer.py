@@ -1,26 +1,26 @@
 """The relayer of a committee member: it sends a round's three transactions, when it is this member's turn.
 
-Members exchange their messages off the chain. The relayer writes to the *ledger*, the federation's contract,
-only what fixes them. Each transaction ends a phase of the round, which is open, then sealed, then scored:
+Members exchange their messages off the chain. The relayer writes to the ledger only what fixes them. Each
+transaction ends a phase of the round, which is open, then sealed, then scored:
 
-1. Seal. Each member commits to its update by a signed hash, its *leaf*. The relayer answers each leaf with a
-   signed *receipt*, and then writes the Merkle root of the leaves. Members then reveal ("open") the updates.
-2. Anchor. Validators, the committee's members, score the updates and commit to their scores. The relayer
-   writes the root of these commitments, once a *quorum*, more than two thirds of the committee, has made one.
-3. Certify. The relayer *proposes* the round's *evidence*, all its signed messages. Each validator computes
-   the outcome from it and signs. The relayer sends a quorum's signatures, the *certificate*.
+1. Seal. The relayer answers each member's leaf with a signed receipt, and then writes the Merkle root of the
+   leaves. Members then reveal ("open") the updates.
+2. Anchor. Validators score the updates and commit to their scores. Once a quorum has, the relayer writes the
+   root of these commitments, which are then *anchored*.
+3. Certify. The relayer proposes the round's evidence. Each validator computes the outcome from it and signs.
+   The relayer sends a quorum's signatures as the certificate.
 
 Nobody has to trust it: a receipt for a leaf that its seal lacks proves a fault to the contract. Rules:
-- a receipt is signed only after the leaf is in the *journal* on disk, where a restarted relayer finds it; so
-  an acknowledged leaf is in the set that this member seals. Once that set is in the journal, no more leaves
-  are acknowledged;
+- a receipt is signed only after the leaf is in the journal on disk, where a restarted relayer finds it; so an
+  acknowledged leaf is in the set that this member seals. Once that set is in the journal, no more leaves are
+  acknowledged;
 - the set behind a root is written to the journal and published before the transaction, so that the round
   goes on if the relayer dies after it;
-- each phase has a *window* of blocks. The member of *rank* 0 has the turn. If it fails to seal or anchor, the
-  next one acts in the second half of the window.
+- the member of rank 0 has the turn. If it fails to seal or anchor, the next one acts in the second half of
+  the phase's window (`node.rounds.timing`).
 
-A *transcript* is the running hash of the ledger's state changes. A journal entry is filed under the one that
-it is about: `opened_at` when the round opened, `sealed_transcript` after the seal, or the newest.
+A journal entry is filed under the transcript that it is about: `opened_at` when the round opened,
+`sealed_transcript` after the seal, or the newest.
 """
 
 from __future__ import annotations
@@ -68,10 +68,9 @@ class Relayer:
 
     Args:
         chain: the ledger's state as last read (`view`), the newest block (`head`), and this member's `index`.
-        inbox: holds the evidence pool. A *fragment* is a
-            message with some of them. The evidence pool has, by member, `leaves`, `openings` of updates and
-            `reveals` of scores. `sealed` and `scored` are the leaves and the score commitments behind the
-            ledger's two roots; each is None until the node knows that set.
+        inbox: holds the evidence pool, which has, by member, `leaves`, `openings` of updates and `reveals` of
+            scores. `sealed` and `scored` are the leaves and the score commitments behind the ledger's two
+            roots; each is None until the node knows that set.
         timing: says whose turn it is, and whether to go on waiting for slow members.
         signing: the key and the journal. `recalled` loads an entry; `remembered` loads or else creates it.
         publisher: sends a message under a key, once, and again if the round stalls; it is then "due".
@@ -161,8 +160,8 @@ class Relayer:
     def call_light_members(self) -> None:
         """Send all members the leaves of a round that stalls.
 
-        A *light* member, one outside the committee, has seen only the validators' leaves. So it may not know
-        that enough others have begun a round.
+        A light member has seen only the validators' leaves. So it may not know that enough others have begun
+        a round.
         """
         pool, committee = self._inbox.pool, self._chain.view.committee
         leaves = pool.sealable()
@@ -174,7 +173,7 @@ class Relayer:
     def while_open(self) -> None:
         """Seal the leaves once every member's has arrived or the time to wait is over (step 1).
 
-        A study that sums over a fixed list of members, its *roster*, has no such time: it waits for all.
+        A study that sums over a fixed roster has no such time: it waits for all.
         """
         view = self._chain.view
         committed = {leaf.index for leaf in self._inbox.pool.sealable()}

@@ -1,9 +1,9 @@
 """Reports what a node has done, and counts it, so that the node knows whether it is idle.
 
 Each report is a `Progress` with the name of a *step*, such as "commit" or "seal"; logs and the dashboard show
-them. The node's loop, its *agent*, runs the same code many times in a round. So a state that merely lasts,
-such as a wait, is passed to `note`, which drops repeats. A *hindrance* is a lasting reason why the member's
-data do not reach the rounds; the constants from NO_UPDATE to HELD_BACK are its kinds.
+them. The node's agent runs the same code many times in a round. So a state that merely lasts, such as a wait,
+is passed to `note`, which drops repeats. A *hindrance* is a lasting reason why the member's data do not reach
+the rounds; the constants from NO_UPDATE to HELD_BACK are its kinds.
 """
 
 from __future__ import annotations

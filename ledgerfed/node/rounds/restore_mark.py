@@ -1,8 +1,8 @@
 """Decides which rounds a node must sit out after a restore from a backup, also across an upgrade.
 
-The *journal* is a node's record on disk of what it has signed. A restored one lacks what the *lost node*
-signed after the backup, and signing something else in the same round would get the member expelled. So a
-restore leaves a *mark* in the journal, with the round in which the node started again.
+A restored journal lacks what the *lost node* signed after the backup, and signing something else in the same
+round would get the member expelled. So a restore leaves a *mark* in the journal, with the round in which the
+node started again.
 
 An *upgrade* moves a federation from one contract, the predecessor, to its successor, where rounds count from
 1 again. The mark does not say which contract its round is of. So the node writes down, for each contract, the

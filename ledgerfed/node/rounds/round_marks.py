@@ -1,9 +1,9 @@
 """Marks in a node's blob store that say how much of a certified round is here, so that a restart goes on.
 
-The contract records a round only by hashes. The node fetches its *documents*: the outcome (*manifest*), the
-model, the signed messages (*evidence*) and the updates. Its task then takes the member's *results* from them.
-A mark is a blob: one of these texts, followed by the hash of the round's manifest. The store finds blobs by
-their hash, so the texts must never change.
+The contract records a round only by hashes. The node fetches its *documents*: the manifest, the model, the
+evidence and the updates. Its task then takes the member's results from them. A mark is a blob: one of these
+texts, followed by the hash of the round's manifest. The store finds blobs by their hash, so the texts must
+never change.
 
 Internal: it may change in any release.
 """

@@ -1,15 +1,14 @@
 """Decides whether a node takes part in the open round, and when it aborts one to get another.
 
-A round costs gas, so it runs only when there are new data. A member takes part by publishing its *leaf*, the
-signed hash that commits it to an update. The round goes on when a committee member *seals* the leaves on the
-ledger, for which it has the *commit window*, a number of blocks. Up to f members may be Byzantine.
+A round costs gas, so it runs only when there are new data. A member takes part by publishing its leaf. The
+round goes on when the relayer seals the leaves, for which it has the commit window. Up to f members may be
+Byzantine.
 
 Rules (ADR 24):
 - the node's task says what is new data, such as new rows; a node that may send no update takes no part;
 - a node with new data publishes its leaf. One without joins in once f + 1 others have published theirs in
   this round ("called" for it), so that f hostile members cannot make the others spend gas;
-- from version 3 of the contract on, a round that nobody sealed in time is *idle*: leaves wait in it until it
-  can be sealed.
+- from version 3 of the contract on, leaves wait in an idle round (`protocol.turns`) until it can be sealed.
 
 On earlier contracts such a round must be aborted before another can begin. So must an idle round in which a
 node may not sign, because it was restored from a backup. In these two cases the node's agent asks `reopens`:
@@ -17,9 +16,9 @@ node may not sign, because it was restored from a backup. In these two cases the
   full window. The same new data cause only one abort;
 - if more than f members had published leaves, the round failed for another reason: it is repeated after a
   pause that grows with each failure;
-- an announced *epoch*, a change of members or rules, begins between two rounds, so it is a reason to abort.
+- an announced epoch begins between two rounds, so it is a reason to abort.
 
-A round is identified by `opened_at`, the hash of the ledger's history when it opened.
+A round is identified by `opened_at`, the transcript at which it opened.
 """
 
 from __future__ import annotations

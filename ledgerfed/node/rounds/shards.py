@@ -1,7 +1,7 @@
 """Pulls the parts of large models and updates from peers, while the node goes on with its duties.
 
-A network's model or update is cut into *shards*, each named by its hash (*digest*) and kept in the node's
-blob store. The node's loop, its *agent*, asks `has_all` at each step; the transfer, a *pull*, runs beside it.
+Each shard of a network's model or update is named by its hash (*digest*), and kept in the node's blob store.
+The node's agent asks `has_all` at each step; the transfer, a *pull*, runs beside it.
 
 Rules:
 1. Each model or update is pulled by itself, one shard at a time: memory stays bounded, and a peer that stalls

@@ -1,17 +1,16 @@
 """Signs with a node's key, and keeps what it signs in the journal, so that it never equivocates.
 
 The contract removes a member that signs two conflicting statements, such as commitments to two updates in one
-round. An honest node could do that by accident, if it restarted and trained again. The *journal* prevents it:
-a write-ahead log on disk, whose entries are written once. An entry is named by its round, its *step* (such as
-"commit") and the *transcript* that it is about: the running hash of the contract's state changes, which
-differs between forks of the chain.
+round. An honest node could do that by accident, if it restarted and trained again. The journal
+(`store.journal`) prevents it, since its entries are written once. An entry is named by its round, its step
+(such as "commit") and the transcript that it is about, which differs between forks of the chain.
 
 Rules:
 - a message is written to the journal before it is sent; after a restart the same bytes are sent again.
   `remembered` loads an entry or creates it, `recalled` only loads, and `record` only writes;
 - while the journal may lack something that the key has signed, as after a restore from a backup, the node is
-  *silent*: `remembered` repeats what the journal holds, and creates nothing new. The roles call `signed`
-  through it, or to renew what the journal holds;
+  silent (`node.rounds.recovery`): `remembered` repeats what the journal holds, and creates nothing new. The
+  roles call `signed` through it, or to renew what the journal holds;
 - a node that knows that it sits a round out still relays in it. The contract takes one set of scores and one
   certificate, and a second attempt is no fault. Else the others would wait half a window for their turns;
 - the blob store answers any peer, so a secret, such as an unrevealed update, stays in the journal.

@@ -1,7 +1,7 @@
 """Replaces a node's task while its member's data must not be used, or cannot be.
 
-The *task* makes the member's updates and scores from its data. A stand-in makes neither. The node goes on
-with all that needs no data: it follows the chain, checks and signs the outcomes of rounds, and votes.
+A *stand-in* makes neither updates nor scores. The node goes on with all that needs no data: it follows the
+chain, checks and signs the outcomes of rounds, and votes.
 
 Internal: it may change in any release.
 """

@@ -1,8 +1,7 @@
 """Ties each member's signed statement to its updates: a node publishes its own, and stores the others'.
 
-A *statement* is a member's optional declaration of its purpose, data and responsible people (ADR 42). In each
-round a member commits to its update by a salted hash, its *leaf*, and later reveals update and salt in an
-*opening*. The salt is made from the statement, so a certified round proves which statement was in force.
+A member's statement (`protocol.statement`, ADR 42) is optional. The salt of its leaf is made from the
+statement, and the opening reveals that salt. So a certified round proves which statement was in force.
 
 Rules:
 1. The salt is the hash of the *binding*: the hash of the member's newest statement, followed by a secret.

@@ -1,11 +1,10 @@
 """Decides when a node takes its next step: when the phase changes, a set is complete, or a deadline comes.
 
-In a *step*, the node's *agent* reads the chain and its messages, and does what is due. Deadlines are counted
-in blocks, so the schedule asks the chain's connection to wake the agent at the next block that may matter.
+In a *step*, the node's agent reads the chain and its messages, and does what is due. Deadlines are counted in
+blocks, so the schedule asks the chain's connection to wake the agent at the next block that may matter.
 
-A round has the phases open, sealed and scored, each with a *window* of blocks. The first two begin with a few
-blocks for *objections*, which last until the block `view.end`: a member may challenge the last round's
-certificate, or add its commitment (*leaf*) if the seal left it out.
+The open and the sealed phase of a round begin with a few blocks for *objections*, which last until the block
+`view.end`: a member may challenge the last round's certificate, or add its leaf if the seal left it out.
 
 Rules:
 1. An event of the contract causes a step, and so do a command and the end of a background job.
@@ -188,7 +187,6 @@ class StepSchedule:
             return view.block + 1
         repeat_blocks = max(1, view.window // PARTS)  # about when a lost message is sent again
         if not self._is_in_round():
-            # An *idle* round is one that has stayed open beyond its window.
             may_have_duty = bool(self._heard) or self.has_unsent_data or not view.is_idle(view.block)
             has_rounds = agent.node.chain.config.has_rounds  # a consortium's contract may only keep members
             return view.block + (repeat_blocks if may_have_duty and has_rounds else FAR)

@@ -1,15 +1,16 @@
 """Deletes the parts of models and updates that nothing needs any more, so that the disk does not fill.
 
-A network's models and updates are stored in parts, *shards*, each a blob that is named by its hash. A round
-ends certified or aborted. A certified one *holds* the updates that enough validators received, and an audit
-reads those. It reads no other shards, so these can go: old models; the updates and models of aborted rounds;
-updates that too few validators received; and the models of outcomes that were not certified, or whose
-certificate was overturned. Nor does a node need them: the check for copied updates compares hashes, a
-challenge reads no shard, and an update that is still offered is kept apart, as a draft.
+Each shard of a network's models and updates is stored as a blob. An audit reads those of the updates that a
+certified round holds, because enough validators received them. It reads no other shards, so these can go: old
+models; the updates and models of aborted rounds; updates that too few validators received; and the models of
+outcomes that were not certified, or whose certificate was overturned. Nor does a node need them: the check
+for copied updates compares hashes, a challenge reads no shard, and an update that is still offered is kept
+apart, as a draft.
 
 Rules:
-1. A shard is a candidate if it is on the store's list of *loose* blobs, and `kept_rounds` rounds have ended
-   since its last use. So it outlasts an overturned certificate, and a fork as deep as those rounds.
+1. A shard is a candidate if it is on the store's list of loose blobs (`store.loose_blobs`), and `kept_rounds`
+   rounds have ended since its last use. So it outlasts an overturned certificate, and a fork as deep as those
+   rounds.
 2. An update can name any blob as its shard, even to have it deleted. So a candidate stays if a certified
    round holds it, if the first model or a kept one names it, or if it is no shard but a document.
 3. The certified rounds are read once after a start, a few at a time. Nothing is deleted before that is done.

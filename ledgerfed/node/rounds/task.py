@@ -1,4 +1,4 @@
-"""The interface between a node's rounds and its *task*, the thing that the federation learns.
+"""The interface between a node's rounds and its task (`node.training.task`).
 
 Committing, revealing and certifying are the same for forecasts, risk models and networks. The node's roles
 ask the task only for what depends on the member's data:
@@ -41,8 +41,8 @@ class NodeTask(ABC):
     beside the agent; until it is done, `update` and `scores` raise PendingError and are called again.
 
     Attributes:
-        pacing: how long nodes wait for each other's work. Only a task whose updates travel in parts
-            (*shards*), as a network's do, has one; for others the waits are fractions of the phase's window.
+        pacing: how long nodes wait for each other's work. Only a task whose updates travel in shards, as a
+            network's do, has one; for others the waits are fractions of the phase's window.
     """
 
     __slots__ = ()
@@ -131,7 +131,7 @@ TaskMaker = Callable[["NodeContext"], NodeTask]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OwnRows:
-    """The rows from which a member answers all sums of a study with a fixed list of members (a *roster*).
+    """The rows from which a member answers all sums of a study with a fixed roster.
 
     The difference of two totals would show a row that has changed between them. So the node's journal on disk
     keeps the rows' digest, and the node gives no further answer if they change.
@@ -166,8 +166,7 @@ class Summands:
     """A member's part in sums over all members.
 
     Attributes:
-        task: cuts the member's data into *batches*, the data behind one sum each, and makes a bounded
-            vector of a batch.
+        task: cuts the member's data into batches, and makes a bounded vector of a batch.
         renew: as `NodeTask.renew`.
         has_changed: as `NodeTask.has_changed`.
         has_withdrawn: says whether one of these subjects has withdrawn consent; such a batch is not sent.

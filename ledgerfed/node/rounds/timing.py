@@ -1,19 +1,18 @@
 """Decides when it is a member's turn to act, and how long a node waits for slow members.
 
-Time is counted in blocks: `chain.head` is the newest, and `chain.view` the contract's state. In a round,
-members commit to their updates, reveal them, and a committee of *validators* scores them and signs the
-outcome (the *certificate*). Its three phases are each ended by one transaction, and limited by a *window*:
+Time is counted in blocks: `chain.head` is the newest, and `chain.view` the contract's state. A round's three
+phases are each ended by one transaction, and limited by a window:
 
-- open, until the root of the members' commitments is written (*sealed*). Its window begins at the block
-  `view.end`, when the last certificate can no longer be challenged. After the window the round is *idle*: it
-  waits, and can still be sealed;
-- sealed, until the root of the validators' commitments to their scores is written (*anchored*). Its window
-  begins at `view.end`, when no member can add its commitment any more;
+- open, until the seal. Its window, the *commit window*, begins at the block `view.end`, when the last
+  certificate can no longer be challenged. After the window the round is idle, and can still be sealed;
+- sealed, until the validators' commitments to their scores are anchored. Its window, the *score window*,
+  begins at `view.end`, when no member can add its leaf any more;
 - scored, until the certificate. Here `view.end` is the window's last block.
 
-The committee's members take turns to send these transactions. The one of rank 0, the *relayer*, acts first.
-The others follow one after the other, so that none of them can stall a round: in the second half of the
-window, or for the certificate after its first quarter. In an idle round the turn goes round instead.
+The committee's members take turns to send these transactions, and a member's *rank* is its place in that
+order. The relayer has rank 0, and acts first. The others follow one after the other, so that none of them can
+stall a round: in the second half of the window, or for the certificate after its first quarter. In an idle
+round the turn goes round instead.
 """
 
 from __future__ import annotations

@@ -2,22 +2,19 @@
 
 This commit-reveal keeps a member from copying another's update, or adapting its own to it. The steps:
 
-1. Commit. The task makes an update, whose bytes are the *payload*. The trainer publishes only a signed,
-   salted hash that binds it, the *leaf*. A node that can make no update sits the round out.
-2. Force. A committee member, the relayer, *seals* the round by writing the Merkle root of the leaves to the
-   ledger, the federation's contract. If it left this node's leaf out, the trainer puts the leaf on the ledger
-   itself, within the *force window* that follows the seal.
-3. Open. After the force window, the trainer publishes the payload and the *opening*: the salt and the other
-   values that hash to the leaf. It waits until other validators see the same seal, because a dishonest chain
-   endpoint could make one up to learn the update early.
+1. Commit. The task makes an update, and the trainer publishes only its signed leaf (`protocol.commitment`). A
+   node that can make no update sits the round out.
+2. Force. If the relayer has left this node's leaf out of the seal, the trainer puts the leaf on the ledger
+   itself, within the force window that follows the seal.
+3. Open. After the force window, the trainer publishes the payload and the opening. It waits until other
+   validators see the same seal, because a dishonest chain endpoint could make one up to learn the update
+   early.
 
-The round is *open* during step 1, *sealed* from the seal on, and *scored* once the validators (the committee)
-have committed to their scores of the updates. Each phase has a *window*, a number of blocks.
+Step 1 is in the round's open phase, and the others follow the seal (`node.rounds.timing`).
 
-Payload, leaf and opening are written to the node's *journal* on disk before anything is sent, so a node that
-restarts never commits to a second update. Entries are filed under `opened_at`, the hash of the ledger's
-history when the round opened. Messages travel as *fragments* of the round's evidence document, and the
-evidence pool holds those that the node has verified.
+Payload, leaf and opening are written to the node's journal on disk before anything is sent, so a node that
+restarts never commits to a second update. Entries are filed under `opened_at`, the transcript at which the
+round opened. Messages travel as fragments, and the evidence pool holds those that the node has verified.
 """
 
 from __future__ import annotations

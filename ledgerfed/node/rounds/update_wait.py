@@ -1,8 +1,7 @@
 """Decides how long a validator waits for the updates of a network, before it scores those that it has.
 
-Such an update is large, and travels in parts (*shards*) within the *score window*, the blocks that validators
-have for scoring. A slow line cannot be told from a member that trickles on purpose, so both get time, and
-both a bound. Rules:
+Such an update is large, and travels in shards within the score window (`node.rounds.timing`). A slow line
+cannot be told from a member that trickles on purpose, so both get time, and both a bound. Rules:
 1. The wait ends after TRANSFER_EIGHTHS eighths of the score window, which is sized by the round's bytes when
    a study is proposed.
 2. While at most half of the updates are here, nothing else ends it: the slow line may be this validator's.
@@ -11,8 +10,7 @@ both a bound. Rules:
    MEMORY rounds its update is given up after such a pause. So is that of a member whose update in the last
    certified round did not arrive, or was rejected because of an earlier proven fault (quarantine).
 
-OUTAGE and the pauses are in sixteenths of the commit window, the blocks that members have to commit to their
-updates. By default a sixteenth is 2.5 s.
+OUTAGE and the pauses are in sixteenths of the commit window. By default a sixteenth is 2.5 s.
 
 Internal: it may change in any release.
 """

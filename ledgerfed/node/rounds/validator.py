@@ -1,15 +1,15 @@
 """The validator of a node: it scores the members' updates, computes the round's outcome, and signs it.
 
-Only members of the committee validate. Up to f of them, fewer than a third, may be Byzantine, so any f + 1
-include an honest one; a *quorum* is more than two thirds. The steps:
+Only members of the committee validate. Up to f of them may be Byzantine, so any f + 1 include an honest one
+(`protocol.quorum`). The steps:
 
 1. Score. When the members have revealed ("opened") their updates, the validator scores each on its own data,
-   and publishes a signed, salted hash of the scores: its *commitment*.
-2. Reveal. Once a quorum's commitments are *anchored* on the ledger by their root, it publishes its scores.
-3. Judge. A committee member sends a *proposal*: the round's *evidence*, that is all its signed messages. The
-   validator checks the proposal against the ledger's *transcript*, the running hash of the contract's state
-   changes, and computes the outcome from it: verdicts, global model and reputations.
-4. Certify. It signs the transcript to which that outcome leads. A quorum's signatures are the certificate.
+   and publishes its signed, salted commitment to the scores.
+2. Reveal. Once a quorum's commitments are anchored on the ledger, it publishes its scores.
+3. Judge. A committee member proposes the round's evidence. The validator checks the proposal against the
+   ledger's transcript, and computes the outcome from it: verdicts, global model and reputations.
+4. Certify. It signs the transcript to which that outcome leads. The relayer collects these signatures for the
+   certificate.
 
 Rules:
 - no score is revealed before the commitments are anchored, so no validator can copy another's. Under secure
@@ -75,14 +75,12 @@ under the transcript before the certificate; `SIGNED` the signature, under the t
 class Validator:
     """Scores the opened updates, reveals the scores, decides the outcome and signs it.
 
-    The node's agent calls `while_sealed` once the ledger has fixed (*sealed*) the members' commitments to
-    their updates, the *leaves*. It calls `while_scored` once the score commitments are anchored. Both are
-    called again and again, and do only what is still due. Each phase has a *window*, a number of blocks.
+    The node's agent calls `while_sealed` once the leaves are sealed, and `while_scored` once the score
+    commitments are anchored. Both are called again and again, and do only what is still due.
 
     Args:
         chain: the ledger's state as last read (`view`), the newest block (`head`), and this member's `index`.
-        inbox: holds the proposals and the evidence pool; a
-            *fragment* is a message with some of them. `pool.sealed` and `pool.scored` are the sealed
+        inbox: holds the proposals and the evidence pool. `pool.sealed` and `pool.scored` are the sealed
             leaves and the anchored commitments; each is None until the node knows that set.
         timing: says whose turn it is, and whether to go on waiting for slow members.
         signing: the key and the journal. `recalled` loads an entry; `remembered` loads or else creates it.

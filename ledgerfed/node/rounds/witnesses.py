@@ -2,18 +2,16 @@
 
 A node reads the chain through one endpoint, and a dishonest one can make up blocks. Two events carry no
 member's signature, and are worth forging:
-- a *seal*, which fixes the members' commitments (*leaves*) of a round. After a false one, the node would
-  reveal its update while others can still commit to a copy;
-- a new *epoch*, a change of members or rules. After a false one, it would accept a false committee's models.
+- a seal. After a false one, the node would reveal its update while others can still commit to a copy;
+- a new epoch. After a false one, it would accept a false committee's models.
 
-So the node acts on them only after f + 1 other validators (members of the committee) *confirm* them. At most
-f are Byzantine, so one of these is honest. What they compare is the *transcript*, the contract's running hash
-over all its state changes. Rules:
+So the node acts on them only after f + 1 other validators *confirm* them. At most f are Byzantine, so one of
+these is honest. What they compare is the transcript. Rules:
 - each validator publishes a transcript when it is final ("settled") on its chain: that of the seal, once no
   member that was left out can add its leaf any more; and the one with which the next epoch will begin;
 - the validators that count are those of the last confirmed epoch, whatever the endpoint lists. At first that
-  is the epoch of a *federation file*, the list of members and rules that a person gave to the node. Later
-  ones are recorded in the node's journal on disk;
+  is the epoch of the federation file that a person gave to the node. Later ones are recorded in the node's
+  journal on disk;
 - of three validators, both others must confirm a seal. One is enough for an epoch, since that epoch may be
   the one that replaces the other;
 - a confirmation counts for the key that made it, and not for a key that replaces it.

@@ -1,7 +1,7 @@
 """Runs a node's long jobs, such as training and transfers, beside its loop.
 
-The loop, the node's *agent*, has deadlines to meet and must not block. So it starts a job, and looks at the
-job's future in later steps. A real node uses `Threads`; one on a simulated chain uses `AtOnce`.
+The node's agent has deadlines to meet and must not block. So it starts a job, and looks at the job's future
+in later steps. A real node uses `Threads`; one on a simulated chain uses `AtOnce`.
 """
 
 from __future__ import annotations

@@ -1,19 +1,18 @@
 """A member's side of a study that adds up totals, such as statistics: its answers, as bounded integers.
 
-The study's agreed *plan* asks questions (*asks*), such as the sums for a mean or for a regression's next
-step. The certified global model records the totals so far, and the open questions follow from it
-(`standing`). One sum over all members answers them all. An ask is a list of *quantities*, each so many
-numbers of one kind:
-- *count*: numbers of rows, sent as they are;
-- *flag*: counts, disguised so that their total shows only whether a cell has enough rows;
-- *real*: sums of real values, in fixed point. One with an `owner` is a *slot*, in which that member gives a
-  figure of its own and all others send zeros;
-- *pull*: how far coefficients would move without this member, in standard errors. The member publishes a
-  bound on it, its *vote*.
+The study's agreed plan asks questions (*asks*), such as the sums for a mean or for a regression's next step.
+The certified global model records the totals so far, and the open questions follow from it (`standing`). One
+sum over all members answers them all. An ask is a list of *quantities*, each so many numbers of one kind:
+- count: numbers of rows, sent as they are;
+- flag: counts, disguised by `node.training.flags`;
+- real: sums of real values, in fixed point. One with an `owner` is that member's slot (`protocol.totals`), in
+  which all others send zeros;
+- pull: the member's pull on coefficients (`results.statistics.fits`). It publishes a bound on that as its
+  vote.
 
 Rules:
 - nothing is clipped: an answer beyond its bound is an error, and the member sends nothing;
-- a member declares its agreed *size*, from which its bounds follow, and never its number of rows;
+- a member declares its agreed size, from which its bounds follow, and never its number of rows;
 - the same rows, secret and question give the same integers.
 
 Internal: it may change in any release.
@@ -198,7 +197,7 @@ def _encode(
     if quantity.kind == COUNT:
         return [int(count) for count in numbers]
     # A real gets as many fraction bits as the largest member's sum allows. It is then too wide for one
-    # integer of a sum, and is split into a high and a low part, its *limbs*.
+    # integer of a sum, and is split into a high and a low limb.
     scale = scale_of(quantity, _largest_size(config))
     return list(limbs_of([_round_to_fixed_point(value, scale) for value in numbers.tolist()]))
 

@@ -1,16 +1,17 @@
 """Turns a member's gradient and information matrix into bounded integers, for a secure sum.
 
 Under secure aggregation nobody can inspect an update, so each member proves that its norm is bounded. The
-update of a Newton step has two *blocks*, each with a bound of its own, its *radius*. With d coefficients:
+update of a Newton step has two blocks, each with a radius of its own. With d coefficients:
 
-1. Whiten. A public *metric* [d, d], the information of one case, gives W with W metric W' = I. After it all
-   directions have the same scale, so one radius fits them all. The first block is W g, for the gradient g.
+1. Whiten. The public metric [d, d] gives W with W metric W' = I. After it all directions have the same scale,
+   so one radius fits them all. The first block is W g, for the gradient g.
 2. The second block describes D = H - weight * centre: the information H, less the public *centre* that is
-   expected of so much data. It is the upper triangle of W D W'. If the sum has *probes*, a few public vectors
-   [d, k], it is a shorter sketch instead: D times each probe, and the diagonal of D.
+   expected of so much data. It is the upper triangle of W D W'. If the sum has probes [d, k], it is a shorter
+   sketch instead: D times each probe, and the diagonal of D.
 3. Clip each block to its radius, and round towards zero, which cannot raise its norm (`integers`).
 
-Validators undo steps 1 and 2 on the total, in exact integers (`consensus.aggregation.bounded_step`).
+Validators undo steps 1 and 2 on the total, in exact integers, by `consensus.aggregation.bounded_step`. That
+module defines block, radius, metric and probe.
 """
 
 from __future__ import annotations

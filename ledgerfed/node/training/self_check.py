@@ -1,8 +1,8 @@
 """An honest member tries its update at the gates before it commits, and sits out rather than be rejected.
 
-The *gates* are the checks that validators apply to every update, and a rejection lowers the member's
-reputation. The member runs the validators' own code (`consensus.gates`) on a made-up round that has only its
-update, with the federation's real configuration, global model and recent updates. Rules:
+A rejection lowers the member's reputation. The member runs the validators' own code (`consensus.gates`) on a
+made-up round that has only its update, with the federation's real configuration, global model and recent
+updates. Rules:
 - it foresees the gates V4 (format and base model), V5 (plausible values), and V6 (no copy) as far as that
   concerns the global model and earlier rounds;
 - it cannot foresee a copy within the round, V7 (outliers) or V8 (bad scores): these depend on updates and
@@ -134,15 +134,14 @@ def in_words(reason: Reason, figures: str = "", *, of_network: bool = False) -> 
 def unsigned_evidence(round_number: int, made: Sequence[Commitment]) -> RoundEvidence:
     """Return the messages of a round without a chain, in which the commitments `made` are revealed.
 
-    Each member has a hash of its update (*leaf*) with a blank signature, and the *opening* that reveals it.
-    Nobody has scored.
+    Each member has a leaf with a blank signature, and its opening. Nobody has scored.
     """
     leaves = tuple(
         SignedLeaf(commitment.opening.index, commitment.leaf, 0, bytes(SIGNATURE_BYTES))
         for commitment in made
     )
     openings = tuple(commitment.opening for commitment in made)
-    opened_at = keccak(b"dry run" + word(round_number))  # in place of the hash of the ledger's history
+    opened_at = keccak(b"dry run" + word(round_number))  # in place of a transcript
     return RoundEvidence(NOWHERE, round_number, opened_at, leaves, (), openings, (), ())
 
 

@@ -1,14 +1,14 @@
 """The interface of a task whose rounds add up the members' vectors, and a member's checks of its own.
 
-A member's vector is its *summand*, and the data behind one sum are a *batch*. Under secure aggregation nobody
-sees a summand. Its member proves instead that it is bounded: it is cut into *blocks*, runs of numbers whose
-Euclidean norm has a limit each. The validators' side is `consensus.secure.rules`.
+A member's vector is its *summand*, which it makes of one batch of its data (`consensus.summed_round`). Under
+secure aggregation nobody sees a summand. Its member proves instead that each block of it, a run of numbers,
+has a bounded Euclidean norm. The validators' side is `consensus.secure.rules`.
 
 Sums use a member's data in one of three ways:
-- once: a value that has been in a sum is *spent* and enters no other, since two totals could show it;
+- once: a spent value enters no other sum, since two totals could show it (`node.training.spent`);
 - in a *descent*, a fit by clipped and noisy gradients, the same patients enter many sums. Their uses are
   counted. A member may have to prove how far its last summand *agreed* with the total;
-- with a *roster*, a fixed list of members as in statistics, the same rows answer every sum.
+- with a fixed roster, as in statistics, the same rows answer every sum.
 """
 
 from __future__ import annotations

@@ -2,8 +2,8 @@
 
 A *task* is what a federation learns, such as forecasts or risks. It holds a member's private data and works
 in floats. Rounds, ledger, reputation and audit are the same for all tasks. The validators' side of a task is
-its scheme (`consensus.scheme`), in exact integers: the *gates* that check an update, and the rule by which
-updates become the next global model.
+its scheme (`consensus.scheme`), in exact integers: the gates, and the rule by which updates become the next
+global model.
 """
 
 from __future__ import annotations
