@@ -1,7 +1,7 @@
 """The results of a statistics study.
 
-A study's plan lists its analyses. The rounds add up the members' sums, and leave one *certified table* for
-each analysis: a JSON object of exact totals and estimates. Read in this order:
+A study's plan lists its analyses. The rounds add up the members' sums, and leave one certified table for each
+analysis. Read in this order:
 
 1. `result` has the `AnalysisResult`, and `analysis` makes one of each certified table. It is exact, and for
    members and auditors. `failures` says why an analysis has none.
@@ -13,6 +13,18 @@ each analysis: a JSON object of exact totals and estimates. Read in this order:
    - For several kinds: `words`, `parts`, `weights`, `sites`, `empty_groups`, `repeated_patients`.
 3. `disclosure/` redacts and rounds that result for everybody else.
 4. `tables` makes a `value.Table` of an exact or a released result, with `text`, `labels` and `site_plots`.
+
+The main terms, and the modules that define them:
+
+- plan, codebook: `protocol.statistics.analysis_plan`
+- certified table, `min_cell`, `min_sites`: `words`
+- plan with flags: `analysis`
+- further table: `parts`
+- release, redact, withhold: `disclosure.release`
+- small cell: `disclosure.regressions`
+- guard: `estimable`
+- pull: `fits`
+- stratum, record, leading group, horizon: see `validation/`
 
 Internal: it may change in any release.
 """

@@ -1,13 +1,13 @@
 """The results of a statistics study, as the command line, Python, the API and the audit report all show them.
 
-A study's *plan* lists its analyses: Table 1, survival curves, regressions, and validations of a risk model.
-The rounds add up the members' sums, and leave in the global model one *certified table* for each analysis: a
-JSON object of exact totals and estimates. `build_result` turns it into an `AnalysisResult`, with rows, notes
-and further tables. `build_results` does so for a whole plan, and adds what depends on the rest of the study.
+The global model has a certified table for each analysis of the plan. `build_result` turns it into an
+`AnalysisResult`, with rows, notes and further tables, by the analysis's row in `kinds/`. `build_results` does
+so for a whole plan, and adds what depends on the rest of the study.
 
 Rules:
 - every figure follows from the certified table and the plan alone, so a node and a bundle show the same;
-- an analysis has rows only if its result stands; if it failed, it has one line with value and remedy;
+- an analysis has rows only if its result stands; if it failed, it has one line with value and remedy
+  (`failures`);
 - all of it is exact, and for members. What is meant for others passes `disclosure/`;
 - names stay as users gave them. Whoever prints them makes them safe (`display.text`).
 

@@ -3,15 +3,14 @@
 A row is a group in a time bin: `time` is the bin's end, `at_risk` counts at its start, and `survival` is the
 Kaplan-Meier estimate at its end. With a competing event, the row has the cumulative `incidence` instead.
 
-The certified table (the analysis's exact result, as JSON) has a list for each group, with an entry for each
-bin, under each of these keys:
+The certified table has a list for each group, with an entry for each bin, under each of these keys:
 - `at_risk`, `at_end`, `events` and `censored` are counts;
 - `survival`, and `greenwood`, the variance of its logarithm, are decimal texts. They stop where the curve
   ends. With a competing event, `survival` is one less the incidence.
 
-A plan writes its times in millionths, and all its groups have its bins. Only in a *plan with flags*, one from
-before version 8 of the protocol, were each group's bins merged until they had `min_cell` events; its `edges`
-say how, and `beyond` counts those who are still at risk after the last.
+A plan writes its times in millionths, and all its groups have its bins. Only in a plan with flags were each
+group's bins merged until they had `min_cell` events; its `edges` say how, and `beyond` counts those who are
+still at risk after the last.
 
 Internal: it may change in any release.
 """

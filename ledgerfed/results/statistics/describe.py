@@ -3,10 +3,9 @@
 A numeric column has a row for each group, with mean, SD and quartiles. A categorical column has one for each
 level and group, with count and percentage. A table with groups ends each of these with the group of all rows.
 
-The certified table (the analysis's exact result, as JSON) has an entry in `columns` for each column:
+The certified table has an entry in `columns` for each column:
 - `cell_of` maps each level, or each bin of a histogram, to the *cell* in which it was counted. Only a plan
-  with flags (one from before version 8 of the protocol) merges several into one cell, to reach `min_cell`
-  rows, the smallest count that may be shown. If that fails, the column is `withheld`;
+  with flags merges several into one cell, to reach `min_cell` rows. If that fails, the column is `withheld`;
 - `counts` (by cell), `missing`, `mean`, `variance` and `quartiles` have an entry for each group, and then
   one for all rows;
 - `is_exact` says that the quartiles were found by further secure sums over the members. Otherwise they are

@@ -4,9 +4,8 @@
 - For a category, it is that of Yang and Dalton (2012): the Mahalanobis distance of the levels' shares.
 - More than two groups have the mean over their pairs. A group without any value is left out.
 
-They are computed from the rows of Table 1 alone, so those of a *release*, the result for readers outside the
-study, follow from its rounded figures. Such a row is of one column, level and group, and the last group is
-that of all rows.
+They are computed from the rows of Table 1 alone, so those of a release follow from its rounded figures. Such
+a row is of one column, level and group, and the last group is that of all rows.
 
 Internal: it may change in any release.
 """

@@ -1,7 +1,7 @@
 """The terms of a regression that have no estimate, and why; the rest of the model stands.
 
-From version 9 of the protocol on, the certified table (the analysis's exact result, as JSON) lists them under
-`not_estimable`, each with its position and a reason:
+From version 9 of the protocol on, the certified table lists them under `not_estimable`, each with its
+position and a reason:
 - no complete row has its level;
 - it is *aliased*: constant, or collinear with the terms before it;
 - it *separates* the outcome, so that its coefficient would grow without end;

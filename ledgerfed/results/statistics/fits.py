@@ -1,13 +1,13 @@
 """The rows and notes of a regression: coefficients with Wald tests and 95 % intervals, and their ratios.
 
-The certified table (the analysis's exact result, as JSON) has the coefficients in `params`, and the upper
-triangle of their `covariance`, row by row, both as decimal texts. `blank`, if a caller has added it, has the
-positions of the terms that get no figures, because they are not estimable or are redacted.
+The certified table has the coefficients in `params`, and the upper triangle of their `covariance`, row by
+row, both as decimal texts. `blank`, if a caller has added it, has the positions of the terms that get no
+figures, because they are not estimable or are redacted.
 
 A member's *pull* is how far a coefficient would move without that member, to first order and in standard
 errors. A large one marks a member whose rows differ from the others', or who has added false figures to the
-secure sums. In a *plan with flags*, one from before version 8 of the protocol, each member proved a bound on
-its pull, and the table has these. In later plans, a member computes its own from its rows.
+secure sums. In a plan with flags, each member proved a bound on its pull, and the table has these. In later
+plans, a member computes its own from its rows.
 
 Internal: it may change in any release.
 """

@@ -1,13 +1,13 @@
 """Aalen and Johansen's estimate of cumulative incidence, for curves with weights or a competing event.
 
-The certified table of such curves (their exact totals, as JSON) has for each group a list of `blocks`, in the
-order of time. A *block* holds the rows whose follow-up ends within one short span, or at one time:
+The certified table of such curves has for each group a list of `blocks`, in the order of time. A *block*
+holds the rows whose follow-up ends within one short span, or at one time:
 
     [start, end, is_tied, [censored, events, competing]]
 
 The last three count its rows by *fate*. With weights, a fifth entry has for each fate the sum of the weights
 and that of their squares. The rows of a block that `is_tied` end at the same time. Within any other block
-their order is unknown, so half of its censored rows are taken to be at risk. The plan's *bins*, which a
+their order is unknown, so half of its censored rows are taken to be at risk. The plan's time bins, which a
 result shows, are coarser than the blocks.
 
 Without a competing event the incidence is one less the Kaplan-Meier estimate. Its variance is the

@@ -1,7 +1,6 @@
 """The further tables and notes of a regression: what its methods add to the coefficients.
 
-Each follows from a key of the certified table (the analysis's exact result, as JSON), which is there if the
-fit has that method:
+Each follows from a key of the certified table, which is there if the fit has that method:
 - `variances`: the variance components of a model with a random intercept for each member;
 - `within`: how each coefficient would shift if every site had its own intercept;
 - `heterogeneity`: how a term's estimate differs between the sites, by Cochran's Q, I² and tau²;
@@ -10,7 +9,7 @@ fit has that method:
 - `dispersion`: Pearson's chi-square over its degrees of freedom, by which a Poisson model is checked.
 
 Where a function takes `show_count`, that gives a number of rows as the reader may see it: `exactly` for
-members, and redacted or rounded for a *release*, the result for readers outside the study.
+members, and redacted or rounded for a release.
 
 Internal: it may change in any release.
 """

@@ -1,7 +1,8 @@
 """The further tables of an analysis, such as its medians or its heterogeneity, and its flow of patients.
 
-A `Part` accompanies the main table of a result, which finds it by its name. The flow of patients is the one
-that any kind of analysis can have: how many rows each of its filters removed, and how many were incomplete.
+A *further table* is a `Part`. It accompanies the main table of a result, which finds it by its name. The flow
+of patients is the one that any kind of analysis can have: how many rows each of its filters removed, and how
+many were incomplete.
 
 Internal: it may change in any release.
 """

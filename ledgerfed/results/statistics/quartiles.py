@@ -1,10 +1,10 @@
 """Estimates a column's quartiles for Table 1 from its histogram, and from its exact mean and variance.
 
-It uses only totals that the members have already added up. The histogram has *bins*, and disclosure control
-merges neighbouring bins with few rows into *cells*; only the cells' counts are known. The cells in the tails
-are wide, and their rows are far from even. So rows are spread within each cell by the density of maximum
-entropy that has the cells' counts, the mean and the variance: it is proportional to exp(a·z + b·z²) in
-standard units z. A quartile stays in its cell.
+It uses only totals that the members have already added up. Of the histogram, only the counts of its cells are
+known, and a cell can be several neighbouring bins with few rows (`describe`). The cells in the tails are
+wide, and their rows are far from even. So rows are spread within each cell by the density of maximum entropy
+that has the cells' counts, the mean and the variance: it is proportional to exp(a·z + b·z²) in standard units
+z. A quartile stays in its cell.
 
 The *tilt* (a, b) minimises the convex dual of that problem, whose gradient is 0 where the density has the
 right mean and variance. The density is computed on a grid of narrow *slices*.

@@ -1,7 +1,7 @@
 """The named sites' estimates as forest plots and as tables for people.
 
 A site may consent that its own estimate of a regression's term, or of a validation's measure, is shown under
-its name. The analysis's result then has up to two further tables (`Part`), which `statistics.sites` has made:
+its name. The analysis's result then has up to two further tables, which `statistics.sites` has made:
 - SITES, with a row for each `term` and `site`: its `estimate`, and the `lower` and `upper` end of its 95 %
   interval. In a validation, the `term` is the measure, such as "auroc";
 - SITE_SUMMARY, with a row for each `term`: the number of `sites`, their random-effects mean with its

@@ -1,7 +1,7 @@
 """The own estimates of the sites that consent to be named, with their random-effects summary.
 
-The certified table of a regression or a validation (its exact result, as JSON) can have a list
-`heterogeneity`, with one *line* for each term or measure on which the sites are compared:
+The certified table of a regression or a validation can have a list `heterogeneity`, with one *line* for each
+term or measure on which the sites are compared:
 - `term`, the position of a regression's term, or `measure`, such as "auroc";
 - `members`: how many sites have an estimate of their own;
 - `q` and `tau2`, Cochran's Q and the variance between sites, and `coef` and `variance`, the random-effects
@@ -10,7 +10,7 @@ The certified table of a regression or a validation (its exact result, as JSON) 
 - `sites`, only if the named estimates were opened: for each its `member` (the site's index in the registry),
   `coef`, `se`, and whether it `is_small`: it rests on a cell with fewer rows than the plan's `min_cell`.
 
-Members see all of that. A *release* is the result for readers outside the study. Rules:
+Members see all of that. Rules:
 1. where all estimates are named, they give the summary of DerSimonian and Laird from three sites on;
 2. a release has no estimate that rests on a small cell. It names the others only if no hidden one follows by
    subtraction: all sites are named, or more than `min_sites` estimates are not;
@@ -38,7 +38,7 @@ from ledgerfed.results.statistics.validation.spread import MEASURE_NAMES, studen
 from ledgerfed.results.statistics.words import Z_95, Row, Table, min_sites_words
 
 SITE_SUMMARY: Final = "site_summary"
-"""The name of the further table (`Part`) with the summaries; that with the estimates is called SITES."""
+"""The name of the further table with the summaries; that with the estimates is called SITES."""
 AUROC: Final = MEASURE_NAMES["auroc"]
 _FEWEST_SUMMARISED: Final = 3
 """A prediction interval has two degrees of freedom fewer than there are sites."""

@@ -2,11 +2,11 @@
 
 A spline with k knots has k - 1 terms, its *pieces*: the column itself, and k - 2 cubic functions of it. No
 piece means anything alone. So a result tests them together, and shows the effect of each value of the column
-against a reference value. Each of the two is a further table (`Part`) beside that of the coefficients.
+against a reference value. Each of the two is a further table beside that of the coefficients.
 
 A `Spline` has its `column`, its `knots` as decimal texts, the positions of its `terms` among those of the
-regression, and whether it `interacts` with another term. The regression's certified table (its exact result,
-as JSON) has the coefficients, `params`, and their covariance.
+regression, and whether it `interacts` with another term. The regression's certified table has the
+coefficients, `params`, and their covariance.
 
 Internal: it may change in any release.
 """

@@ -1,9 +1,8 @@
 """The further tables of survival curves: the estimate at chosen times with the numbers at risk, and medians.
 
-The first is read from the plan's time bins, each of which has its estimate in the certified table (the
-analysis's exact result, as JSON). A median needs finer times, and is read from the table's `steps`. Each step
-has the start and the end of a span with events, their number (1 if they are tied), and survival and
-Greenwood's sum after it.
+The first is read from the plan's time bins, each of which has its estimate in the certified table. A median
+needs finer times, and is read from the table's `steps`. Each step has the start and the end of a span with
+events, their number (1 if they are tied), and survival and Greenwood's sum after it.
 
 A median's interval is that of Brookmeyer and Crowley: where the ends of the pointwise interval reach one
 half. Times in the plan are in millionths.

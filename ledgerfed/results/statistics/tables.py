@@ -1,8 +1,7 @@
 """Turns the result of an analysis, exact or released, into the `Table` that is rendered, with its figures.
 
-An exact result is for the study's members; a *released* one is redacted and rounded for other readers. This
-is the last step before the command line, REST, the dashboard and the report. It computes no statistic, and
-reads only the result that it is given, so the figures of a release show nothing that its rows do not.
+This is the last step before the command line, REST, the dashboard and the report. It computes no statistic,
+and reads only the result that it is given, so the figures of a release show nothing that its rows do not.
 
 Each kind of analysis has its own grid and figures (`kinds/`). Sites that consent to be named also get forest
 plots of their own estimates.

@@ -1,13 +1,12 @@
 """What a propensity model did to the rows of a regression or of curves, in notes.
 
-A propensity model estimates each row's probability of the treatment, from which the row gets its weight.
-The analysis's certified table (its exact result, as JSON) counts the rows whose weight was `capped`, and has
-the table of that model under `propensity`: its `status`, and the term that a failure is `about`.
+A propensity model estimates each row's probability of the treatment, from which the row gets its weight. The
+analysis's certified table counts the rows whose weight was `capped`, and has the table of that model under
+`propensity`: its `status`, and the term that a failure is `about`.
 
-The study's members and a *release*, which is for other readers, get the same notes. `show_count` tells them
-apart: for members it is `exactly`, which changes no count. A release passes a function that rounds a count,
-and gives None for one that is too small to show. A `decisive` note is one that could change the reader's
-decision.
+The study's members and a release get the same notes. `show_count` tells them apart: for members it is
+`exactly`, which changes no count. A release passes a function that rounds a count, and gives None for one
+that is too small to show.
 
 Internal: it may change in any release.
 """

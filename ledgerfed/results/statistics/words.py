@@ -1,14 +1,15 @@
 """What the rows and notes of all analyses share.
 
-A statistics study adds up its members' totals in secure *sums*; a regression needs several, one after the
-other. The outcome of each analysis is its *certified table*, here a `Table`: a JSON object with
+A statistics study adds up its members' totals in secure sums; a regression needs several, one after the
+other. The outcome of each analysis is its *certified table*, here a `Table`: a JSON object of exact totals
+and estimates, with
 - `status`: "done", "rough", or the kind of failure, and `about`: the term or group that a failure is due to;
 - `rows` and `left_out`: how many rows were used, and how many were incomplete;
 - `members`, how many sites have rows, and for a regression how many `sums` it took.
 
-The study's *plan* lists the analyses, and has two limits for disclosure: `min_cell`, the smallest count that
-may be shown, and `min_sites`, the fewest sites behind a figure that compares sites. Its `rule_set` has the
-behaviours of the protocol's version that it was made under.
+The study's plan has two limits for disclosure: `min_cell`, the smallest count that may be shown, and
+`min_sites`, the fewest sites behind a figure that compares sites. Its `rule_set` has the behaviours of the
+protocol's version that it was made under.
 
 A `Wording` is a text in two forms: one for a terminal, which names settings, and a plain one for a site's
 pages. `compose` is `str.format` that keeps both, where an f-string would drop the plain one.

@@ -1,8 +1,7 @@
 """How a release redacts and rounds counts (`Rule`), and applies that to Table 1 and to flows of patients.
 
-A *release* is the result for readers outside the study. A count below the plan's `min_cell` is redacted, and
-any other is rounded. That alone is not enough: a reader can subtract the cells of a column from the group's
-size, or solve a mean for the counts of a few values. So:
+A count below the plan's `min_cell` is redacted, and any other is rounded. That alone is not enough: a reader
+can subtract the cells of a column from the group's size, or solve a mean for the counts of a few values. So:
 
 1. no redacted count follows from the other counts. Where it would, a size or a column's largest cell is
    rounded down instead of up. Other rows give that table by plain rounding, so knowing the rule is no help;

@@ -1,4 +1,4 @@
-"""Makes the *release* of survival curves and cumulative incidence: their result for readers outside a study.
+"""Makes the release of survival curves and cumulative incidence.
 
 Rounding the counts of a life table is not enough, since the exact estimate gives them back: it falls by
 events / at risk. So a released curve is estimated anew, from rounded counts.
@@ -240,7 +240,7 @@ def _round_test(test: LogRank | None, rule: Rule) -> LogRank | None:
 
 
 def _note_rounding(analysis: Curves, curves: Mapping[str, _Curve], rule: Rule) -> Iterator[str]:
-    """Yield how the counts were rounded, and how far that can have *moved* a curve from the exact one."""
+    """Yield how the counts were rounded, and how far that can have moved a curve from the exact one."""
     if rule.step == 1:
         return
     redacts_first_step = rule.hides(1)

@@ -1,10 +1,8 @@
 """Decides which terms of a regression a release redacts, and whether it withholds the whole model.
 
-A *release* is the result for readers outside the study. Coefficients can give counts back: a logistic model
-of one binary term is its two-by-two table. So a fit also counts rows, and a count below the plan's `min_cell`
-is a *small cell*. The certified table (the analysis's exact result, as JSON) has:
-- `cells`: the rows of each *guard*, a set of rows that the plan names, such as those of one level. The cells
-  of the plan's `cross_table` follow;
+Coefficients can give counts back: a logistic model of one binary term is its two-by-two table. So a fit also
+counts rows, and a count below the plan's `min_cell` is a *small cell*. The certified table has:
+- `cells`: the rows of each guard (`statistics.estimable`). The cells of the plan's `cross_table` follow;
 - `cross`, from version 9 of the protocol on: the `rows`, and the `events`, in each pair of the binary
   `terms`, whose positions count among the slopes. Each is the upper triangle of a matrix whose first column
   stands for all rows;

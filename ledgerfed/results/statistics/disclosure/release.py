@@ -1,23 +1,22 @@
 """Statistical disclosure control, which a result passes before anybody but members and auditors gets it.
 
-`release_analysis` takes the exact result of an analysis, and returns the one that others may read. The plan
-sets two numbers for that: `min_cell`, the smallest count that may be shown, and `round_to`. To *redact* a
-figure is to leave its cell empty; to *withhold* a result is to give a reason in place of all its rows.
+`release_analysis` takes the exact result of an analysis, and returns its *release*: the result for readers
+outside the study. The plan sets two numbers for that, `min_cell` and `round_to`. To *redact* a figure is to
+leave its cell empty; to *withhold* a result is to give a reason in place of all its rows.
 
 The rules are those of output checking in trusted research environments:
 1. a released result holds nothing of the exact one that it does not show;
 2. a count below `min_cell` is redacted, zero too. Any other is rounded to a multiple of `round_to`. Margins
    and percentages follow from the rounded cells (`counts`);
 3. a curve is computed again from its rounded cumulative counts (`curves`);
-4. a model has no covariance matrix, and no member's pull (its influence on a coefficient). A small cell
-   redacts terms, or withholds the model (`coefficients`). Beside a redacted term, the others keep three
-   digits of their errors, and so do the further tables;
+4. a model has no covariance matrix, and no member's pull. A small cell redacts terms, or withholds the model
+   (`coefficients`). Beside a redacted term, the others keep three digits of their errors, and so do the
+   further tables;
 5. a model that is withheld and one that fails for its rows read alike, and name no term or level;
 6. a validation has rounded cumulative counts, and redacts whole groups (`validation.release`);
 7. a site that consents to be named has no estimate that rests on a small cell (`statistics.sites`).
 
-A *plan with flags* is one from before version 8 of the protocol. It has no `round_to`, and is rounded to the
-default.
+A plan with flags has no `round_to`, and is rounded to the default.
 
 Internal: it may change in any release.
 """

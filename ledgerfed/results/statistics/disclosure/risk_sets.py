@@ -1,9 +1,8 @@
 """Reads a group's risk sets from the certified table of survival curves, at the finest times that it has.
 
-A curve for readers outside the study is estimated anew from rounded counts. This module gives the exact
-counts for that. The certified table (the exact totals, as JSON) has for each group the `edges` of the time
-bins, and for each bin those `at_risk` at its start, those still at risk `at_end`, and its `events`. Finer
-times come in one of three forms:
+A released curve is estimated anew from rounded counts. This module gives the exact counts for that. The
+certified table has for each group the `edges` of the time bins, and for each bin those `at_risk` at its
+start, those still at risk `at_end`, and its `events`. Finer times come in one of three forms:
 
 1. with weights or a competing event, `blocks` count the rows that end in each short span of time;
 2. otherwise `steps` have only the Kaplan-Meier estimate after each span with events, which is solved for the

@@ -1,4 +1,4 @@
-"""Estimates one group's curve from rounded counts, for readers outside the study.
+"""Estimates one group's curve from rounded counts, for a release.
 
 An exact survival curve falls by events / at risk, and so gives the exact counts back. A released one is
 therefore estimated anew. The input is the group's exact `RiskSet`s, in the order of time: those at risk,

@@ -1,7 +1,6 @@
 """The calibration table and the decision curve of a risk model, for one group of patients.
 
-A group's totals in the certified table (the validation's exact result, as JSON) are its *stratum*. That
-divides the group's rows into *cells* of ascending predicted risk, in two ways:
+A group's stratum (`groups`) divides its rows into *cells* of ascending predicted risk, in two ways:
 - narrow `bins`, which are merged into the *risk groups* of the calibration table;
 - `bands` between the plan's thresholds, for the decision curve. Band 0 lies below the first threshold, so the
   bands from k on hold the rows that the k-th threshold flags. Subgroups have no bands.
@@ -29,7 +28,7 @@ from ledgerfed.results.statistics.validation.groups import design_effect, wilson
 from ledgerfed.results.statistics.words import ALL, Row, Table
 
 CALIBRATION, NET_BENEFIT = "calibration", "net-benefit"
-"""The names of the two further tables (`Part`) in a result."""
+"""The names of the two further tables in a result."""
 MOST_GROUPS: Final = 10
 """A calibration table is usually by tenths of the predicted risk."""
 

@@ -5,8 +5,8 @@ Other rows are then weighted to stand for it (inverse probability of censoring w
 fail in two ways, for which the result's headline warns and withholds its verdict on calibration:
 
 1. short follow-up: a site followed nobody of a group to the horizon. If other sites' rows stand for these,
-   the group's totals (its *stratum*) count them as `short`. Else, as always before rules 11, they are left
-   out, and count as `unfollowed` and not among its `rows`;
+   the group's stratum counts them as `short`. Else, as always before rules 11, they are left out, and count
+   as `unfollowed` and not among its `rows`;
 2. censoring by risk: the weights assume that censoring does not depend on the risk. If it does, they move the
    mean predicted risk, which is known for all rows.
 
@@ -34,7 +34,7 @@ def censoring_findings(groups: Groups, records: Sequence[Record]) -> Table:
     """Return the names of the groups with short follow-up, and whether the leading one is censored by risk.
 
     `records` are the result's rows, one for each group; only a group whose estimates are shown there is
-    named. The *leading* group is the one that the model is judged by.
+    named.
     """
     strata = groups.by_name
     estimated = [record["group"] for record in records if record["observed"] is not None]

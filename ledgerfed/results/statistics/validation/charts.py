@@ -1,7 +1,7 @@
 """The calibration plot and the decision curve of a validation, as data that a page or a plot draws.
 
-Both come from further tables (`Part`) of the result, which may be exact or redacted; a figure that is missing
-or redacted is None there, and has no point in a chart.
+Both come from further tables of the result, which may be exact or redacted; a figure that is missing or
+redacted is None there, and has no point in a chart.
 - CALIBRATION has a row for each group of ascending risk: its mean risk (`expected`), and the `observed` share
   with an event, with the `lower` and `upper` end of its interval.
 - NET_BENEFIT has a row for each `threshold` of risk, with the net benefit of each *strategy*: to treat by the

@@ -1,10 +1,8 @@
 """The rows, further tables and notes of a validation, as the study's members see them.
 
-A validation measures how well a model's predicted risks fit the outcomes. Its certified table (the exact
-totals and estimates, as JSON) has a *stratum* for each group of patients: all of them, those outside and
-inside the model's training, and the subgroups. Each group gets a *record*, which is its row of the result.
-The calibration table and the decision curve are of one group alone, the *leading* one: the patients outside
-the training if they have estimates, or else all.
+Each stratum of the certified table becomes a record (`groups`). The calibration table and the decision curve
+are of one group alone, the *leading* one, by which the model is judged: the patients outside the training if
+they have estimates, or else all.
 
 Nothing is redacted or rounded here; `release` does that for other readers.
 

@@ -1,8 +1,8 @@
 """The groups of patients in the validation of a risk model, and each group's measures with 95 % intervals.
 
 The groups are all patients; those outside and inside the model's training, if the plan has a column that
-marks them (`trained`); and a subgroup for each level of the plan's column `by`. The certified table (the
-exact result, as JSON) has one *stratum* for each, in that order, with these keys:
+marks them (`trained`); and a subgroup for each level of the plan's column `by`. The certified table has one
+*stratum* for each, in that order: the group's exact totals and estimates, with these keys:
 - `rows` and `patients`, which differ if a patient has several rows; `events` and `non_events`, the patients
   with and without an event; `censored`, the rows whose follow-up ended before the outcome was known. The
   other rows are weighted to stand for these;

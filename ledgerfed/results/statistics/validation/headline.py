@@ -1,10 +1,10 @@
 """What the validation of a risk model found, in plain sentences: the headline of its result.
 
 They rest on the figures that the reader sees: exact ones for the study's members, and rounded ones in a
-*release* for others. A result has a row for each group of patients, and the sentences tell of one, the
-*leading* row. It has the `auroc`; that of an existing score (`against`) if the plan names one, and the `gain`
-over it; the mean risk (`expected`) and the `observed` share with an event; and the calibration `intercept`
-and `slope`, which are ideally 0 and 1. Columns that end in `_lower` and `_upper` hold their 95 % intervals.
+release. They tell of the leading group (`exact`), whose row has the `auroc`; that of an existing score
+(`against`) if the plan names one, and the `gain` over it; the mean risk (`expected`) and the `observed` share
+with an event; and the calibration `intercept` and `slope`, which are ideally 0 and 1. Columns that end in
+`_lower` and `_upper` hold their 95 % intervals.
 
 Rules:
 - the model is judged by the patients outside its training, if those have figures. Patients are called
@@ -153,7 +153,7 @@ def _describe_calibration(row: Record, *, is_rounded: bool, is_judged: bool) -> 
 
 
 def _describe_censoring(result: AnalysisResult, row: Record) -> Iterator[str]:
-    """Yield the warnings on follow-up that ends before the *horizon*, the time that the risks refer to."""
+    """Yield the warnings on follow-up that ends before the horizon."""
     if groups := result.table[SHORT_FOLLOW_UP]:
         where = "" if row["group"] in groups else f" of {', '.join(map(repr, groups))}"
         yield (

@@ -1,13 +1,12 @@
 """The notes of a validation: what it did to the rows, and what speaks against its figures.
 
-The study's members and a *release*, which is for other readers, get the same notes; a release only rounds
-or leaves out their counts. The notes rest on two views of each group of patients:
-- its *stratum*, the exact counts in the certified table. `groups.whole` is that of all patients;
-- its *record*, the row that the reader sees. That has no `observed` share if the group is too small or is
-  redacted. In it, `against` is the AUROC of an existing score that the model is compared with.
+The study's members and a release get the same notes; a release only rounds or leaves out their counts. The
+notes rest on two views of each group of patients (`groups`):
+- its stratum, for the exact counts. `groups.whole` is that of all patients;
+- its record, for what the reader sees. That has no `observed` share if the group is too small or is redacted.
+  In it, `against` is the AUROC of an existing score that the model is compared with.
 
-The *horizon* is the time that the predicted risks refer to. A `decisive` note could change the reader's
-decision, and an `alarm` says that the result may be void.
+A note's weight, such as `decisive` or `alarm`, is that of `display.notes`.
 
 Internal: it may change in any release.
 """

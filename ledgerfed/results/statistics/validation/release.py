@@ -1,12 +1,12 @@
-"""The *release* of a validation: its result for readers outside the study, who must learn no small count.
+"""The release of a validation, whose readers must learn no small count.
 
 The plan's `Rule` redacts a count below `min_cell` (`rule.count` gives None), and rounds any other to a
 multiple of the *step*, `round_to`. This module decides which groups are shown; `rounding` computes their
 counts.
 
-A result has a row for each *group*: all patients, those inside and outside the model's training, and the
-subgroups. The last two are each a *division* of all patients. A group's sums in the certified table are its
-*stratum*. A *score* is the model's risk ("auroc"), or an existing one that it is compared with ("against").
+The groups inside and outside the model's training are one *division* of all patients, and the subgroups are
+another (`groups`). A *score* is the model's risk ("auroc"), or an existing one that it is compared with
+("against").
 
 Estimates are sums over patients, so a reader can subtract groups, and solve for a few unknown counts. Hence:
 1. counts are rounded to a step of at least `min_cell`, since they are cumulative;
@@ -67,8 +67,8 @@ _WHY_VALIDATION_IS_WITHHELD: Final = (
 _LEAST_STEP: Final = 3
 """With a step of 2, the released count 2 would stand for no other."""
 _BINS_OF: Final = {"auroc": (0, "bins"), "against": (1, "against_bins")}
-"""For each score: its place in a stratum's `commonest`, and the key of its *bins*, which count the
-outcomes in ascending ranges of the score."""
+"""For each score: its place in a stratum's `commonest`, and the key of its bins, which count the outcomes in
+ascending ranges of the score."""
 _RELEASED_KEYS: Final = (
     "rows",
     "patients",

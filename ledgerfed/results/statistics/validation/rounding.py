@@ -1,11 +1,10 @@
 """Rounds the counts of one group of a validation, and computes again all that would give them back.
 
-This is for a *release*, the result for readers outside the study. Its `Rule` redacts a count below `min_cell`
-(`rule.count` gives None), and rounds any other to a multiple of the *step*, `round_to`.
+This is for `release`, which says how the plan's `Rule` redacts a count, or rounds it to a multiple of the
+step.
 
-A group's exact totals are its *stratum*. That divides its rows into *cells* of ascending predicted risk in
-two ways: into *bins*, which are merged into the risk groups of the calibration table, and into *bands*
-between the thresholds of the decision curve. A cell counts the patients with and without an event, and has
+A group's stratum has two kinds of cells (`cells`): bins for the risk groups of the calibration table, and
+bands for the thresholds of the decision curve. A cell counts the patients with and without an event, and has
 the *weight* of their rows. The two differ if rows stand for censored ones, or if a patient has several rows.
 
 Risk groups and thresholds cut the same patients in two ways, so their differences are cells too. Hence:

@@ -1,9 +1,9 @@
 """How a model's performance differs between sites, and what a new site can expect.
 
-The certified table (the validation's exact result, as JSON) has under `heterogeneity` one *line* for each
-`measure`. It says how many sites (`members`) have an estimate of their own, and has Cochran's `q`, the
-variance between sites `tau2`, and the random-effects mean `coef` with its `variance`. These four are None
-where so few sites stand behind them that a site's own estimate could show.
+The certified table has under `heterogeneity` one line for each `measure` (`statistics.sites`). It says how
+many sites (`members`) have an estimate of their own, and has Cochran's `q`, the variance between sites
+`tau2`, and the random-effects mean `coef` with its `variance`. These four are None where so few sites stand
+behind them that a site's own estimate could show.
 
 The prediction interval is that of Higgins, Thompson and Spiegelhalter (2009), with Student's t on k - 2
 degrees of freedom for k sites. The AUROC is pooled on the logit scale; `tau2` stays there, and the rest is

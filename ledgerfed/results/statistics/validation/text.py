@@ -1,11 +1,10 @@
 """The tables of a validation as journals print them: each a `Grid`, in which every cell is a text.
 
-A *record* is one row of a result, exact or redacted, by the names of its columns. In the main table it is a
-group of patients, with counts and *measures*: `auroc`; `against`, the AUROC of an existing score, and the
-model's `gain` over that; the `observed` share with an event, and `oe_ratio`, that share over the mean risk
-(`expected`); the calibration `intercept` and `slope`; and the `brier` score. A measure's 95 % interval is in
-the columns that end in `_lower` and `_upper`. A figure that is missing or redacted is None, and is printed as
-NO_FIGURE.
+The result may be exact or redacted. Each record of its main table (`groups`) has counts and *measures*:
+`auroc`; `against`, the AUROC of an existing score, and the model's `gain` over that; the `observed` share
+with an event, and `oe_ratio`, that share over the mean risk (`expected`); the calibration `intercept` and
+`slope`; and the `brier` score. A measure's 95 % interval is in the columns that end in `_lower` and `_upper`.
+A figure that is missing or redacted is None, and is printed as NO_FIGURE.
 
 Internal: it may change in any release.
 """
@@ -103,7 +102,7 @@ def subgroup_grid(subgroups: Sequence[Record]) -> Grid:
 
 
 def part_grid(analysis: Validation, part: Part) -> Grid | None:
-    """Return a further table (`Part`): of calibration, of net benefit, or of the differences between sites.
+    """Return a further table: of calibration, of net benefit, or of the differences between sites.
 
     Any other gives None, since other kinds of analysis have it too, such as the flow of patients.
     """
