@@ -1,7 +1,7 @@
 """The gates V1 (eligibility) and V2 (one commitment): the first two checks of a member in a round.
 
-They look at the member and its *leaf*, the hash by which it has committed to an update, and not at the update
-itself. So they are the same for open updates and under secure aggregation.
+They look at the member and its leaf (`protocol.leaf`), and not at the update itself. So they are the same for
+open updates and under secure aggregation.
 
 Internal: it may change in any release.
 """
@@ -21,7 +21,7 @@ def absence(
 
     Args:
         given: the round's input. Its `faulted` are the members against whom a breach of the protocol was
-            proven since the last certified round. Some rounds of *quarantine* follow such a fault.
+            proven since the last certified round. Some rounds of quarantine follow such a fault.
         index: the member's place in the contract's registry.
         leaves: the leaf of each member that has committed, by index.
         twice: the members that have committed to two different updates.

@@ -1,13 +1,10 @@
 """Checks that a round's evidence is what members signed and the chain recorded, before it is decided.
 
-The chain holds only hashes, so a validator or an auditor gets the *evidence*, the round's signed messages,
-from somebody who may lie. A round has two commit-reveal phases:
-- each member commits to its update by a hash, its *leaf*. The *seal* writes the leaves' Merkle root to the
-  chain, and a member that was left out may *force* its leaf there itself. An *opening* is a leaf's preimage;
-- each validator commits to its scores of the updates. The root of these commitments goes to the chain too,
-  and a *reveal* then shows the scores.
-The *transcript* is the contract's running hash over all its state changes, and the evidence's *history* lists
-those after the seal. So evidence that leads to the chain's transcript has the chain's roots.
+The chain holds only hashes, so a validator or an auditor gets the evidence from somebody who may lie.
+`protocol.evidence` says what the evidence holds of the round's two commit-reveal phases.
+
+The evidence's *history* lists the transitions after the seal, each of which extends the transcript
+(`protocol.transition`). So evidence that leads to the chain's transcript has the chain's roots.
 
 Rules, where f validators may be Byzantine and a quorum is more than two thirds of them:
 1. every sealed leaf is signed by its member, together with the round, its index, the transcript before the
@@ -21,7 +18,7 @@ Rules, where f validators may be Byzantine and a quorum is more than two thirds 
 6. the evidence opens every update that f + 1 validators have received, as their reveals show. So whoever
    proposes the evidence cannot leave an honest member out;
 7. the evidence holds no scores of a validator with a proven fault: one that the caller names as `convicted`,
-   or one against whom the history has a *dispute*, a proof that somebody sent to the contract.
+   or one against whom the history has a dispute.
 """
 
 from __future__ import annotations
@@ -252,7 +249,7 @@ def require_reveals(config: FederationConfig, evidence: RoundEvidence) -> None:
 def require_complete(config: FederationConfig, evidence: RoundEvidence) -> None:
     """Check that every update that f + 1 reveals hold is opened (rule 6).
 
-    A reveal *holds* an update unless it has NOT_HELD at its position: the validator had received it.
+    A reveal shows which updates its validator holds (`protocol.score`).
     """
     opened = {opening.index for opening in evidence.openings}
     for index in effective_leaves(evidence).keys() - opened:

@@ -2,8 +2,8 @@
 
 Each validator scores each update, from -1 to 1 in Q16 integers (ONE, 65536, stands for 1). Up to f validators
 may lie. The scores of those found here, the *suspects*, do not count in the round, and cost reputation.
-`given` is the round's input. Its evidence has a *reveal* from each validator that has shown its scores: one
-for each member, by the member's index.
+`given` is the round's input. Its evidence has the reveal of each validator that has shown its scores
+(`protocol.score`).
 
 Rules:
 1. Only an update that 2f + 1 validators have scored is used; its author's reveal counts towards the number.

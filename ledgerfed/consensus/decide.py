@@ -1,12 +1,12 @@
 """Decides a round: a pure function in integers from the round's evidence to its outcome.
 
 By now members have committed to their updates and revealed them, and the validators (the committee) have done
-the same with their scores of those updates. The *evidence* is all these signed messages. The *outcome* is a
-verdict on each member's update, the new global model and the new reputations. Each validator computes it and
-signs its hash, and an auditor computes it again.
+the same with their scores of those updates. The evidence holds all of that (`protocol.evidence`). The
+*outcome* is a verdict on each member's update, the new global model and the new reputations. Each validator
+computes it and signs its hash, and an auditor computes it again.
 
-At most f validators, fewer than a third, may be Byzantine. The *gates* V1 to V8 are the checks that an update
-must pass. The *scheme* is the federation's kind of update, with its own gates V5 to V8 and its aggregation.
+At most f validators, fewer than a third, may be Byzantine. An update must pass the gates V1 to V8. The
+federation's scheme (`consensus.scheme`) has its own gates V5 to V8, and its own aggregation.
 
 The steps:
 
@@ -19,9 +19,10 @@ The steps:
    values, no copy.
 5. Weigh the validators' scores by their reputations, and silence colluders and outliers.
 6. Let the scheme apply V7 (distance from the other updates) and V8 (the scores), weigh the admitted updates
-   and aggregate them. A member's reputation gives its *influence*, from which the scheme derives the update's
-   weight. The round aborts if fewer than `min_updates` admitted updates have influence, or if none keeps any
-   weight; it never falls back to a plain mean. For a neural network, that many need only pass V1 to V6.
+   and aggregate them. The scheme derives an update's weight from its author's influence
+   (`consensus.reputation`). The round aborts if fewer than `min_updates` admitted updates have influence, or
+   if none keeps any weight; it never falls back to a plain mean. For a neural network, that many need only
+   pass V1 to V6.
 7. Judge each validator by how far its scores lie from the medians.
 8. Give each member its new reputation, as a trainer and as a validator.
 9. Assemble the outcome. From version 10 of the protocol's rules on, lift the penalties for absence and for a
@@ -143,8 +144,7 @@ def decide(given: RoundInput) -> Outcome:
 def available(given: RoundInput) -> frozenset[int]:
     """Return the members, by index, whose revealed update at least f + 1 validators hold (step 3).
 
-    A validator's revealed scores say which updates it holds. An *opening* is a member's reveal, which names
-    the update's bytes, the *payload*, by their hash.
+    A validator's revealed scores say which updates it holds. A member's opening names its payload by hash.
 
     Raises:
         InvalidValueError: the input lacks the payload of such an update.

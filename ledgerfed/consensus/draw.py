@@ -1,8 +1,8 @@
 """Draws the members that train in a round (client sampling), if a neural network's `fraction` is below 1.
 
-Every node computes the same draw from the round's number and the last certified outcome, its *manifest*.
-`fraction` is a Q16 integer, in which ONE, 65536, stands for 1. A *measure* is a named number in the verdict
-on a member; verdicts are how one round passes such facts to the next.
+Every node computes the same draw from the round's number and the last certified manifest. `fraction` is a Q16
+integer, in which ONE, 65536, stands for 1. One round passes facts about a member to the next as measures in
+its verdict (`consensus.round_input`).
 
 Rules:
 1. Members are ordered by keccak("LF1D", schema, round, index), where the schema is the hash of the network's

@@ -1,8 +1,8 @@
 """Says from the certified rounds whether a network's training is finished, so all nodes say the same.
 
-A round is *certified* once a quorum has signed its outcome, the *manifest*, which has a verdict on each
-member's update. `rounds` and `patience` (early stopping) are settings of the training; 0 means no limit. Up
-to f members may lie, where f is the number of faulty validators that the committee tolerates.
+It reads the verdict on each member's update in those rounds' manifests (`protocol.manifest`). `rounds` and
+`patience` (early stopping) are settings of the training; 0 means no limit. Up to f members may lie, where f
+is the number of faulty validators that the committee tolerates.
 
 Rules:
 - it is finished after `rounds` certified rounds;

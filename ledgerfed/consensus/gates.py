@@ -1,9 +1,8 @@
 """Applies the gates V1 to V6: the checks that an update must pass before validators score it.
 
-A member first commits to its update by a hash, its *leaf*. The *seal* writes the Merkle root of the leaves to
-the chain; a member that was left out may *force* its leaf there itself. Then each member reveals the leaf's
-preimage, its *opening*, and the update's bytes, the *payload*. A validator applies these gates when it
-scores, and again when it decides the round.
+The gates work on each member's leaf, sealed or forced (`protocol.transition`), and on the opening and payload
+that the member has revealed (`protocol.update`). A validator applies these gates when it scores, and again
+when it decides the round.
 
 Rules, in this order; the first that fails gives the reason of the verdict:
 - V1, eligibility: the member has no fault proven since the last certified round, and is not in quarantine;
@@ -17,10 +16,10 @@ Rules, in this order; the first that fails gives the reason of the verdict:
 - V5, plausibility: real rows can give its values;
 - V6, no copy: it repeats neither the global model nor another member's update.
 
-V5 and V6 depend on the kind of update, the federation's *scheme*. `rules_for_open_updates` looks up its two
-checks; *open* updates are those that validators can read, unlike under secure aggregation. The result is a
-`Candidate` for each member: its update, the `reason` if that is rejected, and the *measures*, named numbers
-that its verdict records. V7 (distance from the other updates) and V8 (scores) follow in a later step.
+V5 and V6 depend on the federation's scheme (`consensus.scheme`). `rules_for_open_updates` looks up its two
+checks. The result is a `Candidate` for each member: its update, the `reason` if that is rejected, and the
+measures that its verdict records. V7 (distance from the other updates) and V8 (scores) follow in a later
+step.
 """
 
 from __future__ import annotations
@@ -170,9 +169,9 @@ def decoded(config: FederationConfig, opening: Opening, payload: bytes) -> Candi
 def needed_shards(config: FederationConfig, opening: Opening, payload: bytes) -> tuple[bytes, ...]:
     """Return the hashes of the shards without which a validator does not hold this update.
 
-    A neural network's update travels in parts, *shards*, which its payload names by hash. There are none in
-    other schemes, or if the payload fails gate V4. So no payload makes a node fetch more than the model's
-    number of shards, of `shard_limit` bytes each.
+    A neural network's update travels in shards, which its payload names by hash. There are none in other
+    schemes, or if the payload fails gate V4. So no payload makes a node fetch more than the model's number of
+    shards, of `shard_limit` bytes each.
     """
     shards = scheme_of(config).shards
     if shards is None:

@@ -1,8 +1,8 @@
 """Collects the updates of earlier rounds, with which gate V6 compares new ones to find copies.
 
-A round's *evidence* is its signed messages. It names each revealed update by an *opening*, which holds the
-hash of the update's bytes, the *payload*. A validator's revealed scores also say which updates it *held*:
-had received. They have NOT_HELD at any other member's index. At most f validators are Byzantine.
+A round's evidence (`protocol.evidence`) has the opening of each revealed update, with its payload's hash. The
+validators' revealed scores there also say which updates each of them held (`protocol.score`). At most f
+validators are Byzantine.
 
 Rules, so that every node and every auditor collects the same updates:
 1. Only certified rounds count, whose outcome a quorum has signed, because only their evidence is agreed on.

@@ -25,8 +25,8 @@ Rank = Callable[[int], Any]
 class OpenRules:
     """A scheme's part in deciding a round.
 
-    A *candidate* is a member's update on its way through the checks, the *gates* V1 to V8. It has a `reason`
-    once a gate has rejected it. Gates V1 to V4 come before these functions, which run in this order.
+    The functions take candidates (`consensus.round_input`), which have a `reason` once a gate has rejected
+    them. Gates V1 to V4 come before these functions, which run in this order.
 
     Attributes:
         check_values: takes the configuration, the global model and one candidate. Returns the candidate, with

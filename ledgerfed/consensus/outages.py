@@ -1,10 +1,10 @@
 """Limits what absence and missed deadlines cost in reputation, from version 10 of the protocol's rules on.
 
 This is the last step of a round's decision. By now each member has taken the *usual* step of reputation
-(`consensus.reputation`): its good and bad *evidence*, as a trainer and as a validator, has faded a little,
-and a missed deadline has added the full penalty. But nothing tells a broken line from withholding, so this
-file takes that step back, and charges only repetition. A *trainer* sends an update, and a *validator* scores
-the others' updates; each first commits to a hash, and must then reveal what it stands for in time.
+(`consensus.reputation`): its good and bad evidence, as a trainer and as a validator, has faded a little, and
+a missed deadline has added the full penalty. But nothing tells a broken line from withholding, so this file
+takes that step back, and charges only repetition. A *trainer* sends an update, and a *validator* scores the
+others' updates; each first commits to a hash, and must then reveal what it stands for in time.
 
 Rules:
 1. A trainer that is absent, or was not in time for a secure sum, keeps its evidence as it was, good and bad.

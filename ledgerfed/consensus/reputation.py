@@ -1,8 +1,7 @@
 """How a member's reputation changes in a round: bounded, slow to gain, quick to lose.
 
-A member has one reputation as a trainer, which weighs its updates, and one as a validator, which weighs its
-scores. Each is a pair of decaying sums: good *evidence* a and bad evidence b. A flawless round adds 1 to a.
-All numbers are Q16 integers, in which ONE, 65536, stands for 1.
+A member's reputations as a trainer and as a validator (`protocol.reputation`) each have good evidence a and
+bad evidence b. A flawless round adds 1 to a. All numbers are Q16 integers, in which ONE, 65536, stands for 1.
 
 Rules, with one step for each certified round:
 1. a' = a - a / 16 + good: good evidence fades over about 16 rounds.

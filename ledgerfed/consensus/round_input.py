@@ -1,12 +1,12 @@
 """The values that pass between the steps of a round's decision.
 
 `RoundInput` is all that `decide` may read. The gates V1 to V6, the checks that need no scores, make one
-`Candidate` of each member's update. The federation's *scheme*, its kind of update with the rules for it,
-makes a `Decision` of the candidates and their scores.
+`Candidate` of each member's update. A *candidate* is an update on its way through the gates, and has a
+`reason` once one of them has rejected it. The federation's scheme (`consensus.scheme`) makes a `Decision` of
+the candidates and their scores.
 
-A member is named by its *index* in the contract's registry. A *measure* is a named integer that a gate has
-computed, which the verdict records. Q16 is fixed point in which 65536 stands for 1. A round is *certified*
-once a quorum of the validators has signed its outcome.
+A member is named by its index in the contract's registry. A *measure* is a named integer that a gate has
+computed, which the verdict records. Q16 is fixed point in which 65536 stands for 1.
 """
 
 from __future__ import annotations

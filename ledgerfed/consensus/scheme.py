@@ -1,7 +1,8 @@
 """The table of schemes: for each kind of update, the functions that check and aggregate it.
 
-A *scheme* fixes what members send in a round, the checks of its format and content (the gates V4 to V8), and
-how the global model follows. A configuration names its scheme as its `exchange`:
+A *scheme* is a federation's kind of update. It fixes what members send in a round, the checks of its format
+and content (the gates V4 to V8), and how the global model follows. A configuration names its scheme as its
+`exchange`:
 - `information`, for forecasts: the sufficient statistics of a regression;
 - `predictions`, retired: a model's predictions on agreed inputs;
 - `newton`, for risk models: the gradient and information of a log likelihood;
@@ -59,9 +60,9 @@ class Scheme:
     Attributes:
         check_form: the scheme's part of gate V4 (format), if it has one. It returns why a decoded update is
             rejected, or None.
-        examine: takes a *candidate*, an update on its way through the gates, that has passed V4. It adds
-            what the later gates work on: a regression's numbers at one common scale, or the squared norm of
-            a network's update. None if updates are only added up.
+        examine: takes a candidate that has passed V4. It adds what the later gates work on: a regression's
+            numbers at one common scale, or the squared norm of a network's update. None if updates are only
+            added up.
         open: the gates V5 to V8 and the aggregation of open updates. None if they are only added up.
         summed: returns the rules of the next sum (the bounds on an update, and how the model follows from
             the total), from the state before it. None if the scheme has no secure aggregation.

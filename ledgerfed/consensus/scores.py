@@ -3,12 +3,12 @@
 Each validator, here also called a *scorer*, has rated each update from -1 to 1, for a forecast by how much it
 improves the loss on the validator's own hold-out rows. Gate V8 then judges an update by the lower median of
 the scores that count. Up to f validators may lie. Scores and reputations are Q16: ONE, 65536, stands for 1.
-`given` is the round's input. It has each validator's *reveal*, its scores by the index of the update's
-author, and the members with a proven breach of the protocol (`faulted`).
+`given` is the round's input. It has each validator's reveal (`protocol.score`), and the members with a proven
+breach of the protocol (`faulted`).
 
 Rules:
-1. A validator's score of its own update does not count. Nor do the scores of *suspects*: validators whose
-   scores are too alike to be independent, or far from the others' (`consensus.collusion`).
+1. A validator's score of its own update does not count. Nor do the scores of the suspects that
+   `consensus.collusion` finds.
 2. A score counts twice if its author's reputation as a validator is at least COUNTS_TWICE, once from
    COUNTS_ONCE on, else not at all. It is repeated as often in the list of scores. So the list's lower median
    is the weighted one, and the contract can check it from the list alone.

@@ -2,8 +2,8 @@
 
 An update is a regression in square-root information form: a triangular R, which depends only on the rows'
 features and noise, and a vector z, with coefficients theta that solve R theta = z. So two members with rows
-of their own have different R. A distance is *whitened*: the mean square in an update's own standard errors,
-as a Q16 integer, in which 65536 stands for 1. The limits are the configuration's `gates`.
+of their own have different R. A distance is whitened (`aggregation.whitened`), and is a Q16 integer, in which
+65536 stands for 1. The limits are the configuration's `gates`.
 
 Rules:
 1. Two updates show the same data when they are *aligned*: the squared cosine of their R exceeds

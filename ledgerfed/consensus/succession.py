@@ -1,17 +1,16 @@
 """What a federation takes along to a new contract: a pure function of its ledger, which anybody can check.
 
 `ledgerfed upgrade` deploys a *successor* of the contract, whose configuration has a *link* to its
-predecessor: that contract's *transcript*, the running hash over all its state changes, with the model and the
-reputations at that point. An *epoch* is a run of rounds with the same members and rules, and a *dispute* the
-proof of a member's fault on the chain.
+predecessor: that contract's transcript (`protocol.transcript`), with the model and the reputations at that
+point.
 
 Rules:
 - the members are those of the present epoch, in their order; places of members that have left are closed up;
 - the model is the one in force, and the reputations are those of the last certificate. A proven fault that no
   outcome has charged yet is charged now, and a quarantine lasts as many more rounds as it would have;
 - a validator that a dispute has removed gets no seat;
-- the owner stays, and so does the configuration. Only the *force window*, the blocks in which a member that
-  was left out of a round can put its commitment on the chain itself, is cut to what today's contract takes;
+- the owner stays, and so does the configuration. Only the force window (`protocol.round_limits`) is cut to
+  what today's contract takes;
 - the link is the transcript. After it, and until the new contract stands, no outcome, dispute or epoch may
   follow on the old one, so that nobody can go back to a state that suits them better.
 """

@@ -1,15 +1,16 @@
 """Decides a round whose updates are only added up, and not scored one by one.
 
-Such an update is an *entry*, and the rows behind one sum are a *batch*. There are two kinds of round:
+Members send entries (`protocol.entry`), and the rows behind one sum are a *batch*. There are two kinds of
+round:
 - Under secure aggregation, the entries are hidden. The committee, the *holders* of their shares, has opened
   their sum, and the round's evidence has it. `verified_sum` checks that sum.
 - The scheme `sum` (statistics and linked outcomes) may have open entries, which `open_sum` adds up. The round
   aborts unless every member of the agreed list, the *roster*, has a valid one.
 
 `conclude` makes the outcome of either. The checks are those of `consensus.secure`; this file passes it the
-rules of the federation's *scheme*, its kind of update, which say how an entry is bounded and what follows
-from a total. They depend on the state before the sum (`before_of`). `given` is the round's input: the
-configuration, the global model, and the round's signed messages, its *evidence*.
+rules of the federation's scheme, which say how an entry is bounded and what follows from a total. They depend
+on the state before the sum (`before_of`). `given` is the round's input: the configuration, the global model,
+and the evidence.
 
 Internal: it may change in any release.
 """

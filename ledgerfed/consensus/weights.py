@@ -9,14 +9,14 @@ rejects outliers and badly scored updates, and calls `weights` for the rest, the
 by the member's index. Factors and distances are Q16: ONE, 65536, stands for 1; `a * b >> 16` is a product.
 
 Rules:
-1. An update's *influence*, from 0 to 1, follows from its author's reputation: newcomers have none, and gain
-   it over several rounds. It is also the update's *vote*, its weight in the medians and the centre below.
+1. An update has its author's influence (`consensus.reputation`): newcomers have none, and gain it over
+   several rounds. It is also the update's *vote*, its weight in the medians and the centre below.
 2. If fewer than `min_updates` updates have influence, all get at least LEAST. An aborted round changes no
    reputation, so a federation whose members had all lost their influence could not recover otherwise.
 3. Claimed information and claimed samples count only up to a multiple of their weighted median. The *cap* is
-   the factor that cuts a larger claim down to that.
+   the factor, at most 1, that cuts a larger claim down to that, so that no member outweighs the others.
 4. The *centre* is a model that a minority of the votes cannot move far. An update's distance from it is
-   *whitened*: measured in the update's own standard errors, so that the true model has about 1.
+   whitened (`aggregation.whitened`).
 5. Gate V7 calls an update an outlier if its distance exceeds `outlier_factor` times the weighted median
    distance; a median below 1 counts as 1.
 6. Of two updates before a committee of two or three, neither is an outlier or is damped: nothing shows which

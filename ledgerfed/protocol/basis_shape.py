@@ -54,7 +54,7 @@ def rules_for(basis: bytes, roster: Sequence[DeclaredSize] = ()) -> int:
     if isinstance(plan, AnalysisPlan) and plan.rules is not None:
         return plan.rules
 
-    # Version 7 has lower limits, and its analyses first test for small cells by noisy *flags*.
+    # Version 7 has lower limits, and its analyses first test for small cells by noisy flags.
     plan_fits_7 = isinstance(plan, FixedPlan) or (
         plan.has_flags
         and all(len(variable.levels) <= MAX_LEVELS_7 for variable in plan.variables)
@@ -88,7 +88,7 @@ def _count_plan_columns(basis: bytes, width: int) -> int:
 
 
 def _count_probe_columns(probe: bytes, width: int) -> int:
-    """Return the number of columns of a *probe*: the agreed inputs of the retired scheme `predictions`."""
+    """Return the number of columns of the probe, in the retired scheme `predictions`."""
     document = parse_canonical(probe)
     rows, burn = document.get("rows"), document.get("burn")
     if not isinstance(rows, list) or not all(isinstance(row, list) for row in rows):

@@ -1,8 +1,8 @@
 """Makes a member's commitment to its update, for the commit-reveal of a round.
 
-The update is encoded to canonical bytes, the *payload*. The *opening* holds the payload's hash, with the
-round, the member, the base model and a secret salt. The *leaf* is the hash of the opening. A member publishes
-only the leaf at first, and reveals opening and payload once the Merkle root of all leaves is on the chain.
+The update is encoded as a payload (`protocol.update`), from which the opening and its leaf are made
+(`protocol.leaf`). A member publishes only the leaf at first, and reveals opening and payload once the Merkle
+root of all leaves is on the chain.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """The configuration of a federation: every number that a decision depends on, under one hash.
 
-The hash is part of the contract's first *transcript*, its running hash over all state changes. So nobody can
-change a rule without changing the history. An agreed change starts a new *epoch*, a run of rounds with the
-same members and configuration.
+The hash is part of the contract's first transcript (`protocol.transcript`). So nobody can change a rule
+without changing the history. An agreed change starts a new epoch.
 
 Rules:
 - an invalid configuration cannot be made. A `Record` checks each field against its type and the limits in

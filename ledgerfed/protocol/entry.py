@@ -11,7 +11,7 @@ The payload is:
 4. after `LFH2`, the length of that proof in four bytes, and the proof;
 5. the public part.
 
-The payload is revealed with an *opening*, the preimage of the member's commitment, and does not repeat it.
+The payload is revealed with the member's opening (`protocol.leaf`), and does not repeat it.
 """
 
 from __future__ import annotations

@@ -1,14 +1,14 @@
-"""The evidence of a round: the signed messages from which anybody can compute its outcome again.
+"""The *evidence* of a round: the signed messages from which anybody can compute its outcome again.
 
 A round has two commit-reveal phases, and the evidence holds both halves of each:
-- members commit to their updates by hashes, the *leaves*, whose Merkle root the *seal* writes to the chain.
-  They then reveal the leaves' preimages, the *openings*, which name the updates' bytes by hash;
-- validators commit to their scores of the updates, the root of these *commitments* goes to the chain, and the
-  *reveals* show the scores.
+- the members' leaves, whose Merkle root the seal writes to the chain, and the openings that they then reveal,
+  which name the updates' bytes by hash (`protocol.leaf`);
+- the validators' commitments to their scores, whose root goes to the chain too, and their reveals
+  (`protocol.score`).
 
-The *transcript* is the contract's running hash over all its state changes, the *transitions*. The evidence
-has the transcript before the seal and the transitions after it, which tie it to the chain. Its own hash is
-part of the certified outcome, so the committee's signatures cover every byte.
+The evidence also has the transcript before the seal and the transitions after it (`protocol.transition`),
+which tie it to the chain. Its own hash is part of the certified outcome, so the committee's signatures cover
+every byte.
 
 This file checks only the form; `consensus.authenticate` checks signatures and roots. A `Record` is a
 dataclass that checks its fields' types and is written as a JSON object; a `Document` also has a hash.
@@ -94,7 +94,7 @@ class RoundEvidence(Document):
         leaves: the commitments to updates that the seal covers.
         history: the transitions after the seal, in the chain's order, up to the transcript that the outcome
             extends: leaves that members put on the chain themselves, the root of the score commitments,
-            proofs of faults (*disputes*), and certificates that a dispute has overturned.
+            disputes, and certificates that a dispute has overturned.
         openings: the revealed preimages of the leaves.
         commitments: the validators' commitments to their scores.
         reveals: their scores. Under secure aggregation they are receipts for the shares that each holds.

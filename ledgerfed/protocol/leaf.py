@@ -1,8 +1,9 @@
-"""The leaf: the hash by which a member commits to its update, before anybody has seen an update of the round.
+"""The *leaf*: the hash by which a member commits to its update, before anybody has seen one of the round.
 
 Rounds use commit-reveal, so that no member can choose its update after reading the others'. The members'
 hashes are the leaves of a Merkle tree, whose root is written to the chain. Then each member reveals its
-*opening*, the preimage of its leaf, together with the update.
+*opening*, the preimage of its leaf, together with the update. The opening holds the hash of the update's
+payload, with the round, the member, the base model and a secret salt.
 
 The hash covers chain, contract, round and member, so a leaf that is copied from another member, or replayed
 from another round or federation, cannot be opened (threats N1, N2 and N9 in docs/reference/threats.md).

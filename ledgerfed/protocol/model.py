@@ -3,11 +3,12 @@
 A model has one of four *kinds*, by what the federation learns:
 - INFORMATION, for forecasts and risks: the coefficients of a linear model, and their precision matrix;
 - PREDICTIONS, retired: predictions on agreed inputs, with one precision for all;
-- VECTOR, for neural networks: the hashes of the parts, *shards*, that hold the weights;
+- VECTOR, for neural networks: the hashes of the shards that hold the weights;
 - TOTALS, for statistics: a JSON document with what the sums have given so far.
 
 Numbers are fixed-point integers, so that every validator gets the same bytes. The bytes begin with four that
-name their layout, the *magic*. The *genesis* model is the one before the first round.
+name their layout, the *magic*. The *genesis* model is the one before the first round. An update's
+*base model* is the global model from which it was trained.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""A forecast's update, and the canonical bytes in which it travels and is hashed: its *payload*.
+"""A forecast's update, and the canonical bytes of its payload (`protocol.update`).
 
 A member regresses its series on d agreed columns, and sends the sufficient statistics in square-root
 information form: an upper triangular R and a vector z with R'R = X'X / s2 and R'z = X'y / s2, where s2 is its
@@ -9,8 +9,8 @@ Rules:
   has one hash, and cannot hold a NaN or an infinity;
 - row i of R and z_i are short *mantissas* that share one power of two: value = mantissa * 2^-exponents[i];
 - the diagonal of R is positive, so R is the Cholesky factor of a positive definite matrix;
-- a member reveals the payload together with its *opening*, the preimage of its commitment. The payload does
-  not repeat what that holds: the schema, the base model and the number of samples.
+- a member reveals the payload together with its opening (`protocol.leaf`). The payload does not repeat what
+  that holds: the schema, the base model and the number of samples.
 
 The payload is a header, and then bit fields: the exponents, R by rows, z, and zeros up to a whole byte.
 """

@@ -1,12 +1,12 @@
 """An update of the retired scheme `predictions`, and its canonical bytes, the payload; audits still read it.
 
-The update holds what a member's own model predicts for m public inputs, the *probe*.
+The update holds what a member's own model predicts for m agreed public inputs, the *probe*.
 
 Rules:
 - the predictions share one power of two: value = mantissa * 2^-exponent, in standardised units;
 - one precision stands for all of them: the inverse variance that the member claims for its predictions;
-- every value has one spelling. The payload is revealed with an *opening*, the preimage of the member's
-  commitment, and does not repeat what that holds: the schema, the base model and the number of samples.
+- every value has one spelling. The payload is revealed with the member's opening (`protocol.leaf`), and does
+  not repeat what that holds: the schema, the base model and the number of samples.
 """
 
 from __future__ import annotations

@@ -1,11 +1,13 @@
 """A validator's scores of a round's updates, the hash by which it commits to them, and medians.
 
-Validators use commit-reveal, so that none can copy another's scores: each first publishes a salted hash, and
-reveals its scores once the root of all those hashes is on the chain.
+Validators use commit-reveal, so that none can copy another's scores: each first publishes a salted hash, its
+*commitment*. Its *reveal* shows the scores, by the index of each update's author, once the root of all
+commitments is on the chain.
 
-A score runs from -1 to 1; for a forecast, it is the share by which the update improves the validator's
+A *score* runs from -1 to 1; for a forecast, it is the share by which the update improves the validator's
 hold-out loss. It is a Q16 integer, in which ONE, 65536, stands for 1. Two values outside that range, NOT_HELD
-and GATED, stand for no score. So a validator's scores also show which updates it has received.
+and GATED, stand for no score. So a validator's scores also show which updates it has received: it *holds* an
+update unless it has NOT_HELD at that position.
 """
 
 from __future__ import annotations

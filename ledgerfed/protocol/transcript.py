@@ -1,6 +1,8 @@
-"""The transcript: one running hash that every transition of the contract (`protocol.transition`) extends.
+"""The *transcript*: one running hash that every transition of the contract (`protocol.transition`) extends.
 
-Equal transcripts mean equal histories. The contract computes the same bytes (docs/protocol.md, "Transcript").
+Equal transcripts mean equal histories. Whoever knows the transcript at one point and the transitions since
+can compute the present one, and so check a history against the chain. The contract computes the same bytes
+(docs/protocol.md, "Transcript").
 """
 
 from __future__ import annotations

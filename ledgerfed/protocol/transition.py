@@ -1,10 +1,13 @@
 """The state changes of a federation's contract, its *transitions*, as values that can be hashed.
 
-The contract keeps a running hash over all of them, the *transcript*. Whoever knows the transcript at one
-point and the transitions since can compute the present one, and so check a history against the chain.
+Each one extends the contract's transcript (`protocol.transcript`).
 
-A round has three: `Seal` fixes the members' commitments to their updates (the *leaves* of a Merkle tree),
-`Scores` fixes the validators' commitments to their scores, and `Certify` records the outcome.
+A round has three. The *seal* (`Seal`) writes the Merkle root of the members' leaves to the chain, and
+`Scores` that of the validators' commitments to their scores. `Certify` records the outcome with a quorum's
+signatures, the *certificate*; the round is then *certified*.
+
+A member that the seal has left out may *force* its leaf on the chain, by a transaction of its own. A
+*dispute* records a proof of a member's fault that somebody has sent to the contract.
 
 A transition is encoded as *words* of 32 bytes: its kind, its round, and its other fields in order. A *tail*
 is the encodings of successive transitions. A round's evidence holds one, and so do some proofs of faults.
@@ -27,8 +30,8 @@ Word = Annotated[int, 0, (1 << 256) - 1]
 class Fault(IntEnum):
     """The breaches of the protocol that anybody can prove to the contract.
 
-    The first four are two conflicting signatures of one member. A *receipt* is the word of the validator that
-    writes the seal that it has a member's leaf.
+    The first four are two conflicting signatures of one member. A *receipt* is the relayer's signed word that
+    it has a member's leaf, and so a promise to include it in the seal.
 
     Attributes:
         TWO_LEAVES: it committed to two updates.
@@ -117,8 +120,7 @@ class Dispute(_Step):
     Attributes:
         round: the one that the proof's signed statements name, which may never have existed, or be 0.
         fault: the number of the `Fault`.
-        culprits: the member's index. For a wrong median, a bit for each signer, by its *seat*: its position
-            in the committee.
+        culprits: the member's index. For a wrong median, a bit for each signer, by its seat.
         proof: a hash that identifies the proof.
     """
 

@@ -1,8 +1,8 @@
 """Computes whose turn it is to write to the chain, also after a silent validator, as the contract does.
 
-One validator, the *relayer*, writes the root of a round's commitments to the chain (the *seal*), and one the
-root of its score commitments. Each of these ends a *phase*. A round is *idle* if it is still unsealed after
-its commit window, as when too few members have new rows. An *epoch* is a run of rounds with one committee.
+One validator, the *relayer*, writes a round's seal to the chain (`protocol.transition`), and one the root of
+its score commitments. Each of these ends a *phase*. A round is *idle* if it is still unsealed after its
+commit window, as when too few members have new rows.
 
 Rules:
 - turns follow from the round's number and the phase, never from a hash, which a relayer could influence;
@@ -10,8 +10,7 @@ Rules:
 - once as many members as the quorum have lost their turns, all get them back, so that every quorum has a
   member that may relay;
 - in a round that is idle, the turn to seal goes round, so that an absent member is passed over;
-- on the first version of the contract, the turn follows the *transcript*, its running hash, instead, and
-  nobody loses it.
+- on the first version of the contract, the turn follows the transcript instead, and nobody loses it.
 """
 
 from __future__ import annotations

@@ -1,15 +1,13 @@
 """The digests that members sign, as EIP-712 typed data, so that the contract can check the signatures too.
 
-In a round, a member signs its *leaf*, the hash that commits it to its update. The *relayer*, the validator
-whose turn it is to write the leaves' root to the chain, signs a receipt for it. Each validator signs its
-commitment to its scores, and at last the certificate of the outcome.
+In a round, a member signs its leaf (`protocol.leaf`), and the relayer (`protocol.turns`) signs a receipt for
+it. Each validator signs its commitment to its scores, and at last the certificate of the outcome.
 
 No signature can be replayed elsewhere:
 - the EIP-712 domain binds chain and contract;
-- a round's signatures bind its number and the *transcript*, the contract's running hash over all its state
-  changes, and so the fork of the chain;
-- a quorum's decision binds the *epoch* (the run of rounds with the same members) and a *nonce*, the
-  contract's count of decisions of its kind. So it is taken once.
+- a round's signatures bind its number and the transcript, and so the fork of the chain;
+- a quorum's decision binds the epoch and a *nonce*, the contract's count of decisions of its kind. So it is
+  taken once.
 Only a member's *statement*, its answers on purpose and data, holds for every round.
 
 `index` is the member's place in the contract's registry, and a `word` is a number in 32 bytes.

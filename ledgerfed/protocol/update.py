@@ -1,8 +1,8 @@
 """Encodes and decodes updates of every kind, by passing each to the functions for its kind.
 
-A federation exchanges one kind of update, its *scheme*, which its configuration names as `exchange`. An
-update travels, and is hashed, as canonical bytes: its *payload*. The member reveals them together with its
-*opening*, the preimage of its commitment. That holds the hashes of the features and of the base model, and
+A federation's scheme (`consensus.scheme`) fixes its kind of update, and its configuration names that as
+`exchange`. An update travels, and is hashed, as canonical bytes: its *payload*. The member reveals them
+together with its opening (`protocol.leaf`). That holds the hashes of the features and of the base model, and
 the number of samples; the payload does not repeat them, so decoding needs both.
 
 An update that is only added up is an `Entry`: under secure aggregation, the public commitments to a hidden

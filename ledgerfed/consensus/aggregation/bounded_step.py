@@ -2,8 +2,9 @@
 
 Under secure aggregation nobody sees a single update. Each member proves only that each *block* of its update
 has a bounded norm, a *radius*. So that one radius suits all columns, updates are *whitened* by a public
-*metric* A = GG', the information (negative Hessian of the log likelihood) of one case. This file turns the
-total of such blocks back into a gradient and a matrix; `node.training.bounded_update` is the members' side.
+*metric* A = GG', the information (negative Hessian of the log likelihood) of one case or row. This file turns
+the total of such blocks back into a gradient and a matrix; `node.training.bounded_update` is the members'
+side.
 
 Rules:
 1. The first block is G^-1 g, for the gradient g of the log likelihood at the current global model.

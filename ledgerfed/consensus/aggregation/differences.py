@@ -1,12 +1,12 @@
 """Encodes and decodes a shard of a neural network's update, in block floating point.
 
 An update is the difference between a member's trained weights and the global model's, as one vector of
-integers in the model's fixed point (its *grid*). It travels in parts, *shards*, which are named by their
-hashes. Within a shard, each BLOCK positions share a shift, and a value is `mantissa << shift`.
+integers in the model's fixed point (its *grid*). It travels in shards (`protocol.network.vector`). Within a
+shard, each BLOCK positions are a *block* and share a shift, and a value is `mantissa << shift`.
 
 A shard's bytes are:
-1. the number of values that are not zero, in four little-endian bytes, and the *width* of a mantissa in
-   bytes, 1 or 2;
+1. the number of values that are not zero, in four little-endian bytes, and the mantissas' width,
+   1 or 2 bytes;
 2. if at most half of the values are not zero, their positions (in the Elias-Fano code) and their mantissas;
    else all mantissas. They are little-endian, in two's complement;
 3. one byte for each block that is not all zeros: its shift.

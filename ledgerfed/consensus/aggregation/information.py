@@ -6,12 +6,12 @@ moments R'z of several members add up to those of all their rows together. So ag
 (`pool`) and one linear system (`solve`).
 
 Rules:
-- all numbers are integers with a binary *scale*: at scale 2^-40, the integer k stands for k / 2^40. R and z
-  are at 2^-40, the finest that an update can have, and their products at 2^-80. Weights and distances are at
-  2^-16, called Q16, so weighted sums are at 2^-96;
+- all numbers are integers in fixed point (`protocol.fixedpoint`). R and z are at the scale 2^-40, the finest
+  that an update can have, and their products at 2^-80. Weights and distances are at 2^-16, called Q16, so
+  weighted sums are at 2^-96;
 - nothing is rounded before a sum is complete, so the order of members cannot change a bit;
-- distances are *whitened*, in the metric of the update itself, ||z - R theta||^2: an error counts in the
-  directions in which the update claims precision.
+- distances are whitened (`aggregation.whitened`), from ||z - R theta||^2: an error counts in the directions
+  in which the update claims precision.
 """
 
 from __future__ import annotations

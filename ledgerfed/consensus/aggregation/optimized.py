@@ -1,9 +1,8 @@
 """Moves a neural network's global model by its server optimiser, such as FedAdam, one shard at a time.
 
-The aggregation has made one *step* of the round's updates. The optimiser turns that into the model's move,
-with the help of its *moments*, which hold one number for each weight. Weights and moments are long vectors of
-integers, cut into *shards* that the model names by hash. The `basis` describes the network: its tensors, and
-the positions that each shard holds, its *span*.
+The optimiser turns the round's step into the model's move, with the help of its moments
+(`aggregation.optimizers`). The model names the shards of both weights and moments by hash. The `basis`
+describes the network: its tensors, and each shard's span (`aggregation.sharded`).
 
 Rules:
 1. A model has the shards of the weights, and then as many for each moment in turn. Without those, as at the

@@ -1,7 +1,8 @@
 """The server optimisers, which turn a round's aggregated update d into the move of a network's weights.
 
-They keep the moments m and v for each weight. All validators must get the same bits, so the arithmetic is
-that of float32, computed in integers (`Floats`). With the learning rate r, and as in Flower 1.42:
+The *step* d is what the aggregation has made of the round's updates. An optimiser keeps the *moments* m and
+v, which hold one number for each weight. All validators must get the same bits, so the arithmetic is that of
+float32, computed in integers (`Floats`). With the learning rate r, and as in Flower 1.42:
 - fedavgm:    m = momentum * m + d, and the move is r * m;
 - the others: m = beta_1 * m + (1 - beta_1) * d, and the move is r * m / (sqrt(v) + tau);
 - fedadagrad: v = v + d^2, and beta_1 is 0;
@@ -9,8 +10,8 @@ that of float32, computed in integers (`Floats`). With the learning rate r, and 
 - fedadam:    v = beta_2 * v + (1 - beta_2) * d^2. In round t, r is multiplied by
   sqrt(1 - beta_2^(t + 1)) / (1 - beta_1^(t + 1)); the exponent is Flower's, one more than Adam's.
 
-The *step* d and the move are fixed-point integers, like the weights. Moments are floating-point, so they are
-as precise for the smallest step as for the largest that a round admits.
+The step and the move are fixed-point integers, like the weights. Moments are floating-point, so they are as
+precise for the smallest step as for the largest that a round admits.
 
 Internal: it may change in any release.
 """

@@ -1,12 +1,12 @@
 """Sums and compares the updates of the retired scheme `predictions` exactly, so that audits can replay it.
 
-Such an update holds a member's predictions for m agreed inputs, the *probe*, and one precision (an inverse
-variance) that it claims for all of them. The global model is the mean of the predictions, weighted by
-precision and rounded once; no system of equations is solved. The functions mirror those that
-`aggregation.information` has for regressions.
+Such an update holds a member's predictions for the m inputs of the probe (`protocol.predictions`), and one
+precision (an inverse variance) that it claims for all of them. The global model is the mean of the
+predictions, weighted by precision and rounded once; no system of equations is solved. The functions mirror
+those that `aggregation.information` has for regressions.
 
-All numbers are integers with a binary *scale*: at 2^-40, the integer k stands for k / 2^40. Predictions are
-at 2^-40 (ROW_SCALE), precisions at 2^-80 (PRODUCT_SCALE), weights and distances at 2^-16 (Q16).
+All numbers are integers in fixed point (`protocol.fixedpoint`). Predictions are at the scale 2^-40
+(ROW_SCALE), precisions at 2^-80 (PRODUCT_SCALE), weights and distances at 2^-16 (Q16).
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Reads a neural network's model or update one shard at a time, and checks it against the agreed network.
 
-Models and updates are long vectors of integers, cut into *shards* that they name by hash. `read` returns a
-shard's bytes by that hash, and ensures that they have it. The `basis` describes the agreed network: its
-tensors, and the positions of the vector that each shard holds, its *span*.
+Models and updates are long vectors of fixed-point integers, kept in shards (`protocol.network.vector`).
+`read` returns a shard's bytes by its hash, and ensures that they have it. The `basis` describes the agreed
+network: its tensors, and the positions of the vector that each shard holds, its *span*.
 
 Every function raises InvalidValueError for a vector that does not fit the basis, and lets the NotFoundError
 of `read` through. A generator does so when it reaches the fault, so earlier shards may have been yielded.

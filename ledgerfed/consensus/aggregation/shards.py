@@ -1,7 +1,7 @@
 """Encodes and decodes a shard of a neural network's model: integers in the fewest bytes that hold them all.
 
-A model's weights are one vector of fixed-point integers. It is stored and sent in parts, *shards*, which the
-model names by their hashes. A shard is one byte, the *width* w, and then each value in w little-endian bytes,
+A model's weights are one vector of fixed-point integers. It is stored and sent in shards
+(`protocol.network.vector`). A shard is one byte, the *width* w, and then each value in w little-endian bytes,
 in two's complement.
 
 Rules:

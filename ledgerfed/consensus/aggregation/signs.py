@@ -8,8 +8,8 @@ that is not zero is compared with two directions:
   contradict each other, and follows one where the other is zero.
 A value where the direction is zero is not compared.
 
-Models and updates are long vectors of integers, cut into *shards*, which `read` returns by their hashes. The
-`basis` describes the network.
+`read` returns the shards of models and updates by their hashes, and the `basis` describes the network
+(`aggregation.sharded`).
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """The functions that sum, solve and compare updates, in one table for each kind of update.
 
 The code that weighs updates and finds outliers calls only these, so it serves both kinds: the sufficient
-statistics of a regression (forecasts and risk models), and the retired predictions on agreed inputs, a
-*probe*. Distances are whitened by the precision that an update itself claims, so the true model has a
-distance of about 1 in every space.
+statistics of a regression (forecasts and risk models), and the retired predictions on a probe
+(`protocol.predictions`). Distances are whitened by the precision that an update itself claims, so the true
+model has a distance of about 1 in every space.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ Contribution = information.ExactInformation | predictions.ExactPredictions
 class Space:
     """The operations on one kind of update. Weights and distances are Q16: 65536 stands for 1.
 
-    A *prior* is the ridge penalty, and a *scale* the number of fractional bits of a result.
+    A *prior* is the ridge penalty. A scale (`protocol.fixedpoint`) says how finely a result is rounded.
 
     Attributes:
         pool: (updates with weights, prior, columns) to their weighted sum.

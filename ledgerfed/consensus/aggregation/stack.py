@@ -1,14 +1,13 @@
 """Holds the same shard of all n updates of a neural network, for exact sums, products and trimmed means.
 
-A *shard* is a part of an update's long vector of integers. It is in block floating point: a value is a short
-*mantissa*, shifted left by an amount that its *block* of 256 positions shares. Sums of products are computed
-by float matrices, which is quick, and exact as long as everything stays below 2^53. A *factor* is an update's
-weight in Q24: FACTOR_ONE, 2^24, stands for 1.
+A shard is in block floating point (`aggregation.differences`), with short mantissas and blocks of 256
+positions. Sums of products are computed by float matrices, which is quick, and exact as long as everything
+stays below 2^53. A *factor* is an update's weight in Q24: FACTOR_ONE, 2^24, stands for 1.
 
 Rules:
 1. Mantissas stay short in memory, and only a *window* of blocks is widened at a time.
-2. An update with a value beyond 2^LIMB_BITS is *large*. It is split into its low and its high bits, two
-   *limbs*; the other updates are their own low limb. So huge values cost time, but no precision.
+2. An update with a value beyond 2^LIMB_BITS is *large*. It is split into a low and a high limb
+   (`aggregation.wide`); the other updates are their own low limb. So huge values cost time, but no precision.
 3. Neither the order of the updates nor the window changes a bit of a result.
 """
 

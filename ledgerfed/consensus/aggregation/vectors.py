@@ -1,12 +1,12 @@
 """Measures, weighs and adds up the updates of a neural network exactly, one shard at a time.
 
-A model is one long vector of fixed-point integers, and an update is a difference to it in the same units (on
-the model's *grid*). Both are cut into *shards*, which `read` returns by their hashes. The `basis` describes
-the network: its tensors, and the positions that each shard holds, its *span*. A round computes the updates'
-inner products (`gram`), lets a robust rule weigh them (`rule_weights`), and makes the model (`combined`).
+An update is a difference to the model, on the model's grid (`aggregation.differences`). `read` returns the
+shards of both by their hashes, and the `basis` describes the network's tensors and each shard's span
+(`aggregation.sharded`). A round computes the updates' inner products (`gram`), lets a robust rule weigh them
+(`rule_weights`), and makes the model (`combined`).
 
 Rules:
-1. The inner products, the *Gram matrix*, are exact, whatever the sizes of the updates.
+1. The inner products in the Gram matrix are exact, whatever the sizes of the updates.
 2. A robust rule sees them in 52 bits. An update more than 2^FAR_BITS times as long as the lower median would
    take those bits from the others, so it gets no weight and counts as one of the hostile ones.
 3. A new model is rounded half to even, and cut to what its shards and its tensors' types can hold.

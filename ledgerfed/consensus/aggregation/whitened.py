@@ -1,9 +1,9 @@
 """Finds the robust centre of a round's updates: coefficients that a minority of them cannot move far.
 
-Gate V7 rejects an update that is too far from the centre, and the default aggregation *damps* the weight of
-one that is fairly far. An update is a regression with its precision. Its distance from some coefficients is
-*whitened*: the mean square of their difference in the update's own standard errors, which is about 1 for the
-true model. Distances and factors are Q16 integers, in which ONE, 65536, stands for 1.
+Gate V7 rejects an update that is too far from the centre, and the default aggregation damps the weight of one
+that is fairly far. An update is a regression with its precision. Its distance from some coefficients is
+*whitened*: the mean square per coefficient of their difference, in the update's own standard errors, which is
+about 1 for the true model. Distances and factors are Q16 integers, in which ONE, 65536, stands for 1.
 
 Rules:
 1. The start is the medoid: of the updates' own solutions, the one with the smallest median distance to the
@@ -12,8 +12,9 @@ Rules:
    weight (KNEE m / D)^2, where m below 1 counts as 1. So its effect falls with its distance (redescending:
    Hampel 1974, Yohai 1987). Under a constant effect (Huber 1964), two of eight updates that agree on another
    model can move the centre so far that they are no outliers.
-3. Medians and sums are weighted by the *influence* that each author's reputation gives it.
-4. Each update is multiplied by a *cap* of at most 1, because nobody can check the precision that it claims.
+3. Medians and sums are weighted by the authors' influence (`consensus.reputation`).
+4. Each update is multiplied by its cap (`consensus.weights`), because nobody can check the precision that it
+   claims.
 5. Ties go to the first in the given order: the caller orders by a hash, never by the members' positions.
 """
 

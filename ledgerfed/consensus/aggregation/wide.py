@@ -1,8 +1,9 @@
 """Matrices of integers beyond 64 bits, stored as several int64 matrices, so that numpy can do the arithmetic.
 
-The exact sum of a round's updates has entries of about 100 bits, and a matrix of Python's integers is
-slow. So each entry is cut into *limbs* of 24 bits, the digits of a number in base 2^24. The 39 spare
-bits of an int64 let many limbs be multiplied and added before anything is *carried* to the next one.
+The exact sum of a round's updates has entries of about 100 bits, and a matrix of Python's integers is slow.
+So each entry is cut into *limbs*, the digits of a number in a large base. Here they have 24 bits, for the
+base 2^24. The 39 spare bits of an int64 let many limbs be multiplied and added before anything is *carried*
+to the next one.
 
 Rules:
 - a matrix is the sum of limbs[k] * 2^(24 k), where k is the limb's *place*. Every limb lies in [0, 2^24), but

@@ -18,9 +18,10 @@ Rules:
 4. That variance is the smallest one stated. With a `misfit_limit` it is the largest of a lag, or the target's
    up to 1: a trend, a level shift or a spike at an edge makes honest columns differ by any factor.
 
-The *misfit* is no gate of its own. An honest member that is unlike the others states more noise than its rows
-have, and so claims less weight (`data.regression.random_effects`). The misfit tells gates V7 and V8 whether
-an update has done so; they then do not reject it for being unlike the others.
+An update's *misfit* is the global model's error on its rows, over the error that it states. It is no gate of
+its own. An honest member that is unlike the others states more noise than its rows have, and so claims less
+weight (`data.regression.random_effects`). The misfit tells gates V7 and V8 whether an update has done so;
+they then do not reject it for being unlike the others.
 
 An attacker who invents a whole series and trains on it passes. A regression without lags has only rules 1 and
 2. The limits are the configuration's `gates`.

@@ -1,17 +1,16 @@
 """Decides a forecast's round from its updates and their scores: gates V7 and V8, the weights and the model.
 
-An update is the sufficient statistics of a member's regression. The *candidates* are all members' updates
-after the checks that need no scores (gates V1 to V6); one with a `reason` has failed there. A *score*, from
--1 to 1, says how much an update improves the forecasts on one validator's hold-out rows. Up to f validators
-may lie. The limits are fields of `config.gates`. Fractions are Q16 integers, in which 65536 stands for 1.
+An update is the sufficient statistics of a member's regression. The candidates (`consensus.round_input`) have
+been through the gates V1 to V6; one with a `reason` has failed there. Each validator has scored them by its
+forecasts of its own hold-out rows (`protocol.score`). Up to f validators may lie. The limits are fields of
+`config.gates`. Fractions are Q16 integers, in which 65536 stands for 1.
 
 The steps:
 1. Find the robust centre of the updates that have passed. An update's *standing* holds its distance from that
-   centre, its *influence* (0 to 1, from its author's reputation), and the weight that both leave it.
+   centre, its influence (`consensus.reputation`), and the weight that both leave it.
 2. V7 rejects an update that is too far from the centre. V8 rejects one that too few validators have scored,
    or whose median score is below `score_floor`.
-3. V8 also rejects one whose *regret* is above `regret_limit`: the share by which its hold-out error exceeds
-   the median hold-out error of the round's updates, which are weighted by influence in that median.
+3. V8 also rejects one whose regret (`information.regret`) is above `regret_limit`.
 4. Weigh the admitted updates: a regret lowers the weight of the standing. The round aborts if fewer than
    `min_updates` of them have any influence, or if no weight is left.
 5. Solve the weighted sum of their sufficient statistics exactly. If the model's autoregression has roots
@@ -20,9 +19,9 @@ The steps:
    least two, and a share of `drift_share`. A false report costs nothing, so f liars must not be enough.
 
 Two exceptions:
-- Distance, low score and regret reject no update whose *misfit* is at most `misfit_limit`: the global model's
-  error on its rows, over the error that it states. Its author is unlike the others, but states an error that
-  allows for that, so distance and regret only lower its weight.
+- Distance, low score and regret reject no update whose misfit (`information.claims`) is at most
+  `misfit_limit`. Its author is unlike the others, but states an error that allows for that, so distance and
+  regret only lower its weight.
 - In a *pair*, two updates before a committee of two or three, nothing shows which is the unusual one. So
   neither has a regret, or needs a score. One that is below `score_floor` and above `misfit_limit` is rejected
   all the same; the round then aborts, which changes no reputation.

@@ -2,8 +2,8 @@
 
 An update is the sufficient statistics of a member's regression of its series on their lags, with the number
 of rows, the noise variance and the residual that it claims. A `Candidate` carries it through the checks, and
-collects *measures*, the named numbers that its verdict records. The limits are the configuration's `gates`.
-Fractions are Q16 integers, in which ONE, 65536, stands for 1.
+collects the measures for its verdict. The limits are the configuration's `gates`. Fractions are Q16 integers,
+in which ONE, 65536, stands for 1.
 
 Rules, in this order; the first that fails gives the reason:
 1. V5: it has enough rows for the regression's columns and the least number of series.
@@ -84,8 +84,7 @@ def check_values(config: FederationConfig, base: GlobalModel, candidate: Candida
 def _check_claims(config: FederationConfig, base: GlobalModel, candidate: Candidate) -> Candidate:
     """Return the candidate with its moments measured, and with a reason if they fail rule 6.
 
-    With a `misfit_limit` it also records the *misfit*: the global model's error on the update's rows, over
-    the error that the update states. Gates V7 and V8 read it.
+    With a `misfit_limit` it also records the misfit (`information.claims`), which gates V7 and V8 read.
     """
     information = information_of(candidate)
     if not isinstance(information, ExactInformation):  # predictions claim nothing about rows

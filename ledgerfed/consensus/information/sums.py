@@ -1,12 +1,12 @@
 """Makes a forecast's global model under secure aggregation: a least squares step on each new sum.
 
 Nobody sees a single update, so nobody can score it. Each member proves instead that its hidden update is
-bounded, and only the total of a *batch* of new rows is opened. The bounds are radii in a *metric*: the
-information per row that the global model already has. Radii are Q16 integers, in which ONE, 65536, stands
-for 1.
+bounded, and only the total of a batch of new rows is opened. The bounds are radii in a metric
+(`aggregation.bounded_step`), for which a forecast takes the information per row that the global model already
+has. Radii are Q16 integers, in which ONE, 65536, stands for 1.
 
 Rules:
-1. An update has two *blocks*, each with a radius of its own: a member's mean gradient and its information
+1. An update has two blocks, each with a radius of its own: a member's mean gradient and its information
    (precision matrix) per row, in units of the global model's squared error on its batch. All weigh the same.
 2. The first sum takes its coefficients and its metric from the configuration's public `start`.
 3. The gradient of the k-th sum is bounded by 5/(4k), or by 1/2 if that is more.

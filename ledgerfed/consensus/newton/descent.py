@@ -4,9 +4,9 @@ Rules:
 - a fit begins with the sum of the members' *directions*, in which each declares its cases, and votes on
   curvature and design effect. The means of their own intercepts and weights are where the descent starts;
 - from rules 10 on, a member that declares more cases than its agreed size allows is refused;
-- from rules 8 on, they also vote on the limit that they need, and on whether their columns are correlated.
-  If most say so, or more than f need a wider limit, the next sum is a *sketch* (`whitening`), and the
-  directions are summed again in the whitened columns. Otherwise the founder's limit holds;
+- from rules 8 on, they also vote on the limit that they need, and on whether their columns are correlated. If
+  most say so, or more than f need a wider limit, the next sum is a sketch (`whitening`), and the directions
+  are summed again in the whitened columns. Otherwise the founder's limit holds;
 - with the first gradient, each member proves how far its direction agrees with the others' (`agreement`).
   If one fails, it is rejected, that sum is not used, and the rest begin again. Nobody is rejected on a sum of
   directions whose members have not all answered; the rest begin again instead;

@@ -1,12 +1,13 @@
 """A neural network's update, and its canonical bytes, the payload.
 
 The update is the difference between a member's trained weights and those of the global model from which it
-started. That vector is cut into parts, *shards*, which travel and are aggregated one by one
-(`consensus.aggregation.differences` has their format). So the payload only names them by hash.
+started. That vector, like the weights themselves, is cut into parts, *shards*, which are named by their
+hashes. They travel and are aggregated one by one (`consensus.aggregation.differences` has their format). So
+the payload holds only those hashes.
 
 It is `LFV1`, the number of values as four little-endian bytes, and the keccak-256 of each shard. From version
 7 of the protocol's rules on, it begins with `LFV2` if the author's loss has stopped falling. The payload is
-revealed with an *opening*, the preimage of the member's commitment, and does not repeat what that holds.
+revealed with the member's opening (`protocol.leaf`), and does not repeat what that holds.
 """
 
 from __future__ import annotations

@@ -1,5 +1,7 @@
 """The members and committee of an epoch, and the changes to them that the contract accepts.
 
+An *epoch* is a run of rounds with the same members, committee and configuration.
+
 Rules of a change (contracts/registry.vy), for the present registry:
 - an index in use gets a new key or is vacated, or the next free index is given to a new member; a vacated
   index is never used again;

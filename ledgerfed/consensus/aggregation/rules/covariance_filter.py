@@ -9,8 +9,8 @@ Rules:
 1. tau_max is taken over the updates that still have weight, so each pass removes one, and at most 2f are
    needed. (The library byzfl includes the removed ones, whose deviation then keeps all others from being told
    apart.) With f = 0 the result is the mean.
-2. Only the *Gram matrix* of the updates' inner products is known. So a direction is kept as a *mixture* q:
-   v = sum_j q_j (x_j - x_m), where m is the medoid, the most central update.
+2. Only the updates' Gram matrix is known. So a direction is kept as a *mixture* q: v = sum_j q_j (x_j - x_m),
+   where m is the medoid, the most central update.
 3. It is found by STEPS steps of power iteration. They start from values that follow from the `ranks`, the
    order that breaks ties; if that start has no variance at all, from the update furthest from the medoid.
 4. Weights are integers in which WEIGHT_ONE, 2^32, stands for 1, rounded half to even. Variances are compared

@@ -1,8 +1,8 @@
 """Computes distances and products from a Gram matrix for the robust rules, without leaving int64.
 
-The *Gram matrix* G holds the inner products of all pairs of n updates. It is int64 [n, n], with entries of at
-most 2^GRAM_BITS in size and n <= 4096. Where a product would overflow, numbers are split into an upper and a
-lower part, *limbs*, which are multiplied apart.
+The *Gram matrix* G holds the inner products of all pairs of n updates, from which all their distances follow.
+It is int64 [n, n], with entries of at most 2^GRAM_BITS in size and n <= 4096. Where a product would overflow,
+numbers are split into an upper and a lower limb (`aggregation.wide`), which are multiplied apart.
 """
 
 from __future__ import annotations

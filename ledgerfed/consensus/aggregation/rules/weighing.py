@@ -1,8 +1,8 @@
 """The table of the Byzantine-robust rules that give each update a weight, and the function that applies one.
 
-The aggregate is the mean of the updates under these weights. A rule sees only the *Gram matrix*, the inner
-products of all pairs of updates, from which their distances follow. The median and the trimmed mean work on
-each coordinate and give no weights, so they are not here.
+The aggregate is the mean of the updates under these weights. A rule sees only their Gram matrix
+(`rules.distances`). The median and the trimmed mean work on each coordinate and give no weights, so they are
+not here.
 """
 
 from __future__ import annotations
