@@ -11,6 +11,17 @@ Begin with `gateway.py`, which has a method for each transaction of the contract
 - To found a federation, `fitness.py` checks the chain and `deployment.py` deploys the contract.
 - `challenges.py` has the proofs of a member's fault, `proofs.py` the Merkle proofs for an audit, and
   `anchors.py` the copies of certificates on a second chain.
+
+Main terms, by the module that defines them (`protocol` lists those of a round):
+- `endpoint.py`: endpoint, pin.
+- `following.py`: head, branch.
+- `block_feed.py`: embedded chain, host, watcher.
+- `outbox.py`: outbox, entry, nonce.
+- `fees.py`: gas, base fee, tip.
+- `reader.py`: registry.
+- `deployment.py`: owner, self-owned.
+- `challenges.py`: challenge.
+- `anchors.py`: anchor.
 """
 
 from ledgerfed.released import keep_released

@@ -1,9 +1,9 @@
 """Reads and writes *anchors* on a second chain, so that a rewritten history of the first is noticed.
 
 Rounds may run on a chain that members run themselves, and so could rewrite. Every few rounds, a member sends
-an anchor to a second, paid chain: a round's number, the *transcript* after it (the contract's running hash
-over all its state changes), and the signatures of the quorum that certified the round. So one anchor stands
-for all earlier rounds (docs/adr/0046).
+an anchor to a second, paid chain: a round's number, the transcript after it (`protocol.transcript`), and the
+signatures of the quorum that certified the round. So one anchor stands for all earlier rounds
+(docs/adr/0046).
 
 The contract there logs whatever it is sent, without owner or storage. Anybody can write to it, so whoever
 reads an anchor must check the signatures; this file does not. The contract needs no compiler, and its seven

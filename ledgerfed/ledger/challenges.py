@@ -6,17 +6,16 @@ never hold, it is refused before a transaction is made. Only the contract can ch
 history.
 
 The proofs are about these steps of a round:
-1. Each member signs its *leaf*, the hash that commits it to its update. Its *index* is its place in the
-   contract's registry of members, and in each Merkle tree.
-2. The *relayer*, the validator whose turn it is, signs a *receipt* for each leaf: a promise to include it.
-   Then it *seals*: it writes the leaves' Merkle root to the chain. A member that was left out can *force* its
-   leaf, by a transaction of its own.
-3. Each validator signs a *commitment* to its scores of the updates, and then reveals them.
-4. A quorum of validators signs the *certificate* of the round's outcome.
+1. Each member signs its leaf (`protocol.leaf`). Its index in the contract's registry is also its place in
+   each Merkle tree.
+2. The relayer signs a receipt for each leaf, and then seals. A member that was left out can force its leaf
+   (`protocol.transition`).
+3. Each validator signs a commitment to its scores of the updates, and then reveals them.
+4. A quorum of validators signs the certificate of the round's outcome.
 
-Each signature also covers the *transcript*, the contract's running hash over its state changes. The contract
-keeps no list of those changes. So a proof about the past brings an earlier transcript and the *tail*, the
-encoded changes since, and the contract checks that they lead to its present transcript.
+Each signature also covers the transcript (`protocol.transcript`). The contract keeps no list of its
+transitions. So a proof about the past brings an earlier transcript and the tail since then, and the contract
+checks that they lead to its present transcript.
 
 In each class, `kind` is the contract's function and `fault` the contract's number for what is proven.
 docs/protocol.md, "Challenges", has the bytes.

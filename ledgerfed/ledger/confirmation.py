@@ -5,9 +5,9 @@ may give the request for events to an Ethereum node that lacks their blocks, and
 few and no error. Asking for the block in the same batch does not rule that out, since the calls of a batch
 are independent (JSON-RPC 2.0, section 6).
 
-So the replay is compared with the contract's *standing*, four values that it can be asked for: its
-*transcript*, a running hash over its state changes, and the three that this hash does not cover: the owner,
-the successor that may take over as owner, and the announced change of members or rules.
+So the replay is compared with the contract's *standing*, four values that it can be asked for: its transcript
+(`protocol.transcript`), and the three that this hash does not cover: the owner, the successor that may take
+over as owner, and the announced change of members or rules.
 
 Internal: it may change in any release.
 """

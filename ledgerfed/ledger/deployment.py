@@ -2,7 +2,7 @@
 
 The deploying transaction has no recipient. Its *payload* is the contract's creation code, followed by the
 constructor's arguments: the members, the rules, and the hashes of the first model and reputations. The new
-contract's address follows from the sender and its *nonce*, the serial number of its transactions.
+contract's address follows from the sender and the transaction's nonce (`ledger.outbox`).
 
 Rules:
 1. A deployment is paid only once, even if the program dies meanwhile. It goes through the outbox, which

@@ -1,9 +1,9 @@
 """Parses the URLs of a chain's endpoints, and keeps the secrets in them from partners and from logs.
 
-An *endpoint* is a JSON-RPC server of the chain: a URL of HTTP or WebSocket, or the path of an IPC socket. A
-setting may list several, with commas. A hosted provider's URL often holds an API key, in its path, query,
-password or host name. A URL may also end with a *pin*, `#sha256=…`: the hash of the server's TLS key, which
-is no secret.
+An *endpoint* is a JSON-RPC server of the chain, an Ethereum node: a URL of HTTP or WebSocket, or the path of
+an IPC socket. A setting may list several, with commas. A hosted provider's URL often holds an API key, in its
+path, query, password or host name. A URL may also end with a *pin*, `#sha256=…`: the hash of the server's TLS
+key, which is no secret.
 
 Rules:
 1. A member's own URL reaches others only if it is no more than scheme, host, port and pin, and no label of

@@ -1,8 +1,8 @@
 """Chooses among the endpoints of one chain, so that a node goes on when one of them fails.
 
-An *endpoint* is the URL of an Ethereum node, and a member may list several, the preferred one first.
-`Failover` is a web3.py provider that sends each request to one of them. Calls are not spread: endpoints
-differ in their *head*, the newest block, and a head that goes back looks like a reorganisation of the chain.
+A member may list several endpoints (`ledger.endpoint`), the preferred one first. `Failover` is a web3.py
+provider that sends each request to one of them. Calls are not spread: endpoints differ in their head, and a
+head that goes back looks like a reorganisation of the chain.
 
 Rules:
 1. The endpoint in use stays while it answers. The next one takes over when it is away, no longer speaks

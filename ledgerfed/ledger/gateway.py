@@ -1,20 +1,19 @@
 """Sends the transactions of one federation's smart contract, RoundLedger; the base class reads the contract.
 
-The contract sees only hashes. A round takes three transactions, sent by the *relayer*, the validator whose
-turn it is:
-1. `seal` writes the Merkle root of the members' commitments to their updates, the *leaves*. Then members
-   reveal. One that was left out can `force` its leaf on the chain itself.
+The contract sees only hashes. A round takes three transactions, sent by the relayer (`protocol.turns`):
+1. `seal` writes the Merkle root of the members' leaves (`protocol.leaf`). Then members reveal. One that was
+   left out can `force` its leaf on the chain itself.
 2. `scores` writes the root of the validators' commitments to their scores. Then validators reveal.
 3. `certify` writes the hashes of the outcome, with the signatures of a quorum of the committee.
 `abort` ends a round that has missed a deadline, and `challenge` proves a member's fault. The other calls
-change the owner, or announce and begin an *epoch*: a run of rounds with other members or rules.
+change the owner, or announce and begin an epoch with other members or rules.
 
-The *transcript* is the contract's running hash over all its state changes. A seal and the scores name the
-transcript for which they were decided, and a forced leaf names the seal's block. So the contract refuses them
-if the chain has changed branch meanwhile.
+A seal and the scores name the transcript (`protocol.transcript`) for which they were decided, and a forced
+leaf names the seal's block. So the contract refuses them if the chain has changed branch meanwhile.
 
-Each call waits until its transaction is mined. It goes through the *outbox*, which stores it first: the same
-call after a crash or a timeout finds the first transaction, and sends no second one. All calls may raise:
+Each call waits until its transaction is mined. It goes through the outbox (`ledger.outbox`), which stores it
+first: the same call after a crash or a timeout finds the first transaction, and sends no second one. All
+calls may raise:
 - TransactionRevertedError: the contract refuses the call; the message has its reason.
 - ConflictError: the same step was already sent with other data, or another transaction took its nonce.
 - WaitTimeoutError, ChainUnreachableError: it is not mined in time, or nobody answers; call again.

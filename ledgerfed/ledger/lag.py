@@ -1,9 +1,9 @@
 """Tells an endpoint that lags from a chain that has changed branch, and waits for the first.
 
 Behind one URL there may be several Ethereum nodes, and each request reaches any of them. One that lacks the
-newest blocks answers with an older *head* (newest block), null for a block, and no events for it, all without
-an error. A reorganisation, which replaces the newest blocks by another *branch*, looks the same at first. But
-a lag passes, so the question is asked again.
+newest blocks answers with an older head, null for a block, and no events for it, all without an error. A
+reorganisation to another branch (`ledger.following`) looks the same at first. But a lag passes, so the
+question is asked again.
 """
 
 from __future__ import annotations

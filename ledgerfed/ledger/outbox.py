@@ -1,9 +1,9 @@
 """Sends transactions to the chain, each exactly once, however often the program dies in between.
 
-This is the transactional outbox pattern. Each transaction is an *entry* in a durable store, and goes through
-QUEUED -> SIGNED -> SENT -> MINED. It ends as REVERTED if the contract refuses it, and as SUPERSEDED if it can
-no longer be mined. A *nonce* is Ethereum's serial number of a sender's transactions: the chain mines at most
-one with each. All that were signed with an entry's nonce are its *versions*.
+This is the transactional *outbox* pattern. Each transaction is an *entry* in a durable store, and goes
+through QUEUED -> SIGNED -> SENT -> MINED. It ends as REVERTED if the contract refuses it, and as SUPERSEDED
+if it can no longer be mined. A *nonce* is Ethereum's serial number of a sender's transactions: the chain
+mines at most one with each. All that were signed with an entry's nonce are its *versions*.
 
 Rules:
 1. An entry has a key: federation, round, kind (with the subject of a challenge) and sender. A second send
@@ -17,10 +17,10 @@ Rules:
    transaction, or after a refusal, the next send under the key is a new attempt.
 6. A transaction that waits for STUCK_BLOCKS is replaced under its nonce by the same call with higher fees;
    whichever version is mined counts.
-7. Some calls name the *transcript*, the contract's running hash, for which they were decided, and the
-   contract refuses them on any other. So a transaction that the chain has lost in a reorganisation is sent
-   again only if the contract still accepts it. The same step for another transcript is a new attempt, while
-   the old one still waits.
+7. Some calls name the transcript (`protocol.transcript`) for which they were decided, and the contract
+   refuses them on any other. So a transaction that the chain has lost in a reorganisation is sent again only
+   if the contract still accepts it. The same step for another transcript is a new attempt, while the old one
+   still waits.
 8. A waiting transaction that the contract would now refuse is cancelled: replaced by a transfer of nothing to
    oneself.
 9. A deployment has no recipient, and is filed under a hash of its payload in place of a contract. If the

@@ -1,8 +1,7 @@
 """Says when a reader should poll the chain again: about once a block, whatever the chain's block time.
 
-Providers count every call, and a chain may make a block each second or each minute. So the reader reports
-each *head*, the number of the newest block, and the block time is estimated from the last few. While no block
-comes, the pauses grow.
+Providers count every call, and a chain may make a block each second or each minute. So the reader reports the
+number of each head, and the block time is estimated from the last few. While no block comes, the pauses grow.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
 """Reads a federation from its chain: the contract's state, blocks and events. It needs no key.
 
 Nodes, the indexer and the audit's export all read through this class. The contract keeps a *registry* of the
-members' addresses, in which each has an index; the *committee* of validators, by seat; the current round and
-its phase; and the *transcript*, a running hash over all its state changes. An *epoch* is a run of rounds with
-the same members and rules. Addresses are 20 bytes and hashes 32.
+members' addresses, in which each has an index; the committee, by seat; the current round and its phase; and
+the transcript (`protocol.transcript`). Addresses are 20 bytes and hashes 32.
 
 An endpoint may lag, so a block that should exist is asked for several times (`patiently`) before it counts as
 missing. A block's bloom filter can rule out that it has events of the contract, which saves a request.

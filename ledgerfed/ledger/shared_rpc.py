@@ -1,10 +1,9 @@
 """One connection to a chain for all of a node's studies, with a cache of the newest blocks.
 
-Each study reads a contract of its own, but all ask for the same blocks. The *head* is the chain's newest
-block. The *feed* (`BlockFeed`) follows the chain for all of them. From the *embedded* chain, the default one
-that a member's node runs, it gets a stream of blocks, and is *live* while that stream works. A streamed block
-is the usual JSON object, with its bytes under `raw`; if it has transactions, they are whole under `sent`, and
-their logs under `logs`.
+Each study reads a contract of its own, but all ask for the same blocks. The *feed* (`BlockFeed`) follows the
+chain for all of them. From the embedded chain (`ledger.block_feed`), it gets a stream of blocks, and is
+*live* while that stream works. A streamed block is the usual JSON object, with its bytes under `raw`; if it
+has transactions, they are whole under `sent`, and their logs under `logs`.
 
 Rules:
 1. The head is asked for at most once in FRESH_SECONDS, and again after a transaction's receipt has come.

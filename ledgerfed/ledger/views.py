@@ -1,9 +1,8 @@
 """Calls the contract's views, its read-only functions, and returns their results as values.
 
-A round is OPEN while members commit to their updates by hashes, their *leaves*; SEALED once their Merkle root
-is on the chain; and SCORED once that of the validators' score commitments is. Each phase has a *window* of
-blocks. A *seat* is a place on the committee of validators, and an *epoch* a run of rounds with the same
-members and rules.
+A round is OPEN while members commit to their updates; SEALED once the Merkle root of their leaves is on the
+chain; and SCORED once that of the validators' score commitments is. Each phase has its window
+(`protocol.round_limits`).
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@ a later event does not fit, or when its events do not lead to the contract's sta
 
 Rules:
 1. Events are only added, so an answer that leaves out others does no harm, and final blocks stay final.
-2. Nothing is added from another branch than the indexed one, the *canonical* one.
+2. Nothing is added from another branch than the canonical one (`indexer.observer`).
 3. Nothing is added unless all events together replay by the contract's rules.
 
 Internal: it may change in any release.

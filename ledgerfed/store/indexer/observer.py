@@ -1,9 +1,9 @@
 """Follows one contract on one chain, and keeps the index up to date through forks too.
 
 The *index* is the database behind the REST API and the dashboard: block headers, the contract's events, and
-the *projections*, rows of rounds and reputations that are derived from them. The chain's *head* is its
-newest block, and a *final* block is one that no fork should replace. The index's *checkpoint* names the last
-indexed block, the newest final one (`finalized`), and the head as it was last seen.
+the projections (`indexer.projector`). The branch that it has indexed is the *canonical* one. A *final* block
+is one that no fork should replace. The index's *checkpoint* names the last indexed block, the newest final
+one (`finalized`), and the chain's head as it was last seen.
 
 Rules:
 1. A batch of blocks is written in one database transaction: their headers, events, projections and the
@@ -11,7 +11,7 @@ Rules:
 2. Final blocks are read in ranges, and most empty ones among them are not stored. Any other block is written
    only after its parent.
 3. When the chain has changed branch, the index goes back to the common ancestor. It keeps the removed blocks,
-   marked as not *canonical*. An older head of the same branch is only an endpoint that lags.
+   marked as not canonical. An older head of the same branch is only an endpoint that lags.
 4. Every fork within the depth of finality is followed, even one that replaces the contract's first block. At
    one that replaces a final block, or is deeper than MAX_REORG, the observer stands still and reports it,
    since clients and the server's memory hold answers that were called final. The next observer, after a

@@ -1,7 +1,8 @@
 """Derives the index's rows, its *projections*, from the contract's events and the documents that they name.
 
-The stored events and documents are the truth, and `rebuild` can derive every row from them again. There are
-two steps, since a round's documents may reach this store later than its events:
+The projections are the rows of rounds and reputations. The stored events and documents are the truth, and
+`rebuild` can derive every row from them again. There are two steps, since a round's documents may reach this
+store later than its events:
 1. `follow_events` replays the events by the contract's rules, and `write_rounds` stores a row for each round.
 2. `unfold_next` *unfolds* certified rounds: it loads the documents whose hashes the certificate has, and
    stores the members' reputations from them.

@@ -1,8 +1,7 @@
 """Unfolds a round's certificate: loads the documents behind its hashes, and returns the members' reputations.
 
-The chain records the hash of the round's *manifest*: verdicts, reputations and the model's hash. The manifest
-names the *evidence*: the members' signed commitments and the validators' scores. Both are kept by hash in the
-*blob store*.
+The chain records the hash of the round's manifest (`protocol.manifest`), which has the reputations and names
+the evidence (`protocol.evidence`). Both are kept by hash in the *blob store*.
 
 Rules:
 - the blob store checks each document's hash. This file checks that what the documents say about the chain is
