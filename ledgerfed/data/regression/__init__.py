@@ -7,6 +7,15 @@ From a series to an update:
 3. `information` reduces the rows to their sufficient statistics.
 4. `random_effects` and `own_error` adjust what the member claims of them.
 5. `quantise` rounds them to the integers that members exchange and hash.
+
+Main terms, by the module that defines them (`data.series.panel` has the panel):
+- `basis`: basis, channel, modality, a reading that stands.
+- `features`: known ahead.
+- `observed`: observed covariate.
+- `design`: padded column.
+- `imputation`: stand-in, closed times.
+- `information`: information.
+- `distillation`: distilled update.
 """
 
 from ledgerfed.data.regression.basis import Basis

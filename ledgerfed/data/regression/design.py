@@ -1,8 +1,7 @@
 """Turns one series into the rows of the federation's linear regression: its design matrix and targets.
 
-A *panel* is a series on a regular time grid, with its covariates. These are *channels*, grouped by their
-source, the *modality*. The *basis* is the list of columns on which all members have agreed, so that their
-coefficients mean the same. `design` builds them in this order:
+The series is a panel (`data.series.panel`), and the basis lists the columns (`regression.basis`). `design`
+builds them in this order:
 
 1. the target's past: its lags, or columns from which any row up to a day ahead is forecast directly;
 2. the channels, each transformed and lagged as its term in the basis says;

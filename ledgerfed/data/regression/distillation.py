@@ -1,11 +1,11 @@
 """Says how much of a local model's errors a *distilled* update must add back.
 
-A member's update is a linear regression on the *basis*, the federation's agreed columns. A distilled one is
-fitted to the predictions of the member's own model, and not to the observed targets. If that model suits the
-series, its errors are noise, and this projection estimates the shared coefficients better than the rows do.
-If the basis explains much of these errors, as with a seasonal profile of an autocorrelated series, the
-projection is biased: it would mislead the global model, and contradict the member's own rows, for which
-validators reject it (gate V5).
+A member's update is a linear regression on the basis (`regression.basis`). A distilled one is fitted to the
+predictions of the member's own model, and not to the observed targets. If that model suits the series, its
+errors are noise, and this projection estimates the shared coefficients better than the rows do. If the basis
+explains much of these errors, as with a seasonal profile of an autocorrelated series, the projection is
+biased: it would mislead the global model, and contradict the member's own rows, for which validators reject
+it (gate V5).
 
 So the exact statistics are shrunk towards the projection, as by a positive-part James-Stein estimator. With F
 the statistic of the regression of the errors on the basis, the squared bias is F - 1 in units of the sampling

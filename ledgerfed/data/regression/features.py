@@ -1,4 +1,4 @@
-"""Chooses the columns of a new federation's global model, its *basis*, from the frequency and the rows.
+"""Chooses the basis of a new federation's global model, from the frequency and the rows.
 
 The model is a linear regression. `shared_columns` takes the first of three forms for which an ordinary member
 has enough rows:
@@ -7,9 +7,9 @@ has enough rows:
 2. Shorter rows, if asked for: the same idea, with random features.
 3. Any frequency: lags of the target and calendar terms, for a model of the next row.
 
-Each form also has the covariates: those that are *known ahead*, such as holidays, and *observed* ones, which
-are known only up to the present. The limits below keep an honest member's update within gate V5, the
-validators' check for enough rows and plausible values.
+Each form also has the covariates: those that are *known ahead*, such as holidays, and observed ones
+(`regression.observed`). The limits below keep an honest member's update within gate V5, the validators' check
+for enough rows and plausible values.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Fills in and reports future covariates, such as holidays, that lack values for the rows to be forecast.
 
-Such a covariate is a *channel* of a *modality* (a source of covariates) that is `known_ahead`. Throughout,
-`ahead` are the times of the rows to be forecast, on the series' local clock. The messages are `decisive`
-notes, those that could change a reader's decision.
+Such a covariate is a channel of a modality (`regression.basis`) that is `known_ahead`. Throughout, `ahead`
+are the times of the rows to be forecast, on the series' local clock. The messages are `decisive` notes, those
+that could change a reader's decision.
 """
 
 from __future__ import annotations

@@ -1,10 +1,11 @@
 """Fills missing values where they are lags, so that a gap costs a series only the rows that it lacks.
 
-A *panel* is one series with its covariates, and its `Design` the rows of the regression on the federation's
-columns, the *basis*. A *stand-in* is a value that is filled in. Rules:
+A series comes as a panel (`data.series.panel`), and its `Design` has the rows of the regression on the basis.
+A *stand-in* is a value that is filled in. Rules:
 - a missing value is the mean of its time in the last seasons, plus the recent distance from such means. Which
   season, if any, and how recent, is decided by what predicts the series' own values best;
-- *closed* days and hours, at which a series never has a value, repeat the last open ones;
+- *closed* days and hours, at which a series never has a value, such as a shop's Sundays, repeat the last open
+  ones;
 - in a long gap the stand-ins lead up to the next value, whose row is then not trained on. No stand-in of a
   gap is a row's target;
 - a basis may let the last value stand in for `hold` rows. One without `hold`, or whose `hold` spans all its

@@ -1,7 +1,8 @@
 """Reduces a member's regression rows to their sufficient statistics, from which its update is made.
 
-For n rows X with d columns, targets y and the noise variance s², the statistics are kept in *square-root
-information* form, in d(d + 3)/2 numbers: an upper triangular R and a vector z with
+For n rows X with d columns, targets y and the noise variance s², the statistics are called the regression's
+*information*. They are kept in square-root form, in d(d + 3)/2 numbers: an upper triangular R and a vector z
+with
 
     RᵀR = XᵀX / s² + ridge · I    and    Rᵀz = Xᵀ(λy + (1 − λ)ŷ) / s².
 

@@ -1,9 +1,9 @@
-"""Observed covariates, such as a sensor: they are known only up to the present, so forecasts use their lags.
+"""*Observed covariates*, such as a sensor, are known only up to the present, so forecasts use their lags.
 
-The *basis* is the federation's list of regression columns, and a *panel* one series with its covariates.
+They are part of a series' panel (`data.series.panel`), and become columns of the basis (`regression.basis`).
 
 Rules:
-- a covariate is a column of the target's table, or a feature of a *modality*, a source of its own;
+- a covariate is a column of the target's table, or a feature of a modality;
 - at each of its lags it is a `held` column of the basis: standardised, and 0 where there is no reading. So a
   member or a stretch of rows may lack it;
 - a reading stands for its own row, and until the next one is due: over a weekend without readings, or for the

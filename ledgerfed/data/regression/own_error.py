@@ -1,8 +1,8 @@
 """Gives an honest update enough error of its own that validators do not take it for a copy.
 
-An update is the *information* of a member's linear regression: a triangular R and a vector z, scaled so that
-sampling error gives each entry of z the variance 1. Gate V6, the check for copies, rejects an update that is
-too near another member's (its *twin*), or too near the base model θ, by ‖z − Rθ‖² per coefficient.
+An update is a member's information, R and z (`regression.information`). They are scaled so that sampling
+error gives each entry of z the variance 1. Gate V6, the check for copies, rejects an update that is too near
+another member's (its *twin*), or too near the base model θ, by ‖z − Rθ‖² per coefficient.
 
 So the gate relies on sampling error. An honest update has too little if it claims a small share of its rows,
 if it is made from the predictions of a model with few parameters, or if its residuals are mostly a pattern

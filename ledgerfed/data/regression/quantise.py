@@ -1,8 +1,8 @@
 """Converts a member's statistics from floats to the integers of an update, and integers back to floats.
 
 Members fit in floats, but validators must compute the same bits on any machine, so they get only integers.
-The statistics are the *information* of a linear regression with d columns, in square-root form: an upper
-triangular R and a vector z, with RᵀR = XᵀX / s² and Rᵀz = Xᵀy / s² for the noise variance s².
+The statistics are the information R and z of a regression with d columns (`regression.information`), with
+RᵀR = XᵀX / s² and Rᵀz = Xᵀy / s² for the noise variance s².
 
 Rules:
 - each row is a block of floating point: row i of R and z_i share one exponent e, and a value is its integer

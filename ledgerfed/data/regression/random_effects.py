@@ -1,16 +1,16 @@
 """Reduces the weight of a member's update to what it tells about all members, and adds up its series.
 
-An update is the *information* of a linear regression on `n` rows with the noise variance `s2`: a triangular R
-and a vector z, with the precision Λ = RᵀR and the member's own fit R⁻¹z. Its *distance* from coefficients θ
-is ‖z − Rθ‖² per coefficient, which is about 1 if only noise separates them. Validators reject an update with
-too few rows or implausible values (gate V5), a copy (V6), an outlier (V7) or one with a bad score (V8).
+An update is the information R and z (`regression.information`) of `n` rows with the noise variance `s2`. It
+has the precision Λ = RᵀR and the member's own fit R⁻¹z. Its *distance* from coefficients θ is ‖z − Rθ‖² per
+coefficient, which is about 1 if only noise separates them. Validators reject an update with too few rows or
+implausible values (gate V5), a copy (V6), an outlier (V7) or one with a bad score (V8).
 
 1. `claimed`. Members differ, and more rows of one member do not make that smaller: with the spread T between
    members, a member's coefficients tell the shared ones with the precision (Λ⁻¹ + T)⁻¹, not Λ. So a member
-   *claims* only a share of its rows, 1 over its distance from the base model, the last global one (Birge
-   1932, Physical Review 40; random effects: DerSimonian and Laird 1986, Controlled Clinical Trials 7). A long
-   history then does not become an outlier through small differences, and members that do not differ keep
-   the precision of all their rows.
+   claims only a share of its rows, 1 over its distance from the base model, the last global one (Birge 1932,
+   Physical Review 40; random effects: DerSimonian and Laird 1986, Controlled Clinical Trials 7). A long
+   history then does not become an outlier through small differences, and members that do not differ keep the
+   precision of all their rows.
 2. `with_misfit_as_noise`. A member cannot claim fewer rows than V5 asks for. So it also counts what the base
    model misses in its rows as noise, which is the same discount without a floor. V7 and V8 reject no update
    that does so.

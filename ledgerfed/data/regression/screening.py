@@ -1,8 +1,8 @@
 """Chooses the observed covariates, and their lags, that improve a forecast of the next row.
 
-A founder does this once, for the *basis*, the columns of the federation's regression. An *observed* covariate
-is known only up to the present, and a *term* is one such covariate at one lag. A *panel* is a series with its
-covariates (its *channels*), and a `Design` its regression rows.
+A founder does this once, for the basis (`regression.basis`). A *term* is one observed covariate
+(`regression.observed`) at one lag. The covariates are the channels of a series' panel, and a `Design` has its
+regression rows.
 
 Forward selection: a term joins if it explains errors that the target's past, the calendar and the terms
 before it leave. Rules:

@@ -1,8 +1,9 @@
 """The interface of a family of local models, such as ARIMA, and how a node finds one by name.
 
-A family fits its own model to a node's rows, a `Design`, and predicts them one step ahead. The node then
-turns rows and predictions into the statistics that it shares, its update. A fit starts from the node's rows
-alone: the global model comes in only when the update is made.
+A *family* is a kind of model that a member uses on its own series. It fits such a model to a node's rows, a
+`Design`, and predicts them one step ahead. The node then turns rows and predictions into the statistics that
+it shares, its update. A fit starts from the node's rows alone: the global model comes in only when the update
+is made.
 
 To forecast, a model has `paths` (`Forecasting`), or `forecast.families.paths` derives them from its
 predictions. A family with the class attribute `univariate = True` reads no column of the design: the effect

@@ -1,9 +1,9 @@
 """Lowers the precision of a forecasting update with observed covariates, so that honest members are admitted.
 
-An update is the *information* of a member's linear regression: a triangular R and a vector z, scaled by the
-noise variance, such that ‖z − Rθ‖² says by how much the coefficients θ *miss* the member's own fit.
-Validators reject an update that is too far from the others for the precision that it claims (gate V7), or so
-near to another or to the base model that it looks copied (gate V6).
+An update is a member's information, R and z (`data.regression.information`). They are scaled by the noise
+variance, such that ‖z − Rθ‖² says by how much the coefficients θ *miss* the member's own fit. Validators
+reject an update that is too far from the others for the precision that it claims (gate V7), or so near to
+another or to the base model that it looks copied (gate V6).
 
 An observed covariate, such as a sensor, can explain nearly all of a target. Then even the fewest rows that an
 update may claim are so precise that members' own units set them apart at V7, and so does lacking the

@@ -1,20 +1,20 @@
 """Prepares one series of a member for a forecasting round, and fits the member's local model to it.
 
-The global model is a linear regression on agreed columns, the *basis*: the target's past, covariates and
-calendar terms. A *panel* is one series with its covariates, and a `Design` is a panel as rows of that
-regression. Nothing here leaves the member. The steps:
+The global model is a linear regression on the basis (`data.regression.basis`). A series comes as a panel
+(`data.series.panel`), and a `Design` is a panel as rows of that regression. Nothing here leaves the member.
+The steps:
 
 1. `windows` splits the series in time. The oldest rows are held out: on them the member, as a validator,
    scores the others' updates. The newer rows are trained on.
 2. `prepare` standardises the series by its training rows, and builds the design.
-3. `fit_local` fits the member's own kind of model, its *family*. `update.py` makes the round's update from
-   the training rows and this model's predictions.
+3. `fit_local` fits a model of the member's family (`families.family`). `update.py` makes the round's update
+   from the training rows and this model's predictions.
 
 Two kinds of gap get special treatment:
-- at *closed* times, such as a shop's Sundays, a series never has a value. For training, a stand-in from the
-  last open day takes its place;
-- an *observed covariate*, such as a sensor, is known only up to the present, and is 0 in the design where it
-  has no reading. If such *blind* rows would spoil the fit, they are left out.
+- at closed times (`data.regression.imputation`), a stand-in from the last open day takes the value's place
+  for training;
+- an observed covariate (`data.regression.observed`) is 0 in the design where it has no reading. If such
+  *blind* rows would spoil the fit, they are left out.
 
 A design keeps all T rows of the series, with regressors `X` [T, d] and targets `y`. Its mask `rows` marks the
 n that count, `sample()` returns those, and `where_standing` narrows them to the rows with certain readings.

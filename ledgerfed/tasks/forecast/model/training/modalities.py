@@ -1,7 +1,7 @@
 """Adds the features of a member's modalities to its series, as covariates for forecasting.
 
-A *panel* is one series on a regular time grid, with its covariates. A *modality* is a further source with a
-table and times of its own, such as a sensor's log or images. It takes three steps:
+Each series is a panel (`data.series.panel`). Its modalities come with tables and times of their own, such as
+a sensor's log or images. It takes three steps:
 
 1. `read_tables` reads each modality's table.
 2. `settle_all` fixes each one's *encoding*: which encoder turns it into features, with which settings. The

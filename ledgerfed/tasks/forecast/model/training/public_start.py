@@ -1,12 +1,12 @@
 """Fits the first forecasting model for secure aggregation to generated series, so that it reveals no member.
 
 Under secure aggregation nobody sees an update, so each member proves that its update is bounded. The bounds
-are measured in a *metric*: the information per row, XᵀX / (n s²), of the model before the sum. The first sum
-has no such model, so the founder puts this one into the configuration. With it, one sum is enough for a
-useful model, and a short history need not be cut up.
+are measured in a metric (`consensus.aggregation.bounded_step`), here the information per row, XᵀX / (n s²),
+of the model before the sum. The first sum has no such model, so the founder puts this one into the
+configuration. With it, one sum is enough for a useful model, and a short history need not be cut up.
 
-The model is a linear regression on the federation's *basis*, its d agreed columns: first the target's past,
-then the covariates (*channels*), then the calendar.
+The model is a linear regression on the d columns of the basis (`data.regression.basis`): first the target's
+past, then the channels, then the calendar.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
 """Turns a member's table and modalities into the series that its node trains on and forecasts.
 
-The table has the targets, and becomes one *panel* for each series: its values on a regular time grid, with
-its covariates. A *modality* is a further source with a file and times of its own, such as a sensor's log. Its
-*encoding* says how all members turn it into features, which are *observed* covariates: known only up to the
-present. The *basis* is the federation's agreed list of regression columns, with those encodings.
+The table has the targets, and becomes one panel for each series (`data.series.panel`). Each modality has a
+file and times of its own. Its encoding (`training.modalities`) turns it into features, which are observed
+covariates (`data.regression.observed`). The federation's basis holds those encodings.
 
 - `survey_with` is for a founder, before there is a basis: it finds out what the files offer.
 - `read_table` is for a member's node, in two steps: `read_rows` reads the panels, and `usable` turns those

@@ -1,21 +1,20 @@
 """Scores other members' forecasting updates on a validator's own hold-out rows.
 
-The global model is a linear regression with d columns. The *base model*, the global model before this round,
-has coefficients θ and a precision Λ, their inverse covariance. An update is not a gradient, but the
-sufficient statistics of a member's rows X and targets y: the precision P = XᵀX / s² and the vector
-η = Xᵀy / s², for the noise variance s². A validator, a member of the committee, scores the revealed updates:
+The global model is a linear regression with d columns. The base model of this round has coefficients θ and a
+precision Λ, their inverse covariance. An update is not a gradient, but the sufficient statistics of a
+member's rows X and targets y: the precision P = XᵀX / s² and the vector η = Xᵀy / s², for the noise variance
+s². A validator, a member of the committee, scores the revealed updates:
 
-1. Apply the *gates* V1 to V6, the checks of origin, form, plausibility and copying that all validators
-   compute alike. An update that fails one is not scored.
-2. Find each update's *cap* c, from 0 to 1: the factor that cuts the precision that it claims down to a
-   multiple of the updates' weighted median, so that no member outweighs the others.
+1. Apply the gates V1 to V6 (`consensus.gates`), which all validators compute alike. An update that fails one
+   is not scored.
+2. Find each update's cap c, from 0 to 1, on the precision that it claims (`consensus.weights`).
 3. Take the validator's hold-out rows, on which it has not trained.
 4. Join the update with the base model, as in a Bayesian update: θ' = (Λ + cP)⁻¹ (Λθ + cη). Here Λ is divided
    by the number of the model's contributors; against all of it, one update would have no measurable effect.
 5. The score is the relative fall of the mean squared error on those rows from θ to θ', clipped to [-1, 1].
 
-Steps 3 and 5 treat *observed covariates* specially: columns, such as a sensor's, that are known only up to
-the present, and are 0 in rows without a reading. A member may lack them altogether.
+Steps 3 and 5 treat observed covariates (`data.regression.observed`) specially, since their columns are 0 in
+rows without a reading. A member may lack them altogether.
 
 Scores are computed in floats from private rows, so nobody can check them. They are rounded to Q16, the
 fixed-point form in which ONE = 65536 stands for 1. The validator then commits to its scores and reveals them,

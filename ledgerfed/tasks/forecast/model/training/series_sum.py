@@ -1,8 +1,8 @@
 """Makes the update of each of a member's series, and chooses those that go into the member's sum.
 
 A member sends one forecasting update, the sum of its series' sufficient statistics. One faulty series can
-make validators reject the whole sum. So the member first tries the sum at the two *gates*, or checks, that
-need nobody else's update: V5, for enough rows and plausible values, and V6, for a copy of the base model.
+make validators reject the whole sum. So the member first tries the sum at the two gates that need nobody
+else's update: V5, for enough rows and plausible values, and V6, for a copy of the base model.
 
 Rules:
 1. A series whose update cannot be made is left out. If it is the member's only one, its error is raised.

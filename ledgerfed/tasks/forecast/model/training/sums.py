@@ -1,10 +1,10 @@
 """Makes a member's forecasting update under secure aggregation, where only the members' total is opened.
 
-The update is the gradient and the information (the Hessian) of the member's least squares loss at the *base
-model*, the global model so far. It is made from a *batch*: a span of rows that were in no earlier sum, and
-are *spent* afterwards. Nobody can score a hidden update, so it must lie within public bounds instead. These
-apply after *whitening*, a change of coordinates that turns the base model's information per row into the
-identity. The round then splits the update into secret shares, and proves that it is bounded.
+The update is the gradient and the information (the Hessian) of the member's least squares loss at the base
+model. It is made from one batch, which it spends (`training.batches`). Nobody can score a hidden update, so
+it must lie within public bounds instead. These apply after whitening (`consensus.aggregation.bounded_step`),
+which here turns the base model's information per row into the identity. The round then splits the update into
+secret shares, and proves that it is bounded.
 
 Rules:
 1. An update has the exact statistics of one batch. The member's local model does not shape it, since that was

@@ -1,17 +1,17 @@
 """Makes the forecasting update of one series, without side effects. A member sends the sum over its series.
 
 The global model is a linear regression on agreed columns. An update is not a gradient, but the sufficient
-statistics of the member's rows X and targets y, in square-root *information* form: a triangular R and a
-vector z with RᵀR = XᵀX / s² and Rᵀz = Xᵀy / s², where s² is the noise variance (plus a small ridge). These
-add up over series and members to the statistics of the pooled rows. The *base model* is the global model of
-the last certified round; the first one, *genesis*, has no contributors.
+statistics of the member's rows X and targets y, in square-root form (`data.regression.information`): R and z
+with RᵀR = XᵀX / s² (plus a small ridge) and Rᵀz = Xᵀy / s², where s² is the noise variance. These add up over
+series and members to the statistics of the pooled rows. The base model is that of the last certified round;
+before the first, it is the genesis model, which has no contributors.
 
-Validators reject an update that fails one of their *gates*. Four of them shape the steps below: V5 wants
-enough rows and plausible values, V6 no copy, V7 no outlier and V8 no bad score on the validators' own rows.
-V7 and V8 spare an update that states its error honestly.
+Validators reject an update that fails one of their gates. Four of them shape the steps below: V5 wants enough
+rows and plausible values, V6 no copy, V7 no outlier and V8 no bad score on the validators' own rows. V7 and
+V8 spare an update that states its error honestly.
 
-1. Choose the targets. The member's kind of model, its *family*, has an `exchange_weight`: at 1 the targets
-   are the observed values; at 0 they are the model's predictions, which *distils* it onto the shared columns.
+1. Choose the targets. The member's family (`families.family`) has an `exchange_weight`: at 1 the targets are
+   the observed values; at 0 they are the model's predictions, which distils it onto the shared columns.
 2. Compute the information. After a drift, old rows weigh less.
 3. State the noise: at least the base model's error on these rows.
 4. Claim less. Members' true coefficients differ, so a long series says less about the shared ones than its
