@@ -216,7 +216,7 @@ class Risk(Schema):
 
 
 class RankedRisk(Risk):
-    """One of the member's patients or machines, at its newest data."""
+    """One of the member's subjects, at its newest data."""
 
     rank: int = Field(description="1 is the highest risk of all")
     outcome_known: bool = Field(description="The member's outcomes already say what followed these data")

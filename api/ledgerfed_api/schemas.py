@@ -430,7 +430,7 @@ class GivenUp(Schema):
 
 
 class Budget(Schema):
-    """The budget of differential privacy for each patient or machine, as decimal texts."""
+    """The budget of differential privacy for each subject, as decimal texts."""
 
     epsilon: str = Field(examples=["3"])
     delta: str = Field(examples=["1e-6"])

@@ -23,7 +23,7 @@ AFTER_RESTORE: Final = (
     "date before. It still holds shares and gets the model"
 )
 AFTER_RESTORE_IN_DESCENT: Final = (
-    "a patient or machine enters a limited number of fits, and a backup does not know what was sent after "
+    "a subject enters a limited number of fits, and a backup does not know what was sent after "
     "it. So a restored node counts all that it has at its first start as used in every fit so far, and sits "
     "out a fit that is under way. It still holds shares and gets the model"
 )

@@ -50,7 +50,7 @@ def forecast(
 
     Run it where the member's node runs, or ran; it needs neither the node nor the chain.
 
-    For the risks of patients or machines, use `ledgerfed predict`. To forecast a table without a federation
+    For the risks of subjects, use `ledgerfed predict`. To forecast a table without a federation
     of real nodes, use `ledgerfed simulate`.
 
     Example: ledgerfed forecast --horizon 7 --level 80

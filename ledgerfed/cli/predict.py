@@ -46,7 +46,7 @@ def predict(
     ] = None,
     details: options.Details = False,
 ) -> None:
-    """Rank your patients or machines by risk, with reasons.
+    """Rank your subjects, such as patients, by risk, with reasons.
 
     It uses the last certified model or that of --round, and the files that --modality names, or else the
     member's own. A value far from the model's range is named in its row.
@@ -119,8 +119,8 @@ def model(
 ) -> None:
     """Show the risk model: odds ratios, rounds, and your gain.
 
-    It measures the certified model, your personal one and your local one on your own held-out patients or
-    machines, and says whether the certified model has drifted on later outcomes.
+    It measures the certified model, your personal one and your local one on your own held-out
+    subjects, and says whether the certified model has drifted on later outcomes.
 
     `ledgerfed predict` applies this model. `ledgerfed models` exports it, and lists forecasting models and
     a network's. For the regressions of a statistics study, use `ledgerfed results`.

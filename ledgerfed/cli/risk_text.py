@@ -151,11 +151,11 @@ def sum_lines(privacy: SecureSum | None) -> Iterator[str]:
     if privacy is None:
         return
     if privacy.steps is not None:
-        yield f"a fit has {privacy.steps} steps on the same patients or machines; the last gives the model"
+        yield f"a fit has {privacy.steps} steps on the same subjects; the last gives the model"
         yield "updates are proved to be bounded, and each member's direction is tested once a fit"
         yield "`cases` are what the members declare, unchecked"
         return
-    yield "each sum is of other patients or machines; updates are proved to be bounded, and are not scored"
+    yield "each sum is of other subjects; updates are proved to be bounded, and are not scored"
     if privacy.noise is None:
         yield "`cases` are what the members declare, unchecked; odds ratios and intervals are approximate"
     else:
@@ -210,7 +210,7 @@ def basis_lines(basis: RiskBasis, *, hidden: bool = False) -> Iterator[str]:
     yield f"task         the risk of {outcome_in_words(basis)}; ridge {basis.ridge}; intercept {intercepts}"
     if not hidden:
         yield (
-            f"events       {basis.min_events} or more, of {basis.min_units} or more patients or machines, "
+            f"events       {basis.min_events} or more, of {basis.min_units} or more subjects, "
             "stand behind what a member sends"
         )
     yield from modality_lines(basis.encodings)

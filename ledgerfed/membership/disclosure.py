@@ -246,7 +246,7 @@ DISCLOSURES: Final[Mapping[Exchange, Disclosure]] = {
     Exchange.NEWTON: Disclosure(
         terms=_least_events,
         at_worst=_worst_of_cases,
-        cases="patients or machines",
+        cases="subjects",
         holds=_of_cases,
         cohort=_least_patients,
     ),

@@ -32,7 +32,7 @@ from ledgerfed.transport.tunnel.address import PREFIX
 NO_TABLE: Final = Source("")
 """The source of a member whose own code reads its data."""
 MIN_CASES: Final = """\
-min_cases = {min_cases}  # a member with fewer rows, or patients or machines, in a batch sits it out
+min_cases = {min_cases}  # a member with fewer rows, or subjects, in a batch sits it out
 """
 _PRIVACY: Final = """\
 privacy = {privacy}  # "open": members read each other's updates; "secure-sum": only sums. It never changes

@@ -20,7 +20,7 @@ from ledgerfed.protocol.noise import Noise
 _FLOORS: Final = {
     "min_series": "the least number of series behind an update (min_series)",
     "min_events": "the least number of events behind an update (min_events)",
-    "min_units": "the least number of patients or machines behind an update (min_units)",
+    "min_units": "the least number of subjects behind an update (min_units)",
     "min_cases": "the least number of cases behind a hidden update (min_cases)",
     "min_members": "the least number of members in a sum (min_members)",
     "readers": "the number of holders who together can read every update",

@@ -32,8 +32,8 @@ class Budget:
     def promise(self) -> str:
         """The guarantee, as one sentence."""
         return (
-            f"Differential privacy with epsilon {self.epsilon} and delta {self.delta} for each patient or "
-            f"machine, if at most {self.faults} of the {self.honest + self.faults} or more members in a sum "
+            f"Differential privacy with epsilon {self.epsilon} and delta {self.delta} for each subject, "
+            f"if at most {self.faults} of the {self.honest + self.faults} or more members in a sum "
             "conspire or add no noise."
         )
 

@@ -62,7 +62,7 @@ NO_NOISE: Final = (
     "case or series."
 )
 LITTLE_NOISE: Final = (
-    "There is no differential privacy: gradients have only a little noise, the same patients or machines "
+    "There is no differential privacy: gradients have only a little noise, the same subjects "
     "enter every sum of a fit, and sums and models may reveal something about a single one."
 )
 GIVEN_UP_IN_DESCENT: Final = (

@@ -82,7 +82,7 @@ def units_of(ids: Sequence[str | int]) -> list[str]:
     from ledgerfed.data.modalities.same_ids import plain
 
     if not ids or not all(isinstance(one, str | int) or hasattr(one, "item") for one in ids):
-        raise InvalidValueError(f"name each patient or machine by its id, such as 'P023'; got {ids!r:.80}")
+        raise InvalidValueError(f"name each subject by its id, such as 'P023'; got {ids!r:.80}")
     return [*{plain(unit): unit for unit in map(label, ids)}.values()]
 
 

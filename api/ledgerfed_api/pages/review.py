@@ -169,7 +169,7 @@ def _with_roles(form: ReviewForm, data: SiteData, wanted: Sequence[WantedColumn]
     if codebook is None or any(column.table == STATISTICS for column in wanted):
         return form
     ids = codebook.id_entry()
-    roles = {"series": ("Patient's or machine's id", ids.column if ids else ""), "time": ("Time", "")}
+    roles = {"series": ("Subject's id", ids.column if ids else ""), "time": ("Time", "")}
     if any((column.table, column.name) == (OUTCOMES, TIMES) for column in wanted):
         del roles["time"]
     if not wanted:

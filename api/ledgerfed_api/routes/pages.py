@@ -321,7 +321,7 @@ def show_risks(
         int | None, Query(alias="round", ge=0, lt=1 << 32, description="By its model; default: the last")
     ] = None,
 ) -> Response:
-    """The member's own patients or machines, highest risk first; for a custodian, or the node's account."""
+    """The member's own subjects, highest risk first; for a custodian, or the node's account."""
     refuse_plug_in_at(desk)
     with _page(request, desk) as page:
         reader = page.reader(request)

@@ -88,7 +88,9 @@ def question_on_series(line: Line, error: LedgerFedError) -> LedgerFedError:
     if not changes or (len(changes) == 1 and completed.has_placeholders and not is_irregular):
         return error  # which asks for just that
     if not line["target"] and not line["task"] and is_irregular:
-        hints.append("If the rows are patients or machines, give only their outcome: --target, and --event.")
+        hints.append(
+            "If the rows are subjects, like patients, give only their outcome: --target, and --event."
+        )
     return ask(str(error), completed, hints, _meaning(completed, table.time))
 
 

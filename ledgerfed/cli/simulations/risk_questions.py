@@ -38,7 +38,8 @@ def question_on_roles(
         hints.append("A time to the event or to censoring belongs in --time, with --horizon.")
     question = "Which column is the outcome?" if outcome is None else "Please confirm its columns' roles."
     meaning = ", ".join(_meaning(asked, line, outcome, ids))
-    return ask(f"{roles.source.origin} seems to hold patients or machines. {question}", line, hints, meaning)
+    finding = f"{roles.source.origin} seems to hold subjects, such as patients or machines."
+    return ask(f"{finding} {question}", line, hints, meaning)
 
 
 def notes_on_roles(asked: Line, line: Line, source: Source, ids: str | None) -> list[str]:

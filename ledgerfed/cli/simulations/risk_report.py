@@ -120,7 +120,7 @@ def _tables(
     if details:
         yield [
             *risk_text.counted_lines(found["members"]),
-            f"on each member's held-out patients or machines, after {len(found['rounds'])} rounds:",
+            f"on each member's held-out subjects, after {len(found['rounds'])} rounds:",
             *risk_text.table_lines(federation.compare(certified=True)),
             LEGEND,
         ]
@@ -128,7 +128,7 @@ def _tables(
         lines = [*_by_member(federation.compare(certified=True)), LEGEND]
         if federation.basis.horizon and not is_validated_at_entry(federation.basis):
             lines.append(
-                "a case is a patient or machine at one time; it counts as an event if that happens within "
+                "a case is a subject at one time; it counts as an event if that happens within "
                 f"the next {horizon_in_words(federation.basis)}"
             )
         yield lines
@@ -165,7 +165,7 @@ def _by_member(compared: pd.DataFrame) -> list[str]:
     ]
     members = len(own["member"])
     lines = [
-        "AUROC on held-out patients or machines, and the personal model's gain in log loss:",
+        "AUROC on held-out subjects, and the personal model's gain in log loss:",
         *aligned({name: values[:FEW_ROWS] for name, values in with_gains(columns).items()}),
     ]
     if members > FEW_ROWS:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 def withdraw(
     ids: Annotated[
         list[str] | None,
-        typer.Argument(metavar="[ID]...", help="Patients or machines; default: list the withdrawals."),
+        typer.Argument(metavar="[ID]...", help="The subjects' ids; default: list the withdrawals."),
     ] = None,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     wait: Annotated[
@@ -35,7 +35,7 @@ def withdraw(
         str | None, typer.Option(metavar="NAME", help="Only this study of a consortium; default: all.")
     ] = None,
 ) -> None:
-    """Withdraw a patient or machine for good.
+    """Withdraw a subject, such as a patient, for good.
 
     It is kept out of the training and predictions of a risk federation, and its cached encodings are
     erased. Your files are not changed. The answer names the first model without it, and what remains in the

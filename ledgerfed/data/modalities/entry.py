@@ -42,13 +42,13 @@ def read_entries(name: str, data: Data, id_col: str, time_col: str, timed: Timed
     require_same_clock(
         times, f"{ENTRY!r} in {source.origin}", times if timed is None else timed, "the other times"
     )
-    units = labels(source.frame[source.require(id_col, "the id of the patient or machine")])
+    units = labels(source.frame[source.require(id_col, "the id of the subject")])
     known = ~np.isnan(times.values)
     for unit, time in zip(units[known], times.values[known].tolist(), strict=True):
         if found.setdefault(unit, time) != time:
             raise InvalidValueError(
                 f"{source.origin}: {unit!r} has the {ENTRY!r} {time_text(found[unit], times)} and "
-                f"{time_text(time, times)}; a patient or machine enters once, so keep one"
+                f"{time_text(time, times)}; a subject enters once, so keep one"
             )
     return found
 

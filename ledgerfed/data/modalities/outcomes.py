@@ -236,7 +236,7 @@ def _cases(
     source: Source, needed: Flags, member_col: str | None, id_col: str, time_col: str
 ) -> tuple[Cases, Texts | None, list[str]]:
     """Return a case and its member for each row, and notes; the `needed` rows must be complete."""
-    units = labels(source.frame[source.require(id_col, "the id of the patient or machine")])
+    units = labels(source.frame[source.require(id_col, "the id of the subject")])
     times, member = source.times(time_col, np.inf), source.find(member_col)
     members = None if member is None else labels(source.frame[member])
     for column, empty in ((id_col, units == ""), (time_col, np.isnan(times.values)), (member, members == "")):
@@ -256,7 +256,7 @@ def _require_one_member(origin: str, units: Texts, members: Texts) -> None:
         if seen.setdefault(unit, member) != member:
             raise InvalidValueError(
                 f"{origin}: {unit!r} belongs to both {seen[unit]!r} and {member!r}; a unit has one member. "
-                "If these are two patients or machines, give them different ids in all tables"
+                "If these are two subjects, give them different ids in all tables"
             )
 
 

@@ -144,7 +144,7 @@ class PatientTable:
         own = np.where(named, members + "/" + ids, ids)
         note = (
             f"{self.source.origin}: members use the same ids in {self.id_col!r}; these are taken for "
-            f"different patients or machines, such as {own[named][0]!r}"
+            f"different subjects, such as {own[named][0]!r}"
         )
         frame, notes = frame.assign(**{self.id_col: own}), (*self.source.notes, note)
         return replace(self, source=replace(self.source, frame=frame, notes=notes))
@@ -152,7 +152,7 @@ class PatientTable:
     def _roles_in_words(self) -> Iterable[str]:
         origin, roles = self.source.origin, self.roles
         if self.has_ids and self.source.find(roles.id_col) is None:
-            yield routine(f"{origin}: {self.id_col!r} is taken for the id of the patient or machine")
+            yield routine(f"{origin}: {self.id_col!r} is taken for the id of the subject")
         if not roles.survival and roles.time_col != USUAL_TIME:
             yield decisive(
                 f"{origin}: {roles.time_col!r} is taken for the time of each prediction; if it is the time "

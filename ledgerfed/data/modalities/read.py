@@ -37,7 +37,7 @@ def read_modality(
         InvalidValueError: it is no table, or a time cannot be read.
     """
     source = open_with_ids(name, data, (id_col, member_col), time_col, query)
-    id_col = source.require(id_col, "the id of the patient or machine")
+    id_col = source.require(id_col, "the id of the subject")
     codes, names = coded(source.frame[id_col])
     units = names[codes]
     times = _times(source, time_col, units)

@@ -69,15 +69,15 @@ class RepeatedPatients:
         if self.column is None:
             return (
                 f"{rows - count:,} of its {rows:,} rows are copies of others. Copies are held out together; "
-                "remove them unless they are different patients or machines"
+                "remove them unless they are different subjects"
             )
         if not self.is_id:
             return (
                 f"rows with the same {self.column!r} always have the same outcome, as if its {rows:,} rows "
-                f"came from only {count:,} patients or machines. Such rows are held out together"
+                f"came from only {count:,} subjects. Such rows are held out together"
             )
         return (
-            f"by {self.column!r}, its {rows:,} rows belong to {count:,} patients or machines. Each row is a "
+            f"by {self.column!r}, its {rows:,} rows belong to {count:,} subjects. Each row is a "
             "case, and the rows of one are held out together"
         )
 

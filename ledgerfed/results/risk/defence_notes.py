@@ -180,7 +180,7 @@ def _note_silent_members(defences: Defences, name: Name) -> Iterator[str]:
             "events and as many non-events"
         )
         after_key = (
-            f" from {defences.basis.min_units} patients or machines: {_list_some(sizes, most=3)}. This "
+            f" from {defences.basis.min_units} subjects: {_list_some(sizes, most=3)}. This "
             f"selects on the outcome: {_format_event_rate(too_small)} of their {_total_cases(too_small):,} "
             f"cases have the event, and {_format_event_rate(others)} of the others; secure aggregation "
             "takes all"
@@ -253,7 +253,7 @@ def _note_descent(defences: Defences, name: Name) -> Iterator[str]:
     if absent := _members_with(members, counted_cases.NOT_IN_FIT):
         yield decisive(
             f"fit {progress.fit} ended without {len(absent)} of {len(members)} members, which had "
-            "too few patients or machines, came late or missed a sum: "
+            "too few subjects, came late or missed a sum: "
             f"{_list_members(absent, name)}. Their cases count at most through the steps before they left"
         )
     if capped := _members_with(members, counted_cases.SIZE_CAP):
@@ -287,7 +287,7 @@ def _note_one_pass_weights(defences: Defences, name: Name) -> Iterator[str]:
         return
     if counted is None:
         yield (
-            "under differential privacy, each patient or machine is clipped to the same weight and each sum "
+            "under differential privacy, each subject is clipped to the same weight and each sum "
             "has noise: odds ratios are shrunk, intervals are rough, and the cases that count are not known"
         )
         return
@@ -309,7 +309,7 @@ def _note_one_pass_weights(defences: Defences, name: Name) -> Iterator[str]:
         yield f"{line}: {half}a large or unusual batch is scaled to the bounds; odds ratios are approximate"
     if sums.totals and not known_members:
         yield (
-            f"{sums.totals[0] * privacy.min_cases:,} further patients or machines have given the shared "
+            f"{sums.totals[0] * privacy.min_cases:,} further subjects have given the shared "
             "units, and are not in the model"
         )
 

@@ -37,7 +37,7 @@ def risk_heading(
     units: int | None = None,
     time_unit: str = "",
 ) -> Wording:
-    """Return such as "Predicting died = 1 (312 events) in 2,450 patients or machines from 1 predictor: age."
+    """Return such as "Predicting died = 1 (312 events) in 2,450 subjects from 1 predictor: age."
 
     Args:
         basis: it has the horizon and the predictors.
@@ -54,11 +54,11 @@ def risk_heading(
     elif units is None:
         counts = f" ({_pluralize(events, 'event')}) in {_pluralize(cases, 'case')}, as the members declare,"
     elif units == cases:
-        counts = f" ({_pluralize(events, 'event')}) in {units:,} patients or machines"
+        counts = f" ({_pluralize(events, 'event')}) in {units:,} subjects"
     elif basis.horizon and not is_validated_at_entry(basis):
-        counts = f" ({events:,} of {cases:,} cases, over all follow-up) in {units:,} patients or machines"
+        counts = f" ({events:,} of {cases:,} cases, over all follow-up) in {units:,} subjects"
     else:
-        counts = f" ({events:,} of {cases:,} cases) in {units:,} patients or machines"
+        counts = f" ({events:,} of {cases:,} cases) in {units:,} subjects"
     return _sentence(basis, event, counts, time_unit)
 
 
@@ -80,9 +80,7 @@ def certified_heading(
     if not all(EARLY_EVENTS in measures for measures in declared):  # a member does not declare a few
         events = f"at least {events}"
     patients = sum(measures[PATIENTS] for measures in declared)
-    return _sentence(
-        basis, event, f" ({events}) in {patients:,} patients or machines, as the members declare,", times
-    )
+    return _sentence(basis, event, f" ({events}) in {patients:,} subjects, as the members declare,", times)
 
 
 def units_in_words(proposal: StudyProposal | None) -> list[str]:

@@ -96,8 +96,8 @@ def ranges_in_words(basis: RiskBasis, *, summed: int = 0) -> Iterator[str]:
         )
     if summed:
         yield (
-            f"the first sum refines the ranges into a federated standardisation, from {summed} patients or "
-            "machines of each member; only a one-pass fit then leaves those out"
+            f"the first sum refines the ranges into a federated standardisation, from {summed} subjects "
+            "of each member; only a one-pass fit then leaves those out"
         )
 
 

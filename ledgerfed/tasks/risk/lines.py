@@ -32,7 +32,7 @@ _RANGES: Final = """\
 """
 _SIZES: Final = """\
 cases = {cases}  # about how many a member has, for the bounds of an update; "auto": yours, to a power of two
-patients = {patients}  # the same, of patients or machines; both numbers become public
+patients = {patients}  # the same, of subjects; both numbers become public
 """
 
 

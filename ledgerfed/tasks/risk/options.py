@@ -18,7 +18,7 @@ class RiskPlan:
     """The model that the founder asks for; `risk.model.founding` makes the basis from it."""
 
     horizon: str = setting("", 'For a log of events: the time within which one counts, such as "30 days".')
-    every: str = setting("", "With a horizon: the time between two cases of a patient or machine.")
+    every: str = setting("", "With a horizon: the time between two cases of a subject.")
     ridge: str = setting("auto", 'The penalty on the coefficients; "auto": members vote; "0": none.')
     site_intercepts: bool = setting(False, "Give each member its own base rate, as unlike sites need.")
     nonlinear: bool = setting(
@@ -29,8 +29,7 @@ class RiskPlan:
     )
     min_units: int = setting(
         2,
-        "The least patients or machines with an event, and without one; with fewer, a member sends no open "
-        "update.",
+        "The fewest subjects with an event, and without one; with fewer, a member sends no open update.",
         least=1,
     )
     publish_units: bool = setting(False, "Publish the centres and scales of your features.")
@@ -97,10 +96,10 @@ class HiddenFit:
         'little noise, and a test of each member; or "one-pass".',
     )
     batches: int | None = setting(
-        None, "Fit in one pass: each patient or machine enters one of so many secure aggregations."
+        None, "Fit in one pass: each subject enters one of so many secure aggregations."
     )
     epsilon: float | None = setting(
-        None, "Each patient's or machine's differential privacy budget; implies secure aggregation."
+        None, "Each subject's differential privacy budget; implies secure aggregation."
     )
     delta: float | None = setting(None, "The chance that epsilon does not hold; default: one in a million.")
 

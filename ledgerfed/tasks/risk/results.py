@@ -24,7 +24,7 @@ from ledgerfed.tasks.risk.model.model_kinds import KIND, LEGEND
 if TYPE_CHECKING:
     import pandas as pd
 
-PREDICT: Final = Wording("`ledgerfed predict` ranks your patients or machines by their risks.")
+PREDICT: Final = Wording("`ledgerfed predict` ranks your subjects by their risks.")
 """A site's custodian has the risk list for that."""
 _DOUBTFUL_TABLE: Final = (
     "this site's table may make these results void, as by a predictor that is known only after the outcome"
@@ -84,10 +84,10 @@ def drift_table(member: RiskMember) -> Table:
 def compared_on(privacy: SecureSum | None) -> str:
     """Return on which cases a member's local model is compared with the federated one."""
     if privacy is None:
-        return "on your own held-out patients or machines"
+        return "on your own held-out subjects"
     if privacy.noise is None:
-        return "on your own held-out patients or machines; their part in the sums is taken out approximately"
-    return "on your own patients or machines; the certified model has seen them, which flatters it"
+        return "on your own held-out subjects; their part in the sums is taken out approximately"
+    return "on your own subjects; the certified model has seen them, which flatters it"
 
 
 def comparison_table(compare: Callable[[], pd.DataFrame], notes: Iterable[str]) -> Table:

@@ -115,7 +115,7 @@ def _disclosed(network: RiskNetwork, *, published: bool) -> Iterator[str]:
 
 def _split_in_words(cohort: Cohort, few: int) -> Iterator[str]:
     held = held_out(cohort)
-    how = "by patient or machine" if is_by_unit(cohort, held) else "the newest of each patient or machine"
+    how = "by subject" if is_by_unit(cohort, held) else "the newest of each subject"
     yield (
         f"the Transformer trains on {int((~held).sum())} cases; {int(held.sum())} with "
         f"{cohort[held].events} events are held out ({how}), for scores and for its weight in your risks"

@@ -179,7 +179,7 @@ class Spendings:
             return
         follows = "none of the present ones will be sent, only those that come from now on"
         if self._chain.config.has_descent:
-            follows = "each present patient or machine counts as used in every fit so far"
+            follows = "each present subject counts as used in every fit so far"
         said = f"this node's directory {why}, so it cannot tell which values have been in a sum; {follows}"
         self._reporter.report("note", said)
 

@@ -39,13 +39,13 @@ def with_random_members(outcomes: Outcomes, count: int) -> Outcomes:
     most = min(len(units), MOST_MEMBERS)
     if not FEWEST_MEMBERS <= checked_count("n_members", count) <= most:
         raise InvalidValueError(
-            f"{outcomes.origin} has {len(units):,} patients or machines, so --members (`n_members`) is from "
+            f"{outcomes.origin} has {len(units):,} subjects, so --members (`n_members`) is from "
             f"{FEWEST_MEMBERS} to {most:,}, got {count}"
         )
     places = _places(outcomes.cases.clusters, outcomes.y, count, np.random.default_rng(_SEED)).tolist()
     names = {place: f"member {number}" for number, place in enumerate(dict.fromkeys(places), 1)}
     note = routine(
-        f"{outcomes.origin}: {len(units):,} patients or machines were assigned to {count} members at random, "
+        f"{outcomes.origin}: {len(units):,} subjects were assigned to {count} members at random, "
         "stratified by outcome",
         "random members",
     )

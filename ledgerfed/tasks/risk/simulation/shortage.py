@@ -27,7 +27,7 @@ def require_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> None:
         remedy = f"or, if an update may disclose so few cases, {lower}"
     raise InvalidValueError(
         f"{len(cohorts) - len(short)} of {len(cohorts)} members have {basis.min_events} events and as many "
-        f"non-events from {basis.min_units} patients or machines each, and a round needs "
+        f"non-events from {basis.min_units} subjects each, and a round needs "
         f"{senders_needed(len(cohorts))}; too few are at {listed(short)}. Use --privacy secure-sum, whose "
         f"members need no events; {remedy}"
     )

@@ -187,7 +187,7 @@ class Sites:
         if both := trained & {*tested.cases.units}:
             yield (
                 f"{tested.origin}: {len(both)} units, such as {min(both)!r}, were trained on, which flatters "
-                "every model; compare on other patients or machines"
+                "every model; compare on other subjects"
             )
 
 

@@ -210,4 +210,4 @@ def _ids_of_outcomes(data: RiskData) -> Texts:
             "all further updates"
         )
     source = open_with_ids("outcomes", data.outcomes, (data.id_col,), data.time_col)
-    return labels(source.frame[source.require(data.id_col, "the id of the patient or machine")])
+    return labels(source.frame[source.require(data.id_col, "the id of the subject")])

@@ -118,7 +118,7 @@ class Ensemble:
         if self.held is None:
             return "the Transformer has no weight, since you have too few cases to hold one out"
         cohort = self.held.cohort
-        whose = "of whole patients or machines" if self.by_unit else "the newest of each patient or machine"
+        whose = "of whole subjects" if self.by_unit else "the newest of each subject"
         return (
             f"the Transformer has a weight of {self.weight:.0%} and your own linear model the rest, by "
             f"{counted(len(cohort), 'held-out case')} with {counted(cohort.events, 'event')} ({whose})"

@@ -42,7 +42,7 @@ def visits():
 
 def test_a_result_begins_with_the_event_the_patients_and_the_predictors(fed):
     events = patients(160).y.sum()
-    line = f"Predicting y = 1 ({events} events) in 160 patients or machines from 3 predictors: x0, x1, sex."
+    line = f"Predicting y = 1 ({events} events) in 160 subjects from 3 predictors: x0, x1, sex."
     assert repr(fed).splitlines()[0] == fed.heading == line
 
 
@@ -58,7 +58,7 @@ def test_the_heading_names_the_event_as_the_table_has_it(words, event, named):
 
 
 def test_the_heading_tells_cases_from_patients(visits):
-    assert f"({patients(240).y.sum()} of 240 cases) in 80 patients or machines" in visits.heading
+    assert f"({patients(240).y.sum()} of 240 cases) in 80 subjects" in visits.heading
 
 
 def test_a_certified_heading_has_the_declared_counts_and_the_signed_event(fed):
