@@ -97,7 +97,7 @@ _IN_WORDS = {
     Reason.WRONG_BASE: "trained from a model that is too old, or unknown",
     Reason.TOO_FEW_SAMPLES: "has too few rows behind its update",
     Reason.INCONSISTENT_NOISE: "claims an accuracy that its own figures contradict",
-    Reason.INCONSISTENT_INFORMATION: "sent a model that contradicts its own data",
+    Reason.INCONSISTENT_INFORMATION: "sent an update whose numbers contradict each other",
     Reason.OUT_OF_RANGE: "sent figures far outside what such data can give",
     Reason.UNSTABLE: "sent a model whose forecasts would grow without end",
     Reason.BASE_COPY: "sent the global model back instead of training",

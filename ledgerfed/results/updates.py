@@ -27,6 +27,7 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Any, Final, Literal
 
+from ledgerfed.consensus.information.regret import share
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -76,6 +77,8 @@ _VERDICTS: Final[Mapping[Conduct, MemberVerdict]] = {
     "not-drawn": "not-drawn",
 }
 """The table does not tell an update that failed a check from a proven `breach` of the protocol."""
+_NEARLY_FULL: Final = ONE - ONE // 10
+"""Many honest updates lose a little weight, so only one below this gets an explanation."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -254,12 +257,28 @@ def _explain_verdict(config: FederationConfig, verdict: Verdict, *, has_left: bo
         return f"took part, and earned no reputation: its update had {shortcoming}"
     if was_excused(verdict):
         return "was admitted as a member with unlike data, although its update disagrees with the others"
-    # `regret` is by how much its error on the validators' data exceeds the median over all updates. It is
-    # mentioned only where the weight has fallen below a half.
-    is_below_median = bool(dict(verdict.measures).get("regret"))
-    if is_below_median and verdict.weight < ONE // 2:
-        return "passed the checks, with a score below the median"
+    if cause := _explain_low_weight(config, verdict):
+        return f"passed the checks, but weighs less: {cause}"
     return "passed the checks" if verdict.weight else "passed the checks, and got no weight"
+
+
+def _explain_low_weight(config: FederationConfig, verdict: Verdict) -> str | None:
+    """Return why an admitted update of a forecast or a risk model has clearly less than the full weight."""
+    # A network's weight also counts its member's examples, so a small one is no finding.
+    if config.network is not None or verdict.weight >= _NEARLY_FULL:
+        return None
+
+    # A forecast's regret is the share by which its error on the validators' rows exceeds the median one.
+    regret = dict(verdict.measures).get("regret", 0)
+    if regret and share(regret, config.gates.regret_scale) < _NEARLY_FULL:
+        return f"its error is {100 * regret / ONE:.0f} % above the median"
+
+    # A risk model's score is the share of its weight that an update keeps.
+    if config.risk is not None and verdict.score is not None and verdict.score < _NEARLY_FULL:
+        return "its member is large, or its data differ from the others'"
+
+    # The verdict does not say which of the remaining factors has lowered the weight.
+    return "its member has little reputation, or is late, large or unusual"
 
 
 def _q16_to_float(q16: int | None) -> float | None:
