@@ -4,7 +4,7 @@ The lines come in this order, so that the answer is the last thing on the screen
 
 1. one line for each numbered step of `audit.verify`, with a reason unless it passed;
 2. if no step failed: the counts of rounds and updates, the findings, and what was not checked;
-3. the verdict.
+3. the verdict, which alone says that scores were taken as given, and how to rule out an invented history.
 
 `--details` prints `AuditReport.lines` instead, which has every round and every limit.
 
@@ -22,7 +22,6 @@ from ledgerfed.protocol.replay.words import Names
 from ledgerfed.report.findings import headline, unseen_in_messages
 
 _DETAILS: Final = "No audit proves that members' data are true. --details has rounds, results and all limits."
-_SCORES: Final = "Members score updates on private data, so the audit proves only who gave each score."
 
 
 def summary_lines(report: AuditReport, name: Names) -> Iterator[str]:
@@ -39,9 +38,6 @@ def summary_lines(report: AuditReport, name: Names) -> Iterator[str]:
         yield from _list_findings(report, name)
         for claim in _list_unchecked(report, report.config):
             yield f"Not checked: {claim}."
-        # Only a risk model's scores can be recomputed, from its public updates.
-        if report.on_scores and report.config.risk is None:
-            yield _SCORES
         if (personal_data := report.personal_data) is not None:
             yield personal_data.in_short
         yield _DETAILS
@@ -70,24 +66,9 @@ def _list_findings(report: AuditReport, name: Names) -> Iterator[str]:
 
 
 def _list_unchecked(report: AuditReport, config: FederationConfig) -> Iterator[str]:
-    """Yield what the audit could have checked with more facts from outside, each with the option to give.
-
-    A bundle alone is only consistent with itself. The genesis hash identifies the federation, and the
-    checkpoint hash covers its history up to the last certified round; every member has the same two.
-    """
-    checkpoint = report.checkpoint
-    assert checkpoint is not None  # every history that passed has one
-    has_block_proofs = report.proved_by is not None
-    if not (report.confirmed or report.trusted):
-        chain_option = "--block" if has_block_proofs else "--transcript"
-        yield (
-            "that this is the true history. Give --genesis and --checkpoint from another member's "
-            f"`{checkpoint.request(config)}`, or --genesis and the chain's {chain_option}"
-        )
-    elif not report.complete:
-        yield f"what followed round {checkpoint.round}; the member that gave the checkpoint can say"
+    """Yield what more facts from outside would let the audit check, unless the verdict says it."""
     if not report.located:
-        remedy = "; give --rpc" if has_block_proofs else ""
+        remedy = "; give --rpc" if report.proved_by is not None else ""
         yield f"the events' times and transactions{remedy}"
     if config.predecessor is not None and not report.linked:
         yield "what it took over from its predecessor; give that bundle with --predecessor"

@@ -72,11 +72,11 @@ def test_the_command_prints_a_short_line_for_each_check_and_the_verdict_last(his
     short, long = called(*check).out, called(*check, "--details").out
     assert len(short.split()) < 200 < len(long.split())
     assert [len(line) < 50 for line in short.splitlines() if " PASS " in line] == [True] * 13
-    assert "Not checked: what followed round 1" in short
+    assert short.count("the member that gave") == 1
     for said in (short, long):
         assert said.splitlines()[-1].startswith("VERIFIED: 1 rounds, 1 certified. The signatures are valid")
     unconfirmed = called(*check[:-2]).out
-    assert "Not checked: that this is the true history" in unconfirmed
+    assert (unconfirmed.count("--checkpoint"), unconfirmed.count("score")) == (1, 2)  # and step 7's title
     assert "another member (`ledgerfed audit hashes --round 1`)" in unconfirmed.splitlines()[-1]
     rejected = called(*check[:-1], "0x" + "11" * 32).out.splitlines()[-1]
     assert rejected.startswith("REJECTED at step 12")
