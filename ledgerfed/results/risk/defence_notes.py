@@ -66,6 +66,14 @@ _FEW_EXPECTED: Final = 3
 _RIDGE: Final = Wording("`ridge`", "ridge penalty")
 _MIN_EVENTS: Final = setting_key("min_events")
 """Reads " (min_events)" in a terminal, and is left out elsewhere."""
+_CAUSES: Final = {
+    counted_cases.SIZE_CAP: "a large member's weight is capped",
+    counted_cases.UNLIKE: "its update disagrees with the other members' updates",
+    counted_cases.LARGE_OR_UNLIKE: "it is large, or its update disagrees with the other members' updates",
+    counted_cases.TRIMMED: "the filter for outliers takes a little from every update",
+    counted_cases.REPUTATION: "its reputation is low",
+}
+"""How a sentence gives the short reasons of tables and JSON; any other stands as it is."""
 
 # The kinds of notes, by which code can find a note without reading its words.
 REJECTED: Final = "rejected updates"
@@ -371,19 +379,24 @@ def _note_masking(defences: Defences) -> Iterator[str]:
     )
     if is_withheld.any():
         hidden = np.where(is_withheld, facts.hidden, 0)
-        columns = []
+        names, columns = [], []
         for position in np.argsort(-hidden, kind="stable")[: is_withheld.sum()]:
             if facts.is_exact:
                 cases = f"{hidden[position]} of {hidden[position] + facts.shown[position]:.0f}"
             else:
                 cases = f"up to {hidden[position]}"
             members = _pluralize(facts.masking[position], "member")
-            columns.append(compose("{} ({} cases, at {})", _name_column(defences, position), cases, members))
-        template = (
-            "{}, so there is no odds ratio for {}. The model may misjudge the risk of such cases, and where "
-            "they are recoded, related features take over part of the effect"
+            name = _name_column(defences, position)
+            names.append(name)
+            columns.append(compose("{} ({} cases, at {})", name, cases, members))
+        # Python gives the decisive note as a warning, before any result. So the counts have their own note.
+        consequence = (
+            "rare values are masked for privacy, so there is no odds ratio for {}. Cases with such values "
+            "may get a wrong risk"
         )
-        yield decisive(compose(template, lead, _list_some(columns)))
+        yield decisive(compose(consequence, _list_some(names, most=2)))
+        method = "{}: {}. Where such a value is recoded, related features take over part of its effect"
+        yield routine(compose(method, lead, _list_some(columns)))
         lead = "further rare values are masked"
     is_slightly_masked = (facts.hidden > 0) & defences.findings.used & ~is_withheld
     if is_slightly_masked.any():
@@ -605,9 +618,10 @@ def _list_largest_losses(
     """Return the three members whose counted cases fall furthest short of `cases_of` them, with reasons."""
     losses = []
     for member in sorted(members, key=lambda member: (member.counted or 0) - (cases_of(member) or 0)):
-        reasons = ", ".join(member.reasons)
+        causes = ", and ".join(_CAUSES.get(reason, reason) for reason in member.reasons)
         losses.append(
-            f"{name(member.node)} counts for {member.counted:,.0f} of {cases_of(member):,} ({reasons})"
+            f"{name(member.node)} has {cases_of(member):,} cases with the weight of {member.counted:,.0f} "
+            f"({causes})"
         )
     return _list_some(losses, "; ", most=3)
 

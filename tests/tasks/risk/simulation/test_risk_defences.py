@@ -94,13 +94,15 @@ def test_nothing_is_said_where_nothing_happened():
 @pytest.mark.slow
 @pytest.mark.parametrize("ridge", [0, "auto"])
 def test_a_column_that_most_members_mask_gets_no_odds_ratio(ridge):
-    with pytest.warns(UserWarning, match=r"no odds ratio for 'exposed' \(12 of 24 cases, at 3 members\)"):
+    with pytest.warns(UserWarning, match="no odds ratio for 'exposed'") as warned:
         fed = fit(*with_rare_exposure([12, 4, 4, 4]), ridge=ridge)
+    assert len(note([str(warning.message) for warning in warned], "masked")) < 120
+    assert "'exposed' (12 of 24 cases, at 3 members)" in note(fed.notes, "is masked")
     assert withheld(fed.coefficients()) == {"exposed": "masked"}
     for rules in (7, None):
         found = Ledger(fed, rules).published()
         assert withheld(found.terms()) == {"exposed": "masked"}
-        assert "'exposed' (up to 12 cases, at 3 members)" in note(notes_on(found), "masked")
+        assert "'exposed' (up to 12 cases, at 3 members)" in note(notes_on(found), "is masked")
     own = notes_on_own(found, fed.trained.cohorts["s1"], 1)
     assert "4 values of 'exposed'" in note(own, "too rare")
 
@@ -189,7 +191,8 @@ def test_weights_and_refusals_are_told_by_member():
     old = Ledger(fed, None)
     counted = 520 * old.last.verdicts[0].weight / 65536
     assert counted <= 80
-    assert f"member 0 counts for {counted:.0f} of 520 (size cap" in note(notes_on(old.published()), "weight")
+    loss = f"member 0 has 520 cases with the weight of {counted:.0f} (a large member's weight is capped"
+    assert loss in note(notes_on(old.published()), "weight")
     fed = fit(*generated(6)[:2], byzantine={"s5": "flip"})
     assert "'s5'" in note(fed.notes, "rejected in round")
     weights = fed.verdicts().groupby("member").weight.last()
@@ -205,7 +208,9 @@ def test_sums_in_one_pass_say_what_counts_and_what_cannot_be_known():
     assert cases.counted.sum() == pytest.approx(rounds.decided[-1].sums.state[0] / 65536, rel=1e-3)
     assert cases.sent.sum() == rounds.fit.cases < len(outcomes)
     assert "bounds of a sum" in cases.why.large
-    assert f"'large' counts for {cases.counted.large:.0f} of 420" in note(fed.notes, "hidden sums")
+    assert f"'large' has 420 cases with the weight of {cases.counted.large:.0f}" in note(
+        fed.notes, "hidden sums"
+    )
     last = fed.trained.secure, fed.basis, rounds.decided[-1], rounds.model
     public = notes_on(Defences.published(*last, {}.__getitem__))
     assert f"count for {cases.counted.sum():.0f}" in note(public, "hidden sums")
@@ -229,7 +234,7 @@ def test_a_descent_says_whom_it_left_out_what_counts_and_where_intervals_come_fr
         ("s0", "s1", "s3", "s4"), 120
     )
     assert cases.why[["large", "s2", "tiny"]].tolist() == ["size cap", "failed the test", "not in the fit"]
-    assert "'large' counts for 207 of 358" in note(fed.notes, "usual size")
+    assert "'large' has 358 cases with the weight of 207" in note(fed.notes, "usual size")
     assert "'tiny'" in note(fed.notes, "ended without 1 of 7 members")
     assert not any("differential privacy" in line or "batch" in line for line in fed.notes)
     assert 0.4 < fed._defences.unclipped < 0.95
