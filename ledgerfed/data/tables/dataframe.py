@@ -187,9 +187,9 @@ def _levels(
 def _unused_text(columns: Sequence[str], target: str) -> Iterator[str]:
     if columns:
         yield Note(
-            f"not used: {', '.join(columns)}. Text is used if it marks some rows or has 2 to "
-            f"{MOST_LEVELS} levels that recur, both in the rows so far and in those to come, which have "
-            f"an empty {target!r}",
+            f"not used: {', '.join(columns)}. A text column is used if it labels special rows, such as "
+            f"holidays, or has 2 to {MOST_LEVELS} repeated categories, such as kinds of promotion. It must "
+            f"also be filled in for the times to forecast, in rows with an empty {target!r}",
             "unused text",
         )
 

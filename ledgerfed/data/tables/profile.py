@@ -179,8 +179,8 @@ def _notes(
         *_remedies(table, used, target),
         *(f"{one.note()}; partners learn the names of the others" for one in levels),
         *(
-            f"{name!r} is text, which is used if it has 2 to {MOST_LEVELS} levels that recur, both in the "
-            f"rows so far and in those to come, which have an empty {target!r}"
+            f"{name!r} is text, which is used if it has 2 to {MOST_LEVELS} repeated categories. It must "
+            f"also be filled in for the times to forecast, in rows with an empty {target!r}"
             for name in worded
         ),
         *table.notes,

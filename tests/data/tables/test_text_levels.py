@@ -66,7 +66,9 @@ def test_a_few_empty_cells_are_missing_and_many_are_a_level():
 def test_other_text_is_not_used_and_the_note_says_what_would_be(frame):
     found = read_series(frame, 3)
     assert (found.known, found.past) == ((), ())
-    assert any(note.startswith("not used: promotion. Text is used if") for note in found.notes)
+    assert any(
+        note.startswith("not used: promotion. A text column is used if it labels") for note in found.notes
+    )
 
 
 def test_a_founder_shares_the_levels_and_a_partner_reads_its_own_text_by_them(tmp_path):
@@ -88,5 +90,6 @@ def test_a_founder_without_levels_in_the_rows_to_come_is_told_what_would_be_used
     found = survey(Source(str(tmp_path / "a.csv")))
     assert (found.known, found.observed) == ((), ())
     assert any(
-        note.startswith("'promotion' is text, which is used if it has 2 to 12") for note in found.notes
+        note.startswith("'promotion' is text, which is used if it has 2 to 12 repeated")
+        for note in found.notes
     )
