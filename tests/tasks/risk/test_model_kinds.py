@@ -41,6 +41,11 @@ def test_the_certified_row_shows_the_miscalibration_that_the_personal_model_hide
         assert by_kind.calibration_intercept["certified"] == pytest.approx(intercept, abs=0.05)
 
 
+def test_printed_predictions_show_the_risk(fed):
+    with pd.option_context("display.max_columns", 2):
+        assert "risk" in str(fed.predict()).splitlines()[0].split()
+
+
 def test_a_prediction_names_its_model(fed):
     patient = pd.DataFrame({"age": [70], "state": "coma"})
     assert fed.predict(patient).model_kind.item() == "certified"

@@ -29,6 +29,7 @@ from ledgerfed.tasks.risk.model.needed_history import history_in_words
 from ledgerfed.tasks.risk.model.predict import doubts, traced
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.units import design_of
+from ledgerfed.tasks.risk.risk_frame import RiskFrame
 from ledgerfed.tasks.risk.simulation.by_modality import ByModality, SingleModalities
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.tasks.risk.simulation.defences import defences_of, in_patients
@@ -158,7 +159,7 @@ class RiskSimulation:
         found = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
         rounds = federation.rounds
         frame = with_short_histories(frame.assign(**found), self.basis, tables, asked)
-        return traced(frame, rounds.decided[-1].round, to_hex(rounds.model.hash()))
+        return RiskFrame(traced(frame, rounds.decided[-1].round, to_hex(rounds.model.hash())))
 
     def compare(
         self,
