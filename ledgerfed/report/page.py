@@ -62,6 +62,8 @@ from ledgerfed.results.sums import reputation_words
 from ledgerfed.results.updates import ON_HIDDEN
 from ledgerfed.results.value import ForestPlot, Results
 
+SIMULATED_START: Final = 1_767_225_600
+"""Where the simulated clock of a devnet begins: on 2026-01-01, so that equal runs have equal hashes."""
 _FOLDED: Final = re.compile(r"<details>(.*?)</details>", re.DOTALL)
 """What the dashboard folds away of a result; a report has it in an appendix."""
 _MOST_PLOTTED: Final = 10
@@ -160,11 +162,18 @@ def report_page(
         listed=lambda indices: ", ".join(map(name, indices)),
         hex=to_hex,
         time=in_utc,
+        has_simulated_clock=_has_simulated_clock(report),
         ranges=ranges,
         in_rounds=in_rounds,
         pluralize=pluralize,
         short=lambda digest: f"{to_hex(digest)[:10]}…",
     )
+
+
+def _has_simulated_clock(report: AuditReport) -> bool:
+    """Return whether the chain's time only counts its blocks, as that of the demo's forecasts does."""
+    places = {row.decided for row in report.updates}
+    return bool(places) and all(place.timestamp == SIMULATED_START + place.block_number for place in places)
 
 
 def _build_risk_heading(report: AuditReport) -> str:

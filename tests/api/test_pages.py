@@ -69,6 +69,7 @@ def show(served):
 def test_the_first_page_says_how_it_goes_who_was_refused_and_why(show):
     text = str(show("/"))
     assert "It works: the newest global model came" in text
+    assert "scores a little below 0 are normal" in text
     assert "Round 5 is under way" in text
     assert "waits for new rows" not in text, "the updates of round 5 are sealed"
     assert "The newest global model: round 4" in text

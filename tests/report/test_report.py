@@ -16,6 +16,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import load_pem_public_key
 from support.chain.generated_blocks import on_a_chain
 
+from chain_devnet import GENESIS_TIME
 from ledgerfed.audit.bundle import open_archive, write_bundle
 from ledgerfed.audit.report import FALLEN, NOT_COMPLETE, NOT_PINNED, Status
 from ledgerfed.audit.trust import TrustInputs
@@ -25,7 +26,7 @@ from ledgerfed.errors import VerificationError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.replay.words import event_columns, namer
-from ledgerfed.report.page import Authorship, report_page
+from ledgerfed.report.page import SIMULATED_START, Authorship, report_page
 from ledgerfed.report.pdf.document import column_widths, drawing_of, pdf_of
 from ledgerfed.report.provenance import lineage, model_provenance, opened, signed
 from ledgerfed.report.update_views import reputation_chart
@@ -109,6 +110,15 @@ def test_the_page_says_who_supplied_the_trusted_values(report):
     assert "holds if the author's values are right that this is the federation that the reader means" in text
     assert "by the member <north> on 2026-01-31" in text
     assert written.check in text.replace("\\ ", "")
+
+
+@pytest.mark.parametrize(("start", "is_simulated"), [(GENESIS_TIME, True), (SIMULATED_START + 86_400, False)])
+def test_the_page_says_if_its_dates_are_not_real(report, start, is_simulated):
+    rows = [
+        replace(row, decided=replace(row.decided, timestamp=start + row.decided.block_number))
+        for row in report.updates
+    ]
+    assert ("a simulated clock" in report_page(replace(report, updates=tuple(rows)))) == is_simulated
 
 
 def test_the_page_says_the_same_without_script_or_outward_link(report):

@@ -369,7 +369,8 @@ class Page:
         refused = len(last["refused"])
         without = f" {refused} update{' was' if refused == 1 else 's were'} rejected." if refused else ""
         newest = "sum" if self.view.is_hidden else model
-        when = f"on {last['when']} UTC" if is_simulated(self.view.store.directory) else last["ago"]
+        # A simulation's chain may have a simulated clock, whose dates are not real.
+        when = f"in round {last['number']}" if is_simulated(self.view.store.directory) else last["ago"]
         return f"It works: the newest {newest} came {when}.{without}{proven}", True
 
     def _steps(self, head: RoundRecord) -> list[tuple[str, str, str]]:

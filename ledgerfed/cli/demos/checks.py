@@ -86,8 +86,8 @@ def check_reputation(rpc: JsonRpc, file: FederationFile, history: FederationHist
             "confirmed": is_true_confirmed,
         },
         lines=(
-            f"The contract checks two claims against {shorten_hash(root)}, the Merkle root of round "
-            f"{certificate.round}'s reputations:",
+            f"The contract checks a true and a false claim against {shorten_hash(root)}, the Merkle root of "
+            f"round {certificate.round}'s reputations:",
             f"  {name} has the reputation {true_value:.2f}: {_format_answer(is_true_confirmed)}",
             f"  {name} has the reputation {false_value:.2f}: {_format_answer(is_false_confirmed)}",
         ),

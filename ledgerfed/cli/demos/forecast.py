@@ -125,7 +125,8 @@ class ForecastDemo:
             self.tell(
                 [
                     f"== Forecasting: {TITLES[scenario.name]} ==",
-                    f"{len(names)} members train one model. Byzantine on purpose: {' and '.join(byzantine)}.",
+                    f"{len(names)} members train one model. {' and '.join(byzantine)} are Byzantine: "
+                    "they cheat on purpose.",
                     OPEN_UPDATES,
                     story.describe_deployment(),
                 ]
@@ -239,7 +240,7 @@ class ForecastDemo:
                 f"({_LEVEL} % prediction interval {lower} to {upper})"
             )
         yield (
-            "Honest members' RMSE relative to the seasonal naive baseline: "
+            "Honest members' RMSE relative to the seasonal naive baseline (lower is better): "
             f"local {mean['alone']:.3f}, federated {mean['together']:.3f}"
         )
 

@@ -74,7 +74,7 @@ def risk_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[str, A
         record_audit(directory, report.manifests, directory / BUNDLE)
     # The showcase is the dashboard's title and introduction.
     write_showcase(
-        directory, Showcase(TITLE, f"{_describe_patients(demo)}. {FLIPPER} is Byzantine on purpose.")
+        directory, Showcase(TITLE, f"{_describe_patients(demo)}. {FLIPPER} flips its labels on purpose.")
     )
     document = {
         "members": list(federation.members),

@@ -30,7 +30,8 @@ def showcase(scenario: DemoScenario, members: Sequence[Member], forecasts: Seque
     """Return the scenario's title and its members' forecasts, which are in the same order."""
     byzantine = " and ".join(member.panel.name for member in members if member.attack)
     about = (
-        f"{len(members)} members forecast {scenario.basis.measured}. {byzantine} are Byzantine on purpose."
+        f"{len(members)} members forecast {scenario.basis.measured}. "
+        f"{byzantine} are Byzantine: they cheat on purpose."
     )
     charts = [
         _make_chart(member.panel, forecast) for member, forecast in zip(members, forecasts, strict=True)

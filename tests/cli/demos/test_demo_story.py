@@ -37,6 +37,7 @@ def test_the_story_has_the_hashes_and_reputations_of_the_bundle(
     story = called("demo", "--seed", "3", "--task", "forecast", "--dir", str(copy)).out
     start, *rounds = story.split("\nRound ")
     assert document["contract"] in start
+    assert "they cheat on purpose" in start
     updates = verify_bundle(Path(document["bundle"])).updates
     assert (len(rounds), len(updates)) == (3, 24)
     for row in (update.values(namer(require_founded(copy).names)) for update in updates):
@@ -116,7 +117,8 @@ def test_it_goes_on_to_serve_its_federations_and_their_chains(
                 assert client.get(f"/studies/risk/v1/federations/{name}").status_code == status
             page = client.get("/").text
             assert 'href="/studies/risk/overview"' in page
-            assert ("clock are simulated" in page, "just now" in page) == (True, False)
+            assert ("simulated members and dates" in page, "just now" in page) == (True, False)
+            assert "the newest global model came in round 3" in page
             assert client.get("/studies/risk/studies/forecast/overview").status_code == 404
         assert demo.end() in (0, 130)
 
