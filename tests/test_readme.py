@@ -34,6 +34,11 @@ def pattern_of(line):
     return re.compile(".*".join(map(re.escape, pieces)))
 
 
+def test_the_page_is_short_and_about_today():
+    assert len(README.split()) <= 1_500
+    assert not re.search(r" 0\.\d\.\d", README)
+
+
 def test_each_task_has_a_headline():
     assert len(HEADLINES) >= 5
 
