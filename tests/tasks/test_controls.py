@@ -40,7 +40,7 @@ def test_noise_with_early_deaths_is_at_chance_in_every_way(survival, tmp_path):
 def test_survival_counts_patients_and_the_events_within_the_horizon(survival):
     table, fed = survival
     events = int((table.y.eq(1) & (table.ds <= 190)).sum())
-    assert f"({events} events) in 240 patients" in fed.heading
+    assert f"({events} events) in 240 subjects" in fed.heading
     assert (fed.cases().cases.tolist(), fed.cases().events.sum()) == ([60] * 4, events)
     assert fed.compare().cases.eq(60).all()
     assert "auroc_time_alone" not in fed.compare()
@@ -147,7 +147,7 @@ def test_the_readmes_clinics_all_count_in_full(tmp_path, monkeypatch):
 def test_a_certified_heading_counts_patients_and_the_events_within_the_horizon(survival):
     table, fed = survival
     events, last = int((table.y.eq(1) & (table.ds <= 190)).sum()), fed.trained.rounds.decided[-1]
-    assert f"({events} events) in 240 patients" in certified_heading(fed.basis, [last])
+    assert f"({events} events) in 240 subjects" in certified_heading(fed.basis, [last])
     first, *others = last.verdicts
     with_few = replace(first, measures=tuple(one for one in first.measures if one[0] != "early_events"))
     assert "(at least " in certified_heading(fed.basis, [replace(last, verdicts=(with_few, *others))])

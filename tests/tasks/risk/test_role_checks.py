@@ -94,7 +94,7 @@ def test_an_outcome_by_chance_is_not_learnt_from_a_patients_other_rows():
         visits.assign(pulse=rng.normal(size=600)), outcome="died", id_col="rows", n_members=2
     )
     assert fed.compare().groupby("model")["auroc"].mean().max() < 0.65  # over 0.9 if rows are held out singly
-    assert " 120 patients" in fed.heading
+    assert " 120 subjects" in fed.heading
 
 
 def test_a_node_keeps_a_patient_in_one_fold():

@@ -94,7 +94,7 @@ def test_a_founder_of_secure_sums_publishes_ranges_unless_it_asks_to_publish_its
     assert {(c.centre, c.scale, c.coarse) for c in ranges.columns} == {("6", "1", True), ("64", "16", True)}
     said = " ".join(ranges_in_words(ranges, summed=3))
     assert "a mean between 5.5 and 6.5, and a standard deviation between 0.5 and 2" in said
-    assert "from 3 patients" in said
+    assert "from 3 subjects" in said
     assert "first sum" not in " ".join(ranges_in_words(ranges))
     assert not founded_basis(tmp_path, f"publish_units = true\n{SETTINGS}").has_ranges
     opened = f"publish_units = false\n{SETTINGS}".replace("secure-sum", "open")

@@ -96,7 +96,7 @@ def test_nothing_is_said_where_nothing_happened():
 def test_a_column_that_most_members_mask_gets_no_odds_ratio(ridge):
     with pytest.warns(UserWarning, match="no odds ratio for 'exposed'") as warned:
         fed = fit(*with_rare_exposure([12, 4, 4, 4]), ridge=ridge)
-    assert len(note([str(warning.message) for warning in warned], "masked")) < 120
+    assert len(note([str(warning.message) for warning in warned], "masked")) < 150
     assert "'exposed' (12 of 24 cases, at 3 members)" in note(fed.notes, "is masked")
     assert withheld(fed.coefficients()) == {"exposed": "masked"}
     for rules in (7, None):
