@@ -117,15 +117,16 @@ def _tables(
     from ledgerfed.results.risk.heading import horizon_in_words
     from ledgerfed.tasks.risk.model.model_kinds import LEGEND
 
+    legend = f"{LEGEND}; `centralized` to all members' rows"
     if details:
         yield [
             *risk_text.counted_lines(found["members"]),
             f"on each member's held-out subjects, after {len(found['rounds'])} rounds:",
             *risk_text.table_lines(federation.compare(certified=True)),
-            LEGEND,
+            legend,
         ]
     else:
-        lines = [*_by_member(federation.compare(certified=True)), LEGEND]
+        lines = [*_by_member(federation.compare(certified=True)), legend]
         if federation.basis.horizon and not is_validated_at_entry(federation.basis):
             lines.append(
                 "a case is a subject at one time; it counts as an event if that happens within "

@@ -28,3 +28,5 @@ def test_files_and_derived_frames_are_those_of_a_plain_frame() -> None:
     assert type(risks.head()) is pd.DataFrame
     assert b"ledgerfed" not in pickle.dumps(risks)
     pd.testing.assert_frame_equal(risks, PLAIN)
+    pd.testing.assert_frame_equal(PLAIN, risks)
+    assert risks.copy().compare(PLAIN).empty

@@ -154,7 +154,7 @@ def test_the_batch_is_of_unspent_patients_and_follows_from_the_secret():
     nearly_all = start_of(basis, spent=[Span(unit) for unit in cohort.cases.units[5:]])
     assert totals_lacks(cohort, start) is None
     assert "5 units with outcomes" in totals_lacks(cohort, nearly_all)
-    with pytest.raises(InvalidValueError, match="takes 3 patients"):
+    with pytest.raises(InvalidValueError, match="takes 3 subjects"):
         totals_summand(cohort, nearly_all, b"secret")
 
 

@@ -80,7 +80,7 @@ def test_members_with_few_machines_get_a_model_and_no_sum_has_fewer_honest_machi
 
 @pytest.mark.parametrize(
     ("options", "message"),
-    [({}, "1 unit .* a fit needs 3"), ({"batches": 1}, "a batch needs 3 patients or machines")],
+    [({}, "1 unit .* a fit needs 3"), ({"batches": 1}, "a batch needs 3 subjects")],
     ids=["descent", "one pass"],
 )
 def test_too_few_machines_in_all_are_refused(options, message):
