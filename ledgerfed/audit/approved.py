@@ -1,14 +1,14 @@
 """Checks that a study ran as its members approved it: a part of step 19 of an audit.
 
-The members of a consortium sign a study's *proposal*, whose *settings* are JSON. The study's task, such as
+The signed proposal of a study (`protocol.charter`) has its *settings* as JSON. The study's task, such as
 forecasting, turns those into the *configuration* under which its rounds are decided. The configuration's
-*basis* says what is computed: a plan of analyses, a model's features, or a network's layout. An audit loads
-no task's code, so it compares only what both documents state:
+basis is then a plan of analyses, a model's features, or a network's layout. An audit loads no task's code, so
+it compares only what both documents state:
 
 1. Updates are hidden by secure aggregation if, and only if, the settings say so, and with the settings'
    epsilon and delta of differential privacy.
 2. The settings of statistics, risks and networks hold the whole basis. Only a risk model's may grow, by the
-   *rules* (features that are conditions on columns) which members have added with their approvals.
+   rules (`protocol.risk.rule`) which members have added with their approvals.
 3. Those of a forecast hold its target, its encoders and `min_series`, the fewest series behind an update.
    They name every column that the model reads.
 4. Where rounds carry messages in place of updates, their plan declares the epsilon and delta of the settings.

@@ -1,10 +1,10 @@
-"""The audit bundle: one archive with a federation's history, in exactly one possible encoding.
+"""The *audit bundle*: one archive with a federation's history, in exactly one possible encoding.
 
 A member writes it with `write_bundle`, and step 1 of an audit reads it with `open_archive`, which trusts
 nothing in the file. It holds the contract's events (chain.json), the first configuration (config.json), the
-block headers and Merkle proofs behind the events (proofs.rlp), and as *blobs* the documents of which the
-chain has only hashes: updates, models and the rounds' outcomes. A neural network's weights and updates are
-large, and come in pieces, its *shards*. The bundle's manifest.json is a list of files, not a round's outcome.
+block headers and Merkle proofs behind the events (proofs.rlp), and as blobs the documents of which the chain
+has only hashes: updates, models and the rounds' outcomes. A neural network's weights and updates are large,
+and come in shards. The bundle's manifest.json is a list of files, not a round's outcome.
 
 Rules of a bundle:
 - a zip of stored entries in ascending name: `blobs/<keccak-256>`, chain.json, config.json, manifest.json and

@@ -1,8 +1,8 @@
 """Step 19 of an audit: checks who has agreed to a consortium's study, and puts that into words.
 
-A consortium runs each study on a contract of its own. One member signs a *proposal* with the purpose and the
-settings, and each invited member signs an *answer*. The *charter* is the proposal with the approvals of the
-study's founders. An approval may have a *stake*: the size, in rows or examples, that its member declares.
+A consortium runs each study on a contract of its own. Its members agree on the study by a proposal and their
+answers, from which the charter is made (`protocol.charter`). An approval may have a *stake*: the size, in
+rows or examples, that its member declares.
 
 Rules:
 1. The study's configuration holds the charter's hash, so all its rounds attest it. The signatures are valid.

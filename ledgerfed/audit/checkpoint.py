@@ -1,9 +1,8 @@
 """The two hashes by which one member confirms another's history: its genesis, and a checkpoint.
 
 Anybody can invent an audit bundle that is consistent in itself, so an auditor compares it with a member's own
-view. The federation's contract folds each step of a round into a running hash, the *transcript*. Its first
-value, at *genesis*, identifies the federation. Its value after a round's *certificate*, a quorum's approval
-of the outcome, is that round's *checkpoint*.
+view. The genesis transcript identifies the federation. The transcript after a round's certificate is that
+round's *checkpoint*.
 
 Rules:
 - a certificate that a dispute has overturned gives no checkpoint; that of round 0 is the genesis transcript;

@@ -1,7 +1,6 @@
 """The table of an audit's claims: what was proved, what is only signed, and what nobody can check.
 
-An audit verifies a *bundle*, the archive of a federation's history, in numbered steps. Each claim names the
-steps behind it:
+An audit verifies a bundle in numbered steps. Each claim names the steps behind it:
 
      3  configuration        9  signatures             13  block proofs        17  a risk model's scores
      5  first state         10  chain of models        14  proofs of bounds    18  the stated epsilon
@@ -245,7 +244,7 @@ def _claims_on_risk_scores(scores: Sequence[RoundScores]) -> Iterator[Claim]:
 def _claims_on_plan(config: FederationConfig) -> Iterator[Claim]:
     """Yield the claims on a plan of sums, such as one of statistics, in which each round adds updates up.
 
-    A member's *size* is its declared limit of rows, and its *pull* how far a fit would move without it. An
+    The claims also cover the members' sizes (`results.study`) and pulls (`results.statistics.fits`). An
     `AnalysisPlan` is one of statistics, not a plug-in's; by its version, it opens the pulls or hides them.
     """
     is_hidden = config.privacy is not None
@@ -270,7 +269,7 @@ def _claims_on_plan(config: FederationConfig) -> Iterator[Claim]:
 
 
 def _claims_on_messages(plan: MessagePlan, messages: MessageFindings | None) -> Iterator[Claim]:
-    """Yield the claims on a plan whose rounds carry messages, of which long ones come in *parts*."""
+    """Yield the claims on a plan whose rounds carry messages, of which long ones come in parts."""
     yield _proved("plan", "that the plan and the members' sizes were fixed before any message", 3, 5, 6)
     what = (
         "that each certified step has one signed message of every member that had not left, and that the "
@@ -327,7 +326,7 @@ def _claims_on_intersection(messages: MessageFindings | None) -> Iterator[Claim]
 def _claims_on_sums(config: FederationConfig) -> Iterator[Claim]:
     """Yield the claims on a model that is trained under secure aggregation.
 
-    The validators are the *holders* of the updates' secret shares, and a *roster* lists the members in a sum.
+    The validators are the holders; `consensus.summed_round` defines them and the roster.
     """
     yield _proved("bounds", "that every hidden update in a sum lies within its bounds", 14)
     yield _proved("sums", "that each sum is that of the updates on a roster that a quorum signed", 15, 16)
@@ -349,7 +348,7 @@ def _claims_on_sums(config: FederationConfig) -> Iterator[Claim]:
 def _claims_on_descent() -> Iterator[Claim]:
     """Yield the claims on a risk model that is fitted by gradient descent, on sums of hidden gradients.
 
-    Such a fit tests each member's *direction*, its first gradient, against the sum of the others'.
+    Such a fit tests each member's direction against the sum of the others' (`consensus.newton.descent`).
     """
     what = (
         "that each hidden direction agrees with the others' at least as far as its member declared, and "
@@ -388,7 +387,7 @@ def _claims_on_members(config: FederationConfig) -> Iterator[Claim]:
 
 
 def _claims_on_charter(config: FederationConfig) -> Iterator[Claim]:
-    """Yield the claims on a consortium's study, whose *charter* is its proposal with the signed approvals."""
+    """Yield the claims on a consortium's study that concern its charter."""
     if config.charter is None:
         return
     what = "that every founding member approved this purpose and these settings before the study began"

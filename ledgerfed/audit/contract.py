@@ -1,7 +1,7 @@
 """What an audit knows of the federation's smart contract, RoundLedger: its code, its events and its storage.
 
-The package holds the compiler's output, the *artifact*, for each released version of the contract. So an
-auditor needs neither a compiler nor a chain to tell which version a federation runs.
+The package holds an artifact (`ledger.artifact`) for each released version of the contract. So an auditor
+needs neither a compiler nor a chain to tell which version a federation runs.
 
 Vyper appends a contract's immutable values to its runtime code. RoundLedger has three, which follow from the
 federation's configuration and never change. So the whole code can be computed, and compared by hash:

@@ -1,9 +1,8 @@
 """Step 11 of an audit: decides each certified round again, and compares the result with the certified one.
 
 Validators decide a round with one pure function in integer arithmetic, `consensus.decide`: it checks the
-updates, weights them by the validators' scores and aggregates them. Its outcome is the *manifest*, whose hash
-a quorum signs. An auditor calls the same function on the same *evidence*, the round's signed messages, and
-must get the same hash.
+updates, weights them by the validators' scores and aggregates them. A quorum signs the hash of the resulting
+manifest. An auditor calls the same function on the same evidence, and must get the same hash.
 
 A round is decided from the model, the reputations and the evidence of the certified rounds before it. The
 audit bundle holds all of these, bound by the hashes on the ledger. So if every round follows from the

@@ -3,10 +3,10 @@
 The federation's smart contract records only hashes, so a history has three parts:
 
 - what the chain holds, in one canonical JSON document, `chain.json`: the contract's events in order, the
-  signatures of each *certificate* (a quorum's approval of a round's outcome), and the newest block;
-- the *blobs*, the documents behind those hashes: configurations, models, members' updates, and each round's
-  outcome (its *manifest*) with the signed messages from which it was decided (its *evidence*);
-- the *proofs*, block headers and Merkle trie nodes, which tie the events to the hash of the newest block.
+  signatures of each certificate, and the head at which the history was read;
+- the blobs behind those hashes: configurations, models, members' updates, and each round's manifest and
+  evidence;
+- the *proofs*, block headers and Merkle trie nodes, which tie the events to the hash of the head.
 
 A history that exists has its events in chain order, and each blob and proof under its true hash. Whether the
 events are legal is for `audit.verify` to find. This module does not read chains or stores.

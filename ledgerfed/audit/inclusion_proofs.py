@@ -1,18 +1,18 @@
 """Step 13 of an audit: proves from block hashes that the chain has the events of an audit bundle.
 
-The bundle lists the events of a federation's smart contract, each with its block and transaction, up to
-the *head*, the block at which the history was read. Its *proofs* are block headers and trie nodes, by hash.
-The hash of a block is that of its header, which holds the roots of three Merkle-Patricia tries: state,
-transactions and receipts (Ethereum yellow paper, appendices B to D). A trie's nodes are named by their hash
-too. So a trusted block hash proves everything in the block.
+The bundle lists the events of a federation's smart contract, each with its block and transaction, up to the
+head at which the history was read. Its proofs (`audit.history`) are stored by hash. The hash of a block is
+that of its header, which holds the roots of three Merkle-Patricia tries: state, transactions and receipts
+(Ethereum yellow paper, appendices B to D). A trie's nodes are named by their hash too. So a trusted block
+hash proves everything in the block.
 
 Rules:
-1. At the head, the contract has the bundle's code and holds the bundle's last *transcript*, the running hash
-   over the steps of its rounds. So no round up to the head is left out.
+1. At the head, the contract has the bundle's code and holds the bundle's last transcript. So no round up to
+   the head is left out.
 2. The blocks with events ascend by number, and their times do not fall.
 3. Each event's transaction is in its block, in the bundle's order, and its receipt has exactly the contract's
    events that the bundle lists for it.
-4. The signatures of a *certificate*, a quorum's approval of a round, are those that its transaction carried.
+4. The signatures of a certificate are those that its transaction carried.
 5. Every header and node is read for one of these rules, so nothing can hide among the proofs.
 
 Whether the chain really has blocks with these hashes is for the caller to compare.

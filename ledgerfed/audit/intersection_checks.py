@@ -1,8 +1,9 @@
 """Step 20 of an audit, for linked outcomes: checks an intersection sum as far as that needs no secret.
 
-A *service*, the study's PROPOSER, has rows about its users; all other members are *hospitals*, with outcomes
-of some of the same people. The service learns noisy sums of its rows by outcome. Each step is one round, in
-which every member sends a message (a body, and parts if it is long) or a refusal (docs/protocol/linked.md):
+The service, which is the study's PROPOSER, learns noisy sums of its users' rows by outcome. The outcomes are
+those that the other members, the hospitals, have of some of the same people (`tasks.linked`). Each step is
+one round, in which every member sends a message (a body, and parts if it is long) or a refusal
+(docs/protocol/linked.md):
 
     step      the service sends                           each hospital sends
     TABLE     its encrypted rows, with proofs of bounds   its patients' ids, blinded
@@ -17,8 +18,8 @@ A hospital's differential privacy holds for one reply to a table with bounded ro
 3. a hospital replies to a table that it has refused;
 4. the service says that it used a hospital without a well-formed reply.
 
-Any other malformed message is only a *finding* in the report: its receivers leave it out, and no promise
-rests on it. So is the refusal of a table that holds. If the bundle lacks parts, only the body is judged.
+Any other malformed message is only a finding in the report: its receivers leave it out, and no promise rests
+on it. So is the refusal of a table that holds. If the bundle lacks parts, only the body is judged.
 
 Internal: it may change in any release.
 """

@@ -1,18 +1,17 @@
 """Steps 8 and 20 of an audit, for a study whose rounds carry messages in place of updates.
 
-Such a study has a *plan*, a list of steps. Each certified round completes one step, with one message of every
-member that takes part; the replay of the rounds has checked that already. A long message is cut into *parts*,
-which it names by their hashes. A member that has nothing to give sends a *refusal* with its reason.
+`consensus.message_parts` defines such a study's plan, steps and parts. The replay of the rounds has already
+checked that each certified round completes one step, with one message of every member that takes part.
 
 Rules:
 1. The audit bundle holds every part. A round certifies only their hashes, but members go on only once they
    have the parts of all who are still present. So a part may be lacking only if its sender has no message in
    the next certified step, and either has left or the plan has further steps.
-2. Every refusal is a *finding*: the report names it, and the audit still passes.
+2. If a member has nothing to give, its refusal and the reason are a finding (`audit.message_findings`).
 3. Content is checked for the one protocol that the audit knows, the intersection sum, by which a service and
    hospitals link their records. Of any other, only the hashes are.
-4. The report names each round that was *sealed* (its members' commitments were on the chain) and has no
-   certificate. Members may have read its messages, and no bundle holds them.
+4. The report names each round that was sealed and has no certificate. Members may have read its messages, and
+   no bundle holds them.
 
 Internal: it may change in any release.
 """

@@ -1,9 +1,9 @@
 """What step 20 of an audit has found in a study's messages, as values and as sentences for the report.
 
-Some studies exchange messages in place of updates. Their *plan* is a list of steps, and each round that a
-quorum certifies completes one, with a message or a *refusal* of every member. A long message comes in
-*parts*. The audit reads the content of one protocol, the *intersection sum*: a service sends an encrypted
-table of its users, and hospitals reply with encrypted totals over those who are their patients.
+A *finding*, such as a member's refusal in a step of the plan (`consensus.message_parts`), is something that
+the report names while the audit still passes. The audit reads the content of one protocol, the *intersection
+sum*: a service sends an encrypted table of its users, and hospitals reply with encrypted totals over those
+who are their patients.
 
 Members are given by their index in the contract's registry; a method's `name` gives the name for an index.
 A refusal's reason is a member's own text. Sentences quote it, and pages print it without any markup.

@@ -1,7 +1,7 @@
 """What the validation studies of a risk study say of its model; page, REST, `results` and report show this.
 
 A *validation* is a study of statistics of its own, which measures a certified risk model on its sites' data.
-Its plan of analyses carries that model as a *manifest*, the certified outcome of the round that fitted it.
+Its plan of analyses carries that model as the manifest of the round that fitted it.
 
 Rules:
 - a study counts for the model whose manifest its plan holds, and for no other;

@@ -1,9 +1,9 @@
 """What report, API and dashboard say of a federation that trains a neural network, from its public documents.
 
-In a round, members send the differences of their weights as updates. Validators check each by fixed *gates*,
+In a round, members send the differences of their weights as updates. Validators check each by fixed gates,
 score it on their own data, and aggregate the admitted ones. Weights and updates are integers on a fixed grid,
-cut into *shards* that are named by their hashes. With a *public* data set, members instead exchange their
-predictions on it, and each distils a network of its own.
+cut into shards. With a *public* data set, members instead exchange their predictions on it, and each distils
+a network of its own.
 
 Weights of updates and shares in the settings are in Q16: integers in which ONE, 65536, stands for 1.
 """
@@ -57,7 +57,7 @@ class Design:
     """What a network federation trains, and how.
 
     Attributes:
-        configs: its configurations, oldest first; each later one began an *epoch* of rounds.
+        configs: its configurations, oldest first; each later one began an epoch.
     """
 
     configs: tuple[FederationConfig, ...]

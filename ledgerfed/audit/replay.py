@@ -2,11 +2,11 @@
 
 `protocol.replay.apply` is the smart contract's logic in Python. It takes a state and the next event, and
 raises if the contract cannot have emitted that event: in another phase, outside its window of blocks, without
-a quorum's signatures, or with another transcript, the running hash over all changes. The state has the events
-of the newest rounds only, so this module keeps those of each round as it ends.
+a quorum's signatures, or with another transcript. The state has the events of the newest rounds only, so this
+module keeps those of each round as it ends.
 
-A round is opened, *sealed* (the Merkle root of the members' commitments is written), scored, and then
-certified or aborted. A dispute, which proves a validator's fault, can overturn the newest certificate.
+A round is opened, sealed, scored, and then certified or aborted. A dispute can overturn the newest
+certificate.
 """
 
 from __future__ import annotations

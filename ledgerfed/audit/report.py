@@ -1,15 +1,14 @@
 """The result of an audit, as values, as JSON and as text: steps, rounds, members, and what is not proved.
 
-`audit.verify` replays an audit bundle, the archive of a federation's history, and returns an `AuditReport`.
-It answers two separate questions:
+`audit.verify` replays an audit bundle, and returns an `AuditReport`. It answers two separate questions:
 
 1. Is the history consistent? It has `passed` if no numbered step failed.
 2. Is it the real one? Anybody can invent a consistent history, so that takes facts from outside the bundle.
    It is `trusted` if they confirm both its beginning (`pinned`) and its end.
 
-Those facts are mostly values of the *transcript*, the contract's running hash over all its changes: the first
-(*genesis*), that after the last certified round (the *checkpoint*), or the very last. Members are numbered by
-their index in the contract's registry of keys. Fractions are integers in Q16, where 65536 stands for 1.
+Those facts are mostly values of the transcript: that of genesis, the checkpoint of the last certified round
+(`audit.checkpoint`), or the very last. Members are numbered by their index in the contract's registry of
+keys. Fractions are integers in Q16, where 65536 stands for 1.
 
 The names of the summaries' fields are keys of `ledgerfed audit verify --json`.
 """

@@ -3,7 +3,7 @@
 A member's update of a risk model is a *Newton step*: the gradient and information matrix of its likelihood.
 Each validator signs a vector with a score for every member: the share of its weight that the step should
 keep, in fixed point (ONE stands for 1). In place of a score, NOT_HELD says that the validator lacked the
-update, and GATED that it failed a *gate*, one of the checks before scoring. The median score sets the weight.
+update, and GATED that it failed a gate before scoring. The median score sets the weight.
 
 These scores compare the public updates with each other and read no private rows, so an auditor can compute
 them, too. They come from floats, so two machines agree only within a tolerance.

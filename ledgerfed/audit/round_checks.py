@@ -1,10 +1,8 @@
 """Decodes the documents of one certified round, and checks them against what the contract recorded.
 
-The contract holds only hashes. A round's certificate names its *manifest* (the verdicts, reputations and the
-new model's hash), and the manifest names its *evidence*: the signed messages from which it was decided.
-Those are each member's *leaf* (the hash by which it committed to its update), the *opening* that reveals the
-leaf's content, and the validators' scores, which were also committed to first and then revealed. Each
-document is a *blob* of the audit bundle, found by its hash; so is an update's *payload*, its bytes.
+The contract holds only hashes. A round's certificate names its manifest, and the manifest names its evidence
+(`protocol.evidence`). Each of these documents is a blob of the audit bundle, found by its hash; so is an
+update's payload.
 
 The numbered steps of the audit call these functions for every certified round:
 

@@ -1,8 +1,7 @@
-"""Reads the shards of a neural network from an audit bundle, the archive of a federation's history.
+"""Reads the shards of a neural network from an audit bundle.
 
-A *shard* is a piece of a model's weights or of an update, named by its keccak-256. A history's shards may be
-larger than the memory, so they stay in the archive and are read one at a time. The file can change between
-two reads, so each read checks the hash again.
+A history's shards (`protocol.network.vector`) may be larger than the memory, so they stay in the archive and
+are read one at a time. The file can change between two reads, so each read checks the hash again.
 """
 
 from __future__ import annotations

@@ -1,13 +1,12 @@
 """Finds the members' signed statements in a federation's history, for step 8 of an audit and for reports.
 
-In a *statement*, a member answers fixed questions, such as its purpose and where its data come from. Nobody
-can prove the answers. The ledger proves who signed them, and by when, through this chain of hashes:
+Nobody can prove the answers in a statement (`protocol.statement`). The ledger proves who signed them, and by
+when, through this chain of hashes:
 
-1. In each round, a member commits to its update by a salted hash, its *leaf*. The round is *sealed* when the
-   Merkle root of all leaves is written to the chain.
-2. The member then reveals the leaf's *opening*, which has the salt.
+1. In each round, the seal writes the Merkle root of the members' leaves to the chain. Each leaf is salted.
+2. A member then reveals its leaf's opening, which has the salt.
 3. To *bind* a statement, it has chosen as salt the hash of the statement's hash and a secret. It publishes
-   both those bytes and the statement as *blobs*, documents that are stored under their hashes.
+   both those bytes and the statement as blobs.
 
 Anybody can choose any salt, so a statement counts only if the leaf's own member has signed it.
 """

@@ -1,27 +1,17 @@
 """The checks of an audit: one function for each numbered step of `audit.verify`, in that order.
 
-They go through a federation's history, as an audit bundle holds it. In a round:
+They go through a federation's history, as an audit bundle holds it. `protocol` lists where the terms of a
+round are defined, and `audit` those of an audit.
 
-- each member commits to its update by a signed hash, its *leaf*, and the Merkle root of all leaves is written
-  to the contract, which *seals* the round;
-- each member reveals the *opening* of its leaf, which names the hash of its update's bytes, the *payload*;
-- the validators commit to their scores of the updates, and reveal them;
-- a quorum of them signs the *manifest*, which has the verdicts, the reputations and the new model's hash.
-  The contract records that as the round's certificate. The signed messages behind it are the *evidence*.
-
-The contract folds each change of its state into a running hash, the *transcript*, which begins at *genesis*,
-the deployment. An *epoch* is a run of rounds with the same members and configuration. Documents are stored
-under their hashes as *blobs*; a neural network's weights and updates are cut into *shards*.
-
-Some steps concern only some federations. One that adds up totals has a *plan*, which says what each round
-asks for; in a plan of messages, members exchange signed messages instead. A *risk model* is a logistic
-regression on patients, fitted over several rounds. A *study* is a federation that members of a consortium
-have agreed to found, each by a signed *answer* to a proposal.
+Some steps concern only some federations. One that adds up totals or exchanges messages follows a plan
+(`results.study`). A *risk model* is a logistic regression on patients, fitted over several rounds. A *study*
+is a federation that members of a consortium have agreed to found, each by its signed approval
+(`protocol.charter`).
 
 Rules of a check:
 - it stores its results in the `Case` for later steps, and returns a phrase on what it has confirmed;
-- it raises VerificationError or InvalidValueError, with round and value, if something is wrong, or if a
-  *trust input*, a fact that the auditor gave from outside the bundle, differs or cannot be checked;
+- it raises VerificationError or InvalidValueError, with round and value, if something is wrong, or if a trust
+  input (`audit.trust`) differs or cannot be checked;
 - it raises UnprovableError, which skips the step, if the bundle lacks proofs that nobody asked for, or if
   the replay of the decisions, which several steps share, has stopped at another step.
 
@@ -570,8 +560,8 @@ def _require_replay(case: Case, step: int) -> None:
 def final_transcript(case: Case) -> str:
     """Step 12: check that the events lead to the contract's last transcript, and to those from outside.
 
-    From outside may come the last transcript itself, another member's *checkpoint* (the transcript after the
-    last certified round), and *anchors* (certificates that were copied to a second chain).
+    From outside may come the last transcript itself, another member's checkpoint of the last certified round,
+    and anchors on a second chain (`ledger.anchors`).
     """
     transcript, head, trust = case.replay.state.transcript, case.history.head, case.trust
     same("the last transcript", transcript, head.transcript)

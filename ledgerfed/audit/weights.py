@@ -1,10 +1,9 @@
 """Step 11 of an audit for a neural network: computes each round's weights again, from the round before.
 
-A network's weights and updates are too large for one document, so they are cut into *shards*, and a model's
-document lists the hashes of its shards. An audit bundle holds the shards of the updates and of the first
-model, that of *genesis*, but of no later model. So rounds are replayed in order, in one process, and each
-hands its new shards to the next. In memory are the model that a round starts from, the new one, and the one
-that the auditor asked for; updates are read a shard at a time.
+A network's model is a document that lists the hashes of its shards. An audit bundle holds the shards of the
+updates and of the genesis model, but of no later model. So rounds are replayed in order, in one process, and
+each hands its new shards to the next. In memory are the model that a round starts from, the new one, and the
+one that the auditor asked for; updates are read a shard at a time.
 """
 
 from __future__ import annotations

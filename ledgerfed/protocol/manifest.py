@@ -1,7 +1,7 @@
 """The outcome of a round, and the manifest: the same as one canonical document, whose hash validators sign.
 
 The outcome has a verdict on each member's update, the new global model and the new reputations. It is a pure
-function of the configuration, the state before the round and the round's signed messages, its *evidence*
+function of the configuration, the state before the round and the round's evidence
 (`ledgerfed.consensus.decide`). So every honest validator and every auditor gets the same manifest, and the
 chain records only hashes: the manifest's, the model's and the root of the reputations.
 
