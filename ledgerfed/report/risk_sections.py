@@ -1,8 +1,8 @@
 """Renders the sections about a risk model, secure sums and a network, for the report and the dashboard alike.
 
-Each function hands its figures to a Jinja template in `templates/`. A risk model's *basis* describes its
-outcome and its columns. Each column comes from a *modality*, a source such as laboratory values, through an
-*encoder*; the encoder "window" sums up the values before a prediction in a few statistics.
+Each function hands its figures to a Jinja template in `templates/`. A risk model's basis
+(`protocol.risk.basis`) names each column's modality and encoder; the encoder "window" sums up the values
+before a prediction in a few statistics.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Ties the verified bundle of a validation to that of the risk study, so that a report may show its figures.
 
-A *validation* measures a certified risk model on sites' data. It is a study of its own, with an audit bundle
-of its own. Its plan of analyses carries the model, as the risk study's configuration and the *manifest*, the
-certified outcome, of one round.
+A validation (`audit.model_validations`) has an audit bundle of its own. Its plan of analyses carries the
+model, as the risk study's configuration and the manifest of one round.
 
 Rules:
 1. Every check of the validation's own audit has passed.

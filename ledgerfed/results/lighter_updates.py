@@ -1,8 +1,7 @@
 """Says whose admitted updates a forecast's weights, or a network's clipping and sizes, have reduced.
 
-The input is the *manifests* of certified rounds: their signed outcomes, with a *verdict* on each update. A
-verdict has the update's `weight` and named integers, its `measures`. In a weight or a factor, ONE stands
-for 1.
+The input is the manifests of certified rounds, with the `weight` and the `measures` of each verdict
+(`protocol.manifest`). In a weight or a factor, ONE stands for 1.
 
 Internal: it may change in any release.
 """

@@ -1,8 +1,8 @@
 """Says how far a study of messages has come, as tables and sentences.
 
-Such a study exchanges messages in place of updates. Its *plan* is a list of steps, and each certified round
-completes one, with a message of every member that takes part. A member's *size* is the limit that it has
-declared for its rows. The plan goes on if a member leaves, unless that is its proposer.
+Each certified round completes one step of the plan (`consensus.message_parts`), with a message of every
+member that takes part. Members declare sizes, as in any fixed plan (`results.study`). The plan goes on if a
+member leaves, unless that is its proposer.
 
 All of this follows from the certified model, which here is only a record of the steps. Nothing here reads a
 message, so a member's refusal counts as one; `audit.message_checks` reads them. Members are given by their

@@ -1,16 +1,16 @@
 """What report, API and dashboard say of a federation under secure aggregation, from its public documents.
 
 There, a round opens only the sum of the updates. Each member proves that its hidden update is bounded, and
-deals Shamir shares of it to the committee, the *holders*, who confirm them by *receipts*. A quorum signs the
-*roster*, the list of the members in the sum, and the holders' added shares then open the total. Each sum is
-numbered as a *batch*, and members are given by their index in the contract's registry.
+deals Shamir shares of it to the holders, who confirm them by receipts. A quorum signs the roster, and the
+holders' added shares then open the total (`consensus.summed_round`). Each sum is numbered as a batch, and
+members are given by their index in the contract's registry.
 
 What a sum shows depends on how it is used, so several sentences here come in three forms:
 
 - by default, each batch has other patients or another span of time;
-- a *plan*, such as one of statistics, asks fixed questions of the same rows;
-- a *fit by descent* sums slightly noisy gradients of the same patients again and again, and once tests
-  whether each member's gradient, its *direction*, points against the others'.
+- a plan (`results.study`), such as one of statistics, asks fixed questions of the same rows;
+- a fit by descent (`results.risk.descent_progress`) sums slightly noisy gradients of the same patients again
+  and again, and once tests whether each member's direction points against the others'.
 """
 
 from __future__ import annotations

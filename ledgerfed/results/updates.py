@@ -2,11 +2,10 @@
 
 The demo, the dashboard, REST, the report and `updates.csv` all show these rows.
 
-In a round, each member commits to its update by a hash. One transaction *seals* the round with the Merkle
-root of those commitments; a member that was left out can *force* its own onto the chain. Members then open
-their commitments, and a committee decides. Its *manifest* has a verdict, a weight and a reputation for each
-member, and the *evidence* has the commitments and openings. A second transaction records the committee's
-certificate of that manifest, or aborts the round. Members are numbered by their index in the registry.
+A row's verdict, weight and reputation come from the round's manifest, and its commitment and opening from the
+evidence. One transaction seals the round, after which a member that was left out can force its leaf onto the
+chain (`protocol.transition`). A second records the certificate, or aborts the round. Members are numbered by
+their index in the registry.
 
 Rules:
 - a certified round has a row for each registry index, from the certificate that stands;

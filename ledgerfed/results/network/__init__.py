@@ -7,5 +7,11 @@ Read in this order:
 3. `harm`: whose updates keep raising the others' loss.
 4. `credit`: which updates earned no reputation.
 
+Main terms, by the module that defines them:
+- `members`: size.
+- `checks`: exemption.
+- `harm`: harm, refitted and plain loss.
+- `credit`: giant.
+
 Internal: it may change in any release.
 """

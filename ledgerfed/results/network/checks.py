@@ -1,9 +1,9 @@
-"""Says how far the members that train a neural network are checked for *harm*: raising the others' loss.
+"""Says how far the members that train a neural network are checked for harm.
 
 Commands, the dashboard and the audit report take three things from here: by which loss validators score
-updates, who is exempted from the check, and who is warned of (`harm` finds the patterns). The input
-is the configuration, and the *manifests* of certified rounds, oldest first: their signed outcomes, with a
-*verdict* on each update. `name` returns what a sentence calls a member, by its index in the registry.
+updates, who is exempted from the check, and who is warned of (`harm` finds the patterns). The input is the
+configuration, and the manifests of certified rounds, oldest first. `name` returns what a sentence calls a
+member, by its index in the registry.
 
 Rules:
 - warnings are given from version 10 of the protocol's rules. The verdicts of earlier versions can follow a
@@ -46,8 +46,7 @@ _BY_OWNER: Final = "by the owner without a vote"
 class Exemption:
     """A member's exemption from the check of harm: the configuration names it as trusted to be unlike.
 
-    An *epoch* is a run of rounds under one configuration. The committee's quorum begins the next one by a
-    vote, or the federation's owner does alone.
+    The committee's quorum begins a new epoch by a vote, or the federation's owner does alone.
 
     Attributes:
         node: the member's registry index.

@@ -1,11 +1,10 @@
 """Says which admitted updates of a neural network earned no reputation, and whose claims counted for less.
 
-A member claims a number of training examples with each update, which nobody can check. So the members may
-agree on a *size* for it, which bounds the claim. Its *reputation* also weights its updates.
+If a member has an agreed size, that bounds the examples that it claims (`results.network.members`). Its
+reputation also weights its updates.
 
-The input is the *manifests* of certified rounds, oldest first: their signed outcomes, with a *verdict* on
-each update. `name` returns what a sentence calls a member, by its index in the registry. A verdict's
-`measures` are named integers, of which these are read here:
+The input is the manifests of certified rounds, oldest first. `name` returns what a sentence calls a member,
+by its index in the registry. These of a verdict's `measures` are read here:
 - "samples", "counted", "size": the examples that were claimed, that counted, and that are agreed;
 - "new": 0 if the update may be noise or a mixture of the model's last steps, as no other one confirms it;
 - SET_ASIDE: present if the update points against the others, and was admitted without weight;

@@ -1,7 +1,7 @@
 """Warns of the members whose updates of a neural network keep raising the other members' loss.
 
-The input is the *manifests* of certified rounds: their signed outcomes, with a *verdict* on each update. A
-verdict's `measures` are named integers that the checks compared; in a share, ONE stands for 1. Two checks are
+A member's *harm* is by how much its updates raise that loss. The input is the manifests of certified rounds,
+with the `measures` of each verdict (`protocol.manifest`); in a share, ONE stands for 1. Two checks are
 statistical: gate V7 rejects an update that points against the others, and gate V8 one with a bad score.
 
 Validators score by one of two losses. The *refitted* loss first fits an offset to each output, so that

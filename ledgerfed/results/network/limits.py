@@ -1,9 +1,9 @@
 """A table of the attacks on a neural network that pass the checks of updates, and of what helps against each.
 
-The report shows it beside the members' reputations, since a good one does not prove honest training. A *gate*
-is one of the checks that an update must pass. A *rule* is a robust way to aggregate the updates, which a
-federation may choose in place of the default. A *giant* is a member with more than twice the median number of
-examples. docs/measurements/networks.md has the measurements behind each row.
+The report shows it beside the members' reputations, since a good one does not prove honest training. Its rows
+name gates (`protocol.manifest`), giants (`results.network.credit`), and the robust rules that a federation
+may choose in place of the default (`consensus.aggregation.rules`). docs/measurements/networks.md has the
+measurements behind each row.
 
 Internal: it may change in any release.
 """

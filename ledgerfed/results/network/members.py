@@ -1,8 +1,8 @@
 """What the audit of a neural network says of each member: its agreed size, claim, weight and reputation.
 
-Each update *claims* the number of examples that it was trained on, which nobody can check. So members may
-agree on each other's *sizes*, and a claim may count for less than it says. Sizes are part of the
-configuration, and change only with a new *epoch*, a run of rounds with the same members and configuration.
+Nobody can check how many training examples stand behind an update. So members may agree on each other's
+*sizes*, which bound the examples that an update claims, and a claim may count for less than it says. Sizes
+are part of the configuration, and change only with a new epoch.
 
 Internal: it may change in any release.
 """

@@ -1,9 +1,8 @@
 """How many of each member's cases count in a risk model, and why the others do not.
 
 A *case* is a patient or a machine at the time of a prediction. An update with the weight 0.5 makes its 200
-cases count as 100. `published_cases` reads these numbers from a round's *manifest*, the outcome that its
-committee signs, with a *verdict* on each member's update. A simulation has all rows, and adds what only they
-show.
+cases count as 100. `published_cases` reads these numbers from the verdicts in a round's manifest. A
+simulation has all rows, and adds what only they show.
 
 Internal: it may change in any release.
 """

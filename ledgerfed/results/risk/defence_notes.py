@@ -1,11 +1,9 @@
 """Says in words what the defences did to a risk model: one note for each that acted.
 
-A risk model is a federated logistic regression. Its *defences* protect privacy or limit bad updates, and
-change the estimates on the way. A `Defences` value has the facts; these of its parts are read here:
+A `Defences` value (`results.risk.defences`) has the facts; these of its parts are read here:
 - `basis`: the agreed columns and settings. A member needs `min_events` events to send an update, masks a
   value that fewer of its cases have, and cuts values at `limit` standard deviations from the mean;
-- `fit` and `manifest`: the state of the fit, and the signed outcome of its last round, with a *verdict* on
-  each member's update;
+- `fit` and `manifest`: the state of the fit, and the manifest of its last round;
 - `members`: each member's cases, how many of them it `sent`, and as how many these `counted` with its weight;
 - `columns`: masked and cut values, and the outcomes on both sides of each column;
 - `findings`: the columns that get no odds ratio, as one mask over the p columns for each reason.
@@ -505,7 +503,7 @@ def _note_cut_values(defences: Defences) -> Iterator[str]:
 
 
 def _note_regime(defences: Defences) -> Iterator[str]:
-    """Yield whether features have a slope at each *operating point*, a value of the variable called *regime*.
+    """Yield whether features have a slope at each operating point of a regime.
 
     These slopes are the coefficients of products, which the members' vote on the ridge can switch off.
     """
@@ -521,7 +519,7 @@ def _note_regime(defences: Defences) -> Iterator[str]:
 
 
 def _note_interactions(defences: Defences) -> Iterator[str]:
-    """Yield the limits of a model with *rules*, which are 0/1 columns made of conditions on features."""
+    """Yield the limits of a model with rules (`protocol.risk.rule`)."""
     if defences.basis.rules:
         yield (
             "a feature that a rule reads has no odds ratio of its own. The rules were chosen on the same "

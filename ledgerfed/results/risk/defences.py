@@ -169,7 +169,7 @@ def _read_marks(basis: RiskBasis, manifest: Manifest, blobs: Blobs) -> Iterator[
     """Yield the marks of each update with weight: for each column its `Values`, upper side and lower side."""
     p = len(basis.columns)
     blank, constant = mark_of(Values.AS_THEY_ARE, 0, 0), mark_of(Values.UNIFORM, 0, 0)
-    # The round's evidence has the *openings*, the messages by which members have revealed their updates.
+    # The marks are in the updates, which the openings in the round's evidence name.
     for opening in RoundEvidence.from_bytes(blobs(manifest.evidence)).openings:
         if not manifest.verdicts[opening.index].weight:
             continue

@@ -1,8 +1,7 @@
 """Says where a risk model's fit by descent stands after a round, and what its test has found.
 
-A *fit by descent* is gradient descent under secure aggregation: each round opens one *sum* of the members'
-hidden vectors. The round's *manifest*, the outcome that its committee signs, has the state of the fit. The
-kinds of sums are, in their order:
+A *fit by descent* is gradient descent under secure aggregation: each round opens one sum of the members'
+hidden vectors. The round's manifest has the state of the fit. The kinds of sums are, in their order:
 1. directions: each member's gradient before any feature has a coefficient;
 2. sketch: only if the columns are strongly correlated or lie far apart between members, random draws from
    which the fit whitens them. The directions are then summed again;

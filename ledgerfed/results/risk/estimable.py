@@ -11,13 +11,13 @@ column; the results only withhold its odds ratio. The reasons are:
 - collinear: the other columns explain all but 1 / INFLATED of its variance. With few cases for the columns
   that always happens, and only duplicates count;
 - constant: no member's cases tell anything of it;
-- regime: a *regime* is a variable at whose values, the *operating points*, features have separate slopes. The
+- regime: features have separate slopes at the operating points of a regime (`protocol.risk.basis`). The
   products of feature and point have the odds ratios. The point's intercept, the regime and the feature itself
   share their effects with these;
-- interactions: a *rule*, a 0/1 column made of conditions on features, reads it and shares its effect.
+- interactions: a rule (`protocol.risk.rule`) reads it and shares its effect.
 
-Shapes: p columns, and d coefficients with the intercepts; the last is the common intercept. The *basis* is
-the agreed list of the columns. A *flag* is a 0/1 column, and a *modality* a kind of data.
+Shapes: p columns, and d coefficients with the intercepts; the last is the common intercept. The columns are
+those of the basis (`protocol.risk.basis`); `feature_words` defines a flag.
 
 Internal: it may change in any release.
 """

@@ -1,10 +1,9 @@
 """Says a risk model's features in words, such as "Serum bilirubin, newest value".
 
-Each *modality* (a kind of data) has an *encoder*, which turns its variables into features with names such as
-"bilirubin.last" or "pain=typical". The model's *basis* lists these encodings, and the columns that it makes
-of the features: a feature itself, its deviation from the centre, a *rule* (conditions on features, all of
-which hold), or an *operating point* (a value of a variable at which features have slopes of their own) and
-its products with features. A *flag* is a 0/1 column.
+Each modality's encoder (`data.modalities.encoder`) turns its variables into features with names such as
+"bilirubin.last" or "pain=typical". The model's basis (`protocol.risk.basis`) lists these encodings, and the
+columns that it makes of the features: a feature itself, its deviation from the centre, a rule
+(`protocol.risk.rule`), or an operating point and its products with features. A *flag* is a 0/1 column.
 
 Rules:
 - each text is a `Wording(text, *pieces)`. Terminals, files and reports show the `text`, with the feature's

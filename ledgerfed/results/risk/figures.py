@@ -1,8 +1,8 @@
 """The figures of a risk federation, from its public documents; dashboard, API and audit report show these.
 
-A risk federation trains a logistic model in rounds. Each round's *manifest*, the outcome that its committee
-signs, has the state of the fit. An open update also carries a *summary*: what its member reports on how well
-the round's base model predicts its own cases. Under secure aggregation, updates are hidden and have none.
+A risk federation trains a logistic model in rounds. Each round's manifest has the state of the fit. An open
+update also carries its member's summary (`results.risk.reported`). Under secure aggregation, updates are
+hidden and have none.
 
 `risk_round` reads one round. `RiskFigures` joins such rounds with the odds ratios of the model that the last
 one left, and its `document` is the JSON of all of it. A `decisive` note is a text that is marked as able to
@@ -187,7 +187,7 @@ def risk_round(manifest: Manifest, evidence: RoundEvidence, payload: Callable[[b
 
     Args:
         manifest: the round's outcome, with a verdict on each member's update.
-        evidence: its signed messages. Among them are the *openings*, by which members reveal their updates.
+        evidence: the round's evidence, whose openings name the updates.
         payload: returns the bytes of an update by its hash.
 
     Raises:

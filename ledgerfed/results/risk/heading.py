@@ -1,8 +1,8 @@
 """The line with which every risk result begins: the event, the patients and the predictors.
 
-A risk model's *basis* describes its outcome and its columns. These come from *modalities*, sources such as
-laboratory values, and the table of outcomes is one of them. A `Wording` is a text that also has a plain form
-for a site's people, with the titles, levels and units of their codebook; `compose` and `join` keep both.
+All three come from the model's basis (`protocol.risk.basis`), where the table of outcomes is one of the
+modalities. A `Wording` is a text that also has a plain form for a site's people, with the titles, levels and
+units of their codebook; `compose` and `join` keep both.
 
 Internal: it may change in any release.
 """

@@ -8,8 +8,8 @@ A risk model is a logistic regression with a ridge penalty, which may be 0. Thre
   one patient inflate a variance) and any `offset` to the common intercept, as integers in which ONE is 1.
 
 A column's `shape` is LINEAR for the feature itself, and DEVIATION for its distance from the centre. A model
-may also have slopes at each *operating point*, a value of a variable that is called the *regime*. A POINT
-column is then the point's intercept, and a PRODUCT column is a feature at that point.
+may also have slopes at each operating point of a regime (`protocol.risk.basis`). A POINT column is then the
+point's intercept, and a PRODUCT column is a feature at that point.
 
 A model that was fitted by gradient descent under secure aggregation has no precision. Its intervals need one
 member's rows (`OwnCovariance`), and are NaN without them.

@@ -1,8 +1,9 @@
 """What the members of a risk federation publish about a model's quality, pooled for ROC and calibration.
 
 Nobody can check these figures. They are binned, measured on units that each member holds out, and about the
-model that the round started from, in each member's personal blend. They travel in the *summary* of an update,
-as fixed-point integers with 16 binary places (Q16), in which ONE stands for 1.
+model that the round started from, in each member's personal blend. A member's figures are the *summary* that
+it sends with an open update. They are fixed-point integers with 16 binary places (Q16), in which ONE stands
+for 1.
 """
 
 from __future__ import annotations
