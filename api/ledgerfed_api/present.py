@@ -3,12 +3,9 @@
 Each public function is named after what it returns, mostly a model of `schemas`, and changes nothing. Its
 `view` is one snapshot of the index that this server keeps of the contract's events.
 
-In a round, a member commits to its update by a hash, its *leaf*. The round is *sealed* with the Merkle root
-of the leaves; a member that was left out can *force* its leaf onto the chain. Members reveal the *openings*
-of their leaves, validators score the updates, and a quorum certifies the *manifest*, the outcome. The signed
-messages behind it are the *evidence*. The chain has only the hashes of these two documents, which may reach
-this server later. A dispute can void a certificate, which has then *fallen*. The *transcript* is the
-contract's running hash over all its changes, and round 0 stands for *genesis*, the deployment.
+The chain has only the hashes of a round's manifest and evidence, and these two documents may reach this
+server later. A dispute can void a certificate, which has then *fallen*. Round 0 stands for genesis.
+`ledgerfed.protocol` lists where the terms of a round are defined.
 
 Rules of an answer:
 - hashes and addresses are in hex, and times in UTC;

@@ -1,16 +1,16 @@
 """The commands `ledgerfed audit export`, `audit verify`, `audit report` and `audit move`.
 
-An *audit bundle* is a zip archive of a federation's whole history. `export` writes one from a member's
-directory and the chain. `verify` replays one offline, for anybody. `report` does both for a member, and
-writes the result for people. `move` puts a neural network's old rounds into a bundle, to free the disk.
+`export` writes an audit bundle (`audit.bundle`) from a member's directory and the chain. `verify` replays one
+offline, for anybody. `report` does both for a member, and writes the result for people. `move` puts a neural
+network's old rounds into a bundle, to free the disk.
 
-A bundle alone is only consistent with itself. *Trust inputs*, facts from elsewhere, tie it to the real
-federation. Most are values of the *transcript*, the contract's running hash over its changes: the first
-(`--genesis`), that after the last certified round (`--checkpoint`), or the very last (`--transcript`).
+A bundle alone is only consistent with itself. Trust inputs (`audit.trust`) tie it to the real federation.
+Most are values of the transcript: the first (`--genesis`), that after the last certified round
+(`--checkpoint`), or the very last (`--transcript`).
 
 A `history` is a bundle's content in memory: the contract's `events`, the documents by hash (`blobs`), the
-newest block (`head`), and perhaps Merkle `proofs` that tie the contract's state to that block. A *validation*
-is a separate study that has measured a risk model on further patients, and has a bundle of its own.
+newest block (`head`), and perhaps Merkle `proofs` that tie the contract's state to that block. Each
+validation of a risk model (`audit.model_validations`) has a bundle of its own.
 
 `verify` and `report` print their verdict last. Every command loads this module, so the audit's own modules
 are imported only where they are needed.
@@ -347,7 +347,7 @@ def _merge_trust_inputs(from_options: dict[str, Any], from_chain: dict[str, Any]
 
 
 def _read_anchors(history: FederationHistory, url: str) -> tuple[Anchor, ...]:
-    """Return a history's *anchors*: its rounds' certificates, as they were copied to a second chain."""
+    """Return the anchors of a history's certificates, from the second chain."""
     from ledgerfed.ledger.anchors import AnchorChain
     from ledgerfed.ledger.chain import read_hashes
     from ledgerfed.ledger.rpc import JsonRpc

@@ -1,7 +1,7 @@
 """A custodian reads and confirms a data set's codebook.
 
-The *custodian* answers for a site's data. A *codebook* has the site's own name, label, unit and codes of each
-column.
+The *custodian* is the person who answers for a site's data. `ledgerfed.sdk.codebook` says what a codebook
+holds.
 
 Internal: it may change in any release.
 """

@@ -1,9 +1,8 @@
 """REST routes for who governs a federation: its epochs, its owner, and the faults that were proven.
 
-- An *epoch* is a run of rounds with the same members, committee and configuration. Epochs are numbered from
-  0, and a change of any of the three is first proposed, and then opens the next one.
-- The *owner* is the account that may propose such a change alone.
-- A *dispute* is a proof of a fault, such as two conflicting signatures, that the contract has accepted.
+Epochs are numbered from 0. A change of members, committee or configuration is first proposed, which the owner
+may do alone, and then opens the next epoch. The faults are those of the disputes that the contract has
+accepted (`ledgerfed.protocol.transition`).
 
 `desk.look` opens a `view`, one snapshot of the index that this server keeps of the chain's events. Its
 `state` is the contract's, replayed from those events; `state.genesis` is None until the deployment is

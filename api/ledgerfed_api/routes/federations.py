@@ -1,8 +1,7 @@
 """REST routes for whole federations: their list, one's state, its contract's ABI, and its audit bundle.
 
-A federation is one deployment of the contract. A path names it by the contract's address, or by its name. An
-*audit bundle* is a zip archive of its whole history, which anybody can verify offline; this server only hands
-out bundles that a command or the node has written.
+A federation is one deployment of the contract. A path names it by the contract's address, or by its name.
+This server only hands out audit bundles that a command or the node has written.
 
 The `desk` holds what all routes share, such as the server's settings and its index of the chain's events.
 `desk.look` opens a `view` of one federation on one snapshot of that index, and `view.record` says where the

@@ -1,8 +1,8 @@
 """The REST route that streams the contract's events as they happen (server-sent events).
 
-Each listener reads the server's *index* of the chain's events, from its *place* on: the block number, block
-hash and log index of the last event that it was sent. It then sleeps until the `Bell` rings or a short time
-has passed. The route's docstring is its description in the OpenAPI document.
+Each listener reads the server's index from its *place* on: the block number, block hash and log index of the
+last event that it was sent. It then sleeps until the `Bell` rings or a short time has passed. The route's
+docstring is its description in the OpenAPI document.
 """
 
 from __future__ import annotations

@@ -1,12 +1,12 @@
 """REST routes for a federation's global models: their list, and one model by its hash.
 
-Each certified round leaves one model. The first, *genesis*, comes with the contract's deployment, and is
-shown as that of a round 0. The chain holds only a model's hash; its numbers come from this server's store.
+Each certified round leaves one model. The genesis model is shown as that of a round 0. The chain holds only a
+model's hash; its numbers come from this server's store.
 
 `desk.look` opens a `view`, one snapshot of the index that this server keeps of the chain's events, and `cut`
-takes the page that was `asked` for. `reply` stores the bytes of an answer once its round is *final*, when
-neither a fork nor a dispute can undo it, and calls `build` only if it has none. `reply_live` stores nothing.
-An answer's `meta` says up to which block it holds, and whether it is final.
+takes the page that was `asked` for. `reply` stores the bytes of an answer once neither a fork nor a dispute
+can undo its round, and calls `build` only if it has none. `reply_live` stores nothing. An answer's `meta`
+says up to which block it holds, and whether it is final.
 
 The routes' docstrings are their descriptions in the OpenAPI document.
 """

@@ -1,7 +1,7 @@
 """REST routes for a federation that trains a neural network: what it trains, and its certified weights.
 
-A network's model is a small document that names its *shards*, the pieces of its weights, by their hashes. A
-node keeps only some rounds' shards. A member's *harm* is by how much its updates raise the others' loss.
+A network's model is a small document that names its shards by their hashes. A node keeps only some rounds'
+shards. `ledgerfed.results.network` has the figures and notes on the members, such as their harm.
 
 `desk.look` opens a `view`, one snapshot of the index that this server keeps of the chain's events. The
 routes' docstrings are their descriptions in the OpenAPI document.

@@ -1,8 +1,8 @@
 """REST routes for a federation's members, here called nodes: their keys, reputations and statements.
 
-The contract's *registry* lists the members' keys. A member keeps its index in it for good: it may change its
-key with a new *epoch*, a run of rounds with the same members, and once it has left, the index holds VACANT.
-Each certified round gives every member a new reputation, which weights its later updates and scores.
+A member keeps its index in the contract's registry for good: it may change its key with a new epoch, and once
+it has left, the index holds VACANT. Each certified round gives every member a new reputation, which weights
+its later updates and scores.
 
 `desk.look` opens a `view`, one snapshot of the index that this server keeps of the chain's events, and a
 `cut` function takes the page that was `asked` for. Every answer can change with the next round, so none is

@@ -1,9 +1,9 @@
 """Routes that say whether the server lives, is ready and has caught up, and what its problem codes mean.
 
-The server keeps an *index* of the chain's events, which may be behind the chain. A *concern* is something
-that an operator should know about the federation, such as a missing quorum; it fails a check only if it
-`stops` rounds. Everybody is told the kind of a concern, and only those who may read the federation its
-details. The routes' docstrings are their descriptions in the OpenAPI document.
+The server's index may be behind the chain. A *concern* is something that an operator should know about the
+federation, such as a missing quorum; it fails a check only if it `stops` rounds. Everybody is told the kind
+of a concern, and only those who may read the federation its details. The routes' docstrings are their
+descriptions in the OpenAPI document.
 """
 
 from __future__ import annotations

@@ -3,8 +3,8 @@
 The contract holds two kinds of Merkle roots that concern a single member. In both trees, a member's position
 is its index in the contract's registry:
 
-- a round is *sealed* with the root of the members' *leaves*, the hashes by which they committed to their
-  updates. A position without a commitment holds EMPTY, so the same path proves inclusion or exclusion;
+- a round is sealed with the root of the members' leaves. A position without a commitment holds EMPTY, so the
+  same path proves inclusion or exclusion;
 - a round's certificate has the root of the members' reputations, each with its update's score in that round.
 
 A route builds the tree again from the round's documents, in a `view`, one snapshot of this server's index.

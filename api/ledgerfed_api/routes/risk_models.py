@@ -1,9 +1,9 @@
 """REST routes for what anybody may see of a risk model: odds ratios, validation, modalities and convergence.
 
-A risk model is a logistic regression that members fit by Newton steps, one a round. Its *basis* names the
-outcome and the features, which come from *modalities*, sources such as laboratory values. With each open
-update, a member sends a *summary* of how the round's base model did on its held-out cases. Under secure
-aggregation (`view.is_hidden`) there are no summaries.
+A risk model is a logistic regression that members fit by Newton steps, one a round. Its basis
+(`ledgerfed.protocol.risk.basis`) names the features of each modality. The figures of its validation come from
+the summaries in open updates (`ledgerfed.results.risk.reported`). Under secure aggregation (`view.is_hidden`)
+there are no summaries.
 
 `desk.look` opens a `view`, one snapshot of the index that this server keeps of the chain's events, and
 `require_risk` answers 404 for another task. A `cut` function takes the page that was `asked` for. `reply`

@@ -1,9 +1,8 @@
 """REST routes for a federation's rounds: each one's updates, scores, certificate, model and documents.
 
-In a round, members commit to their updates by a hash, the *leaf*, and then reveal its *opening*. A committee
-checks each update at the *gates*, scores it, and certifies the outcome, the *manifest*, which follows from
-the signed messages in the *evidence*. The chain holds only hashes of those two documents, so this server may
-know a round before it has them. Members are numbered by their index in the contract's registry.
+`ledgerfed.protocol` lists where the terms of a round are defined. The chain holds only the hashes of a
+round's manifest and evidence, so this server may know a round before it has these documents. Members are
+numbered by their index in the contract's registry.
 
 A route about one round goes this way:
 

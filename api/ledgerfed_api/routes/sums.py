@@ -1,8 +1,8 @@
-"""The REST route for a federation with secure aggregation, in which each certified round opens one *sum*.
+"""The REST route for a federation with secure aggregation, in which each certified round opens one sum.
 
-Nobody sees a single update there. Each member splits the update of a *batch* of its data into secret shares
-for the committee's members, the *holders*. They sign the *roster* of the members whose shares are right, and
-open only the total. A federation with open updates has no sums, and the route answers 404.
+Nobody sees a single update there: the holders sign the roster of the members whose shares are right, and open
+only the total of a batch (`ledgerfed.consensus.summed_round`). A federation with open updates has no sums,
+and the route answers 404.
 
 `desk.look` opens a `view`, one snapshot of the index that this server keeps of the chain's events, and `cut`
 takes the page that was `asked` for. The answer can change with the next round, so it is not stored

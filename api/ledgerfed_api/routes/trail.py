@@ -2,12 +2,11 @@
 
 A round leaves three events: `Sealed` has the Merkle root of the members' commitments to their updates,
 `Scored` that of the validators' commitments to their scores, and `Certified` the outcome that a quorum
-signed. The others record the deployment, aborted rounds, disputes, and changes of members or owner. The
-*transcript* is the contract's running hash over its changes.
+signed. The others record the deployment, aborted rounds, disputes, and changes of members or owner.
 
 `desk.look` opens a `view`, one snapshot of the index that this server keeps of those events. The list keeps
-events that a fork of the chain took back, and marks them; the files have only the *canonical* ones. The
-routes' docstrings are their descriptions in the OpenAPI document.
+events that a fork of the chain took back, and marks them; the files have only those of the canonical branch.
+The routes' docstrings are their descriptions in the OpenAPI document.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
 """`ledgerfed demo --consortium`: four real nodes on loopback, each with its share of the liver trial.
 
 A *consortium* is a federation whose members run studies. The demo starts none: the user drafts and approves
-one in a browser, signed in as each clinic's *custodian*, the person who answers for its data.
+one in a browser, signed in as each clinic's custodian.
 
 1. `prepare` writes each clinic's data sets: `patients`, a table for statistics, and `visits`, a folder for
-   risks. It confirms their *codebooks*, the labels, units and codes of the columns. The last clinic keeps its
-   patients in a database, under other names and codes, and has yet to confirm their codebook.
+   risks. It confirms their codebooks (`sdk.codebook`). The last clinic keeps its patients in a database,
+   under other names and codes, and has yet to confirm their codebook.
 2. `running` starts a process for each node. On the first run, the first clinic founds the consortium, and
    invites and approves the others, by the commands that people would type.
 3. `run_consortium` prints a sign-in link for each clinic's dashboard, and waits.

@@ -50,8 +50,8 @@ def statistics_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[
     audited = Results() if report.study is None else report.study.results(file.names.__getitem__)
     results = audited.document()["results"]
 
-    # A member's *pull* bounds how far a coefficient would move without it, in standard errors. A new bundle
-    # has no pulls, but the demo has every clinic's rows, and gets them from a fit in memory.
+    # A new bundle has no pulls (`results.statistics.fits`), but the demo has every clinic's rows, and gets
+    # them from a fit in memory.
     for result in results:
         if not result["pulls"]:
             pulls = fit_cox(seed, None).pulls

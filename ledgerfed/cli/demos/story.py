@@ -3,9 +3,9 @@
 A round is told by two of its events:
 
 - `Sealed` has the Merkle root of the hashes by which the members have committed to their updates;
-- `Certified` has the signatures of a quorum of the committee, and the hash of the round's *manifest*. That
-  document has the verdict, the weight and the new reputation of each member, and names the *evidence*, the
-  signed messages with the updates' hashes. A round without a certificate ends with `Aborted`.
+- `Certified` has the signatures of a quorum of the committee, and the hash of the round's manifest. That
+  gives each member's verdict, weight and new reputation, and leads to the updates' hashes in the evidence. A
+  round without a certificate ends with `Aborted`.
 
 Nothing is taken from the running nodes' own state, so a run that goes on in an earlier workspace tells the
 earlier rounds in the same words.
