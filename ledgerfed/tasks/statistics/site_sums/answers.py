@@ -20,9 +20,7 @@ from ledgerfed.tasks.statistics.kinds.kind import AnalysisAnswers
 from ledgerfed.tasks.statistics.kinds.table import kind_of
 from ledgerfed.tasks.statistics.plans.planning import require_derivable
 from ledgerfed.tasks.statistics.rows import Rows
-from ledgerfed.tasks.statistics.site_sums.counts import (
-    Sums,
-)
+from ledgerfed.tasks.statistics.site_sums.counts import Sums
 from ledgerfed.tasks.statistics.subsets import passing
 
 
@@ -37,7 +35,8 @@ class SiteAnswers:
         require_derivable(plan)
         self.secret = secret
         self.released_digest = cache(rows.released_digest)
-        self._plan, self._rows = plan, rows
+        self._plan = plan
+        self._rows = rows
         self._by_analysis: dict[int, AnalysisAnswers] = {}
 
     @cached_property
@@ -73,5 +72,5 @@ class SiteAnswers:
 
     def pull(self, index: int, table: Mapping[str, Any]) -> Floats:
         """Return how far the site pulls each slope of a fit that stands, in standard errors; nobody asks."""
-        (found,) = self.answer(Ask(index, "pull", (), tuple(table["influence"])))
-        return np.array(found)
+        (pulls,) = self.answer(Ask(index, "pull", (), tuple(table["influence"])))
+        return np.array(pulls)

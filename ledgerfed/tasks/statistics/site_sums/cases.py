@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from typing import Final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -28,19 +29,32 @@ from ledgerfed.protocol.statistics.fit_methods import ATT, LARGEST_PROPENSITY_WE
 from ledgerfed.tasks.statistics.levels import numbers_of
 from ledgerfed.tasks.statistics.plans.design import Design, design_of, factor_values, model_of, scaled
 from ledgerfed.tasks.statistics.plans.formula import parse, parse_factor
+from ledgerfed.tasks.statistics.plans.variables import Codebook
 from ledgerfed.tasks.statistics.rows import PATIENT, Rows
 from ledgerfed.tasks.statistics.subsets import in_levels_of, narrowed, passing
 
-_SCATTER, _PRIME = 48_271, 65_537
+_SCATTER: Final = 48_271
+_PRIME: Final = 65_537
+"""A patient's number times _SCATTER, modulo _PRIME, picks one of its rows without a random draw."""
+_LARGEST_LOG_ODDS: Final = 100
+"""Keeps the odds finite. Their weight is capped far below that."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Cases:
-    """The `design` of n cases, with their `weights`, `offset`, `entry` and `strata`, each [n].
+    """The n cases of a regression.
 
-    The weights times `largest` are the user's. `treatment` are the same rows as cases of the propensity
-    model, and `capped` of them have the largest weight in place of a larger one. Some may have
-    a `competing` event, and several one `patient`.
+    Attributes:
+        design: their terms and outcomes.
+        weights: their weights [n], as shares of `largest`.
+        offset: what is added to each linear predictor [n].
+        entry: the time after which each is at risk [n]; -1 without delayed entry.
+        strata: the number of each one's stratum [n].
+        largest: the largest weight that the plan allows, in the user's units.
+        treatment: the same rows as cases of the propensity model.
+        capped: how many have the largest weight in place of a larger one.
+        competing: which have a competing event [n], and not the event itself.
+        patient: the number of each one's patient [n]; None if every row is a patient.
     """
 
     design: Design
@@ -58,7 +72,13 @@ class Cases:
     def plain(cls, design: Design) -> Cases:
         """Return the cases of a model without methods."""
         n = len(design.z)
-        return cls(design, np.ones(n), np.zeros(n), np.broadcast_to(-1.0, n), np.zeros(n, np.intp))
+        return cls(
+            design=design,
+            weights=np.ones(n),
+            offset=np.zeros(n),
+            entry=np.broadcast_to(-1.0, n),
+            strata=np.zeros(n, np.intp),
+        )
 
     def __len__(self) -> int:
         return len(self.weights)
@@ -73,34 +93,42 @@ class Cases:
         """Return a row of each patient, from all visits alike; a cell has at least so many patients."""
         if self.patient is None:
             return np.arange(len(self))
-        rows = np.bincount(self.patient)
-        ordered = np.lexsort((self.design.response, *self.design.z.T, self.patient))
-        return ordered[rows.cumsum() - rows + np.arange(len(rows)) * _SCATTER % _PRIME % rows]
+        row_counts = np.bincount(self.patient)
+        # A patient's rows are sorted by their values, so that the order of the table does not matter.
+        by_patient = np.lexsort((self.design.response, *self.design.z.T, self.patient))
+        first_rows = row_counts.cumsum() - row_counts
+        scattered = np.arange(len(row_counts)) * _SCATTER % _PRIME
+        return by_patient[first_rows + scattered % row_counts]
 
 
 def propensity_weights(treatment: Cases, theta: Floats, estimand: str) -> tuple[Floats, int]:
-    """Return the weights at these coefficients as shares of the largest, and how many would be larger."""
-    is_treated, log_odds = treatment.design.y > 0, treatment.design.z @ theta
-    against = np.exp(np.minimum(np.where(is_treated, -log_odds, log_odds), 100))
-    shares = (
-        np.where(is_treated, 1, against) if estimand == ATT else 1 + against
-    ) / LARGEST_PROPENSITY_WEIGHT
+    """Return the weights [n] at these coefficients as shares of the largest, and how many would be larger."""
+    is_treated = treatment.design.y > 0
+    log_odds = treatment.design.z @ theta
+    log_odds_of_other_arm = np.where(is_treated, -log_odds, log_odds)
+    odds_of_other_arm = np.exp(np.minimum(log_odds_of_other_arm, _LARGEST_LOG_ODDS))
+    if estimand == ATT:  # the controls are weighted to resemble the treated
+        shares = np.where(is_treated, 1, odds_of_other_arm) / LARGEST_PROPENSITY_WEIGHT
+    else:  # 1 + odds is the inverse of the probability of the row's own arm
+        shares = (1 + odds_of_other_arm) / LARGEST_PROPENSITY_WEIGHT
     return np.minimum(shares, 1), int((shares > 1).sum())
 
 
 def columns_of(analysis: Curves | Regression) -> tuple[str, ...]:
-    """Return the columns that a complete row has."""
-    own: tuple[str | None, ...]
+    """Return the columns that a complete row has, each once."""
+    columns: list[str | None]
     if isinstance(analysis, Curves):
-        own = analysis.time, analysis.event, analysis.by, analysis.competing
+        columns = [analysis.time, analysis.event, analysis.by, analysis.competing]
     else:
         methods = analysis.methods
         offset = None if analysis.offset is None else parse_factor(analysis.offset.name).column
-        own = *parse(analysis.formula).columns, analysis.event, methods.entry, methods.competing, offset
-        own += methods.strata
-    of_weights = () if analysis.propensity is None else columns_of(analysis.propensity)
-    weights = None if analysis.weights is None else analysis.weights.name
-    return tuple(dict.fromkeys(filter(None, (*own, weights, *of_weights))))
+        columns = [*parse(analysis.formula).columns, analysis.event, methods.entry, methods.competing, offset]
+        columns += methods.strata
+    if analysis.weights is not None:
+        columns.append(analysis.weights.name)
+    if analysis.propensity is not None:
+        columns += columns_of(analysis.propensity)
+    return tuple(dict.fromkeys(name for name in columns if name))
 
 
 def complete_rows(plan: AnalysisPlan, fit: Curves | Regression, rows: Rows) -> tuple[Rows, int]:
@@ -108,14 +136,13 @@ def complete_rows(plan: AnalysisPlan, fit: Curves | Regression, rows: Rows) -> t
     codebook = plan.codebook
     passed, _ = passing(rows, fit.subset, plan)
     kept = Rows(passed.complete(columns_of(fit)))
-
-    def numbers(name: str) -> Floats:
-        return numbers_of(kept.values[name], codebook[name])
-
     if fit.weights is not None:
-        kept = kept[numbers(fit.weights.name) > 0]
+        weights = _read_numbers(kept, fit.weights.name, codebook)
+        kept = kept[weights > 0]
     if isinstance(fit, Regression) and fit.methods.entry is not None:
-        kept = kept[numbers(fit.methods.entry) < numbers(parse(fit.formula).outcome.column)]
+        entries = _read_numbers(kept, fit.methods.entry, codebook)
+        exits = _read_numbers(kept, parse(fit.formula).outcome.column, codebook)
+        kept = kept[entries < exits]
     return kept, len(passed) - len(kept)
 
 
@@ -123,41 +150,53 @@ def plain_cases(
     plan: AnalysisPlan, fit: Regression, subset: Sequence[str], kept: Rows, left_out: int
 ) -> Cases:
     """Return the rows that `complete_rows` has kept as the cases of a formula, without any method."""
-    codebook, narrower = plan.codebook, narrowed(plan.codebook, subset, plan.rules)
+    narrowed_codebook = narrowed(plan.codebook, subset, plan.rules)
     described = None if plan.rule_set.opens_all_cells else plan.describe
     model = model_of(
-        fit.formula, fit.family, fit.event, codebook=narrower, described=described, rules=plan.rules
+        fit.formula, fit.family, fit.event, codebook=narrowed_codebook, described=described, rules=plan.rules
     )
-    design = design_of(model, in_levels_of(kept, codebook, narrower), narrower)
-    is_own = fit.family != COX and not fit.has_intercept
-    patient = np.unique(kept.values[PATIENT], return_inverse=True)[1] if PATIENT in kept.values else None
-    return replace(Cases.plain(replace(design, z=design.z[:, is_own:], left_out=left_out)), patient=patient)
+    design = design_of(model, in_levels_of(kept, plan.codebook, narrowed_codebook), narrowed_codebook)
+
+    # Under fixed site effects the site solves for its own intercept, so the formula's is no term.
+    has_own_intercept = fit.family != COX and not fit.has_intercept
+    first_term = 1 if has_own_intercept else 0
+    design = replace(design, z=design.z[:, first_term:], left_out=left_out)
+
+    patient = None
+    if PATIENT in kept.values:  # numbered anew, since some patients may have no case
+        _, patient = np.unique(kept.values[PATIENT], return_inverse=True)
+    return replace(Cases.plain(design), patient=patient)
 
 
 def cases_of(plan: AnalysisPlan, fit: Regression, rows: Rows) -> Cases:
     """Return a regression's cases among a site's rows."""
-    codebook, (kept, left_out) = plan.codebook, complete_rows(plan, fit, rows)
+    codebook = plan.codebook
+    kept, left_out = complete_rows(plan, fit, rows)
     cases = plain_cases(plan, fit, fit.subset, kept, left_out)
     if fit.propensity is not None:
         cases = replace(cases, treatment=plain_cases(plan, fit.propensity, fit.subset, kept, left_out))
     if fit.methods.competing is not None:
-        cases = replace(cases, competing=(kept.values[fit.methods.competing] == 1) & (cases.design.y == 0))
+        has_competing_event = kept.values[fit.methods.competing] == 1
+        # A row with both events counts as having the event of interest.
+        cases = replace(cases, competing=has_competing_event & (cases.design.y == 0))
     if fit.offset is not None:
         offset = factor_values(parse_factor(fit.offset.name), kept.values, codebook)
-        if fit.family == GAUSSIAN:
-            cases = replace(
-                cases, design=replace(cases.design, y=scaled(cases.design.outcome - offset, fit.outcome))
-            )
+        if fit.family == GAUSSIAN:  # the outcome is scaled, so its offset must be taken off before
+            y = scaled(cases.design.outcome - offset, fit.outcome)
+            cases = replace(cases, design=replace(cases.design, y=y))
         else:
             cases = replace(cases, offset=offset)
     if fit.weights is not None:
-        weights, largest = (
-            numbers_of(kept.values[fit.weights.name], codebook[fit.weights.name]),
-            fit.weights.high,
-        )
-        cases = replace(cases, weights=weights / (largest / MILLION), largest=largest / MILLION)
-    if (entry := fit.methods.entry) is not None:
-        cases = replace(cases, entry=numbers_of(kept.values[entry], codebook[entry]))
-    for name in fit.methods.strata:
-        cases = replace(cases, strata=cases.strata * plan.groups(name) + kept.values[name].astype(np.intp))
+        weights = _read_numbers(kept, fit.weights.name, codebook)
+        largest = fit.weights.high / MILLION
+        cases = replace(cases, weights=weights / largest, largest=largest)
+    if fit.methods.entry is not None:
+        cases = replace(cases, entry=_read_numbers(kept, fit.methods.entry, codebook))
+    for name in fit.methods.strata:  # each combination of levels gets a number
+        strata = cases.strata * plan.groups(name) + kept.values[name].astype(np.intp)
+        cases = replace(cases, strata=strata)
     return cases
+
+
+def _read_numbers(rows: Rows, name: str, codebook: Codebook) -> Floats:
+    return numbers_of(rows.values[name], codebook[name])

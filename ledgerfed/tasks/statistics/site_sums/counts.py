@@ -39,8 +39,9 @@ def cell_sizes(plan: AnalysisPlan, table: Describe, rows: Rows) -> Sums:
     groups = plan.groups(table.by)
     sums: Sums = [np.bincount(group, minlength=groups).tolist()]
     for variable in plan.described(table):
-        size = HISTOGRAM_BINS if variable.is_numeric else len(variable.levels)
-        counts = counted(group, _places(rows, variable), groups, size + 1)[:, :size]
+        places = _count_places(variable)
+        with_missing = counted(group, _place_rows(rows, variable), groups, places + 1)
+        counts = with_missing[:, :places]
         sums.append(in_windows(counts) if variable.is_numeric else counts.ravel().tolist())
     return sums
 
@@ -52,59 +53,85 @@ def table_one(plan: AnalysisPlan, table: Describe, rows: Rows, numbers: Sequence
     Under rules 8, the last quantity has each numeric column's rows off each of the `GRIDS`. From rules 9 on,
     it says whether the site has a value of each column, and any row; and how many patients.
     """
-    known, group = grouped(rows, table.by)
-    groups, asked, off_grids = plan.groups(table.by), iter(numbers), list[float]()
-    sums: Sums = [[*np.bincount(group, minlength=groups).tolist(), len(rows) - len(known)]]
+    in_groups, group = grouped(rows, table.by)
+    groups = plan.groups(table.by)
+    without_group = len(rows) - len(in_groups)
+    sums: Sums = [[*np.bincount(group, minlength=groups).tolist(), without_group]]
+
+    unread_numbers = iter(numbers)
+    off_grids: list[float] = []
     for variable in plan.described(table):
-        if not (cells := next(asked)):
+        cells = next(unread_numbers)
+        if not cells:  # the column is withheld
             continue
-        size = HISTOGRAM_BINS if variable.is_numeric else len(variable.levels)
-        cell_of = np.array([*(next(asked) for _ in range(size)), cells])
-        sums.append(counted(group, cell_of[_places(known, variable)], groups, cells + 1).ravel().tolist())
-        if variable.is_numeric:
-            values = numbers_of(known.values[variable.name], variable)
-            above = np.nan_to_num(values - (variable.low or 0) / MILLION) / variable.unit
-            sums += [[fsum(power[group == one]) for one in range(groups)] for power in (above, above**2)]
-            off_grids += (
-                []
-                if plan.rule_set.searches_quartiles
-                else [
-                    int((np.abs(values - np.rint(values * (MILLION / step)) * step / MILLION) > 0).sum())
-                    for step in GRIDS
-                ]
-            )
+        asked_cells = (next(unread_numbers) for _ in range(_count_places(variable)))
+        cell_of_place = np.array([*asked_cells, cells])  # missing values have a further cell
+        cell = cell_of_place[_place_rows(in_groups, variable)]
+        sums.append(counted(group, cell, groups, cells + 1).ravel().tolist())
+        if not variable.is_numeric:
+            continue
+
+        values = numbers_of(in_groups.values[variable.name], variable)
+        # A missing value becomes 0, and so adds nothing to the moments.
+        above_low = np.nan_to_num(values - (variable.low or 0) / MILLION) / variable.unit
+        for powers in (above_low, above_low**2):
+            sums.append([fsum(powers[group == number]) for number in range(groups)])
+        if not plan.rule_set.searches_quartiles:
+            off_grids += [_count_off_grid(values, step) for step in GRIDS]
+
     if plan.rule_set.counts_sites:
-        has_values = (int(not np.isnan(known.values[name]).all()) for name in table.columns)
-        return [*sums, [*has_values, int(len(known) > 0), known.patients]]
-    return [*sums, off_grids] if plan.rule_set.counts_grids and off_grids else sums
+        has_values = [int(not np.isnan(in_groups.values[name]).all()) for name in table.columns]
+        sums.append([*has_values, int(len(in_groups) > 0), in_groups.patients])
+    elif plan.rule_set.counts_grids and off_grids:
+        sums.append(off_grids)
+    return sums
+
+
+def _count_off_grid(values: Floats, step: int) -> int:
+    """Return how many values are no multiple of `step` millionths; missing ones do not count."""
+    nearest_multiples = np.rint(values * (MILLION / step)) * step / MILLION
+    return int((np.abs(values - nearest_multiples) > 0).sum())
 
 
 def value_counts(plan: AnalysisPlan, table: Describe, rows: Rows, numbers: Sequence[int]) -> Sums:
     """Return each group's rows with each value; `numbers` has a column's position before each value."""
     rows, group = grouped(rows, table.by)
-    variables, found = plan.described(table), list[float]()
-    for place, value in zip(numbers[::2], numbers[1::2], strict=True):
-        has_it = numbers_of(rows.values[variables[place].name], variables[place]) == value / MILLION
-        found += np.bincount(group[has_it], minlength=plan.groups(table.by)).tolist()
-    return [found]
+    variables = plan.described(table)
+    counts: list[float] = []
+    for position, value in zip(numbers[::2], numbers[1::2], strict=True):
+        variable = variables[position]
+        has_value = numbers_of(rows.values[variable.name], variable) == value / MILLION
+        counts += np.bincount(group[has_value], minlength=plan.groups(table.by)).tolist()
+    return [counts]
 
 
 def part_counts(plan: AnalysisPlan, table: Describe, rows: Rows, numbers: Sequence[int]) -> Sums:
     """Return the rows in each part of some cells, of which `numbers` has the fields."""
     rows, group = grouped(rows, table.by)
-    variables, found = plan.described(table), list[float]()
-    cells = (Cell(*fields) for fields in pieces(numbers, len(Cell._fields)))
-    for (place, asked), own in groupby(cells, lambda cell: cell[:2]):
-        values = numbers_of(rows.values[variables[place].name], variables[place])
-        values = np.sort(values[~np.isnan(values) & ((group == asked) | (asked == plan.groups(table.by)))])
-        edges = variables[place].edges
-        for cell in own:
-            cuts = [
-                -np.inf if cut == edges[0] else np.inf if cut > edges[-1] else cut / MILLION
-                for cut in cell.cuts
-            ]
-            found += np.diff(np.searchsorted(values, cuts)).tolist()
-    return [found]
+    variables = plan.described(table)
+    counts: list[float] = []
+    asked_cells = (Cell(*fields) for fields in pieces(numbers, len(Cell._fields)))
+    for (position, asked_group), cells in groupby(asked_cells, lambda cell: (cell.column, cell.group)):
+        variable = variables[position]
+        values = numbers_of(rows.values[variable.name], variable)
+        is_counted = ~np.isnan(values)
+        if asked_group != plan.groups(table.by):  # the group after the last is that of all rows
+            is_counted &= group == asked_group
+        sorted_values = np.sort(values[is_counted])
+        edges = variable.edges
+        for cell in cells:
+            cuts = [_convert_cut(cut, edges) for cut in cell.cuts]
+            counts += np.diff(np.searchsorted(sorted_values, cuts)).tolist()
+    return [counts]
+
+
+def _convert_cut(cut: int, edges: Sequence[int]) -> float:
+    """Return a cut in the column's units. The outermost parts are open, as the bins of `_place_rows` are."""
+    if cut == edges[0]:
+        return -np.inf
+    if cut > edges[-1]:
+        return np.inf
+    return cut / MILLION
 
 
 def triangle(matrix: Floats) -> list[float]:
@@ -121,13 +148,18 @@ def grouped(rows: Rows, by: str | None) -> tuple[Rows, _Indices]:
     return known, known.values[by].astype(np.intp)
 
 
-def _places(rows: Rows, variable: Variable) -> _Indices:
+def _count_places(variable: Variable) -> int:
+    """Return the number of a column's bins, or else of its levels."""
+    return HISTOGRAM_BINS if variable.is_numeric else len(variable.levels)
+
+
+def _place_rows(rows: Rows, variable: Variable) -> _Indices:
     """Return each row's level, or its bin [a, b) of which the last is closed; one more if it is missing."""
     values = rows.values[variable.name]
     if not variable.is_numeric:
         return np.nan_to_num(values, nan=len(variable.levels)).astype(np.intp)
-    inner = [edge / MILLION for edge in variable.edges[1:-1]]
-    bins = np.searchsorted(inner, numbers_of(values, variable), side="right")
+    inner_edges = [edge / MILLION for edge in variable.edges[1:-1]]
+    bins = np.searchsorted(inner_edges, numbers_of(values, variable), side="right")
     return np.where(np.isnan(values), HISTOGRAM_BINS, bins)
 
 
@@ -137,8 +169,8 @@ def counted(group: _Indices, place: _Indices, groups: int, places: int) -> _Indi
 
 
 def in_windows(counts: _Indices) -> list[float]:
-    """Return each group's rows in each window of its bins."""
+    """Return each group's rows in each window of bins, from their `counts` [groups, bins]."""
     before = np.pad(counts.cumsum(axis=1), ((0, 0), (1, 0)))
     starts, ends = np.array(windows(counts.shape[1])).T
-    found: list[float] = (before[:, ends] - before[:, starts]).ravel().tolist()
-    return found
+    window_counts: list[float] = (before[:, ends] - before[:, starts]).ravel().tolist()
+    return window_counts

@@ -24,19 +24,26 @@ from ledgerfed.tasks.statistics.site_sums.site_model import SiteModel
 
 def value_sums(model: SiteModel) -> Sums:
     """Return for each numeric column the rows off its two commonest values, and then its total."""
-    columns, numeric = _columns(model), numeric_columns(model.fit)
-    factors = (*model.cases.design.factors, (len(columns) - 1,))
-    others = {at: _off_two_values(columns[at]) for at in numeric if factors[at] == (at,)}
-    return [
-        [max(others.get(factor, 0) for factor in factors[at]) for at in numeric],
-        [float(columns[at].sum()) for at in numeric],
-    ]
+    columns = _list_columns(model)
+    numeric = numeric_columns(model.fit)
+    response = len(columns) - 1
+    factors = (*model.cases.design.factors, (response,))
+    main_effects = [position for position in numeric if factors[position] == (position,)]
+    off_two_values = {position: _count_off_two_values(columns[position]) for position in main_effects}
+    # An interaction is binary if all its factors are, so it has the largest of their counts. That of an
+    # indicator is 0.
+    counts = [max(off_two_values.get(factor, 0) for factor in factors[position]) for position in numeric]
+    totals = [float(columns[position].sum()) for position in numeric]
+    return [counts, totals]
 
 
 def cross_sums(model: SiteModel, numbers: Floats, asked: Sequence[Quantity]) -> Sums:
     """Return the rows and events in each pair of terms; `numbers` are each column's cut, and the terms."""
-    binary, is_event = _binary_terms(model, numbers, model.cases.one_of_each_patient())
-    rows, events = (triangle(products([binary], one)) for one in (binary[:, 0], is_event.astype(np.float64)))
+    binary, is_event = _dichotomise_terms(model, numbers, model.cases.one_of_each_patient())
+    ones = binary[:, 0]
+    rows = triangle(products([binary], ones))
+    events = triangle(products([binary], is_event.astype(np.float64)))
+    # An ask may want only the first row of the events' triangle, or none of it.
     return [[*rows, *events][: asked[0].size]]
 
 
@@ -46,54 +53,77 @@ def patient_sums(model: SiteModel, numbers: Floats, asked: Sequence[Quantity]) -
     No cell reaches `min_cell`, the last of the `numbers`, unless it has so many different patients.
     """
     every_row = np.arange(len(model.cases))
-    binary, is_event = _binary_terms(model, numbers[:-1], every_row)
-    patients = every_row if model.cases.patient is None else model.cases.patient
+    binary, is_event = _dichotomise_terms(model, numbers[:-1], every_row)
+    min_cell = int(numbers[-1])
+    patient_of_row = every_row if model.cases.patient is None else model.cases.patient
     patterns, pattern_of_row = np.unique(binary, axis=0, return_inverse=True)
 
-    def count_pairs(chosen: Booleans) -> list[float]:
+    def count_pairs(is_counted: Booleans) -> list[float]:
         counts = _assign_patients(
-            patients[chosen], pattern_of_row.ravel()[chosen], len(patterns), int(numbers[-1])
+            patient_of_row[is_counted],
+            pattern_of_row.ravel()[is_counted],
+            patterns=len(patterns),
+            min_cell=min_cell,
         )
         return triangle((patterns.T * counts) @ patterns)
 
-    sums = count_pairs(every_row >= 0) + count_pairs(is_event), count_pairs(~is_event)
+    of_all = count_pairs(np.ones(len(every_row), np.bool_))
+    with_event = count_pairs(is_event)
+    without_event = count_pairs(~is_event)
+    sums = of_all + with_event, without_event
+    # As in `cross_sums`, only what is asked for leaves the site.
     return [counts[: quantity.size] for counts, quantity in zip(sums, asked, strict=False)]
 
 
 def _assign_patients(
-    patients: NDArray[np.intp], patterns: NDArray[np.intp], size: int, enough: int
+    patient_of_row: NDArray[np.intp], pattern_of_row: NDArray[np.intp], *, patterns: int, min_cell: int
 ) -> list[int]:
-    """Return how many patients count for each of so many patterns of terms.
+    """Return how many patients count for each of so many `patterns` of terms."""
+    pairs = {*zip(patient_of_row.tolist(), pattern_of_row.tolist(), strict=True)}
 
-    A pattern with `enough` patients has them all. Of the others, each patient takes the emptiest of its own.
-    """
-    pairs = {*zip(patients.tolist(), patterns.tolist(), strict=True)}
-    having = Counter(pattern for _, pattern in pairs)
-    counts = [having[pattern] if having[pattern] >= enough else 0 for pattern in range(size)]
-    choices = defaultdict[int, set[int]](set)
+    # 1. A pattern with `min_cell` different patients is no small cell, and counts them all.
+    patients_by_pattern = Counter(pattern for _, pattern in pairs)
+    counts = [0] * patterns
+    for pattern, patients in patients_by_pattern.items():
+        if patients >= min_cell:
+            counts[pattern] = patients
+
+    # 2. A cell adds up several patterns, so each patient may count for only one of the small ones.
+    small_patterns_by_patient = defaultdict[int, set[int]](set)
     for patient, pattern in pairs:
         if not counts[pattern]:
-            choices[patient].add(pattern)
-    for own in sorted(map(sorted, choices.values()), key=lambda own: (len(own), own)):
-        first = len(patients) % len(own)  # or all small sites would fill the same few patterns
-        counts[min(own[first:] + own[:first], key=counts.__getitem__)] += 1
+            small_patterns_by_patient[patient].add(pattern)
+
+    # 3. Each takes the emptiest of its patterns, and those with the fewest choices go first.
+    choices_of_patients = [sorted(choices) for choices in small_patterns_by_patient.values()]
+    choices_of_patients.sort(key=lambda choices: (len(choices), choices))
+    for choices in choices_of_patients:
+        # How a tie is broken depends on the site's size, or all small sites would fill the same few patterns.
+        first = len(patient_of_row) % len(choices)
+        rotated = choices[first:] + choices[:first]
+        emptiest = min(rotated, key=counts.__getitem__)
+        counts[emptiest] += 1
     return counts
 
 
-def _binary_terms(model: SiteModel, numbers: Floats, rows: NDArray[np.intp]) -> tuple[Floats, Booleans]:
-    """Return for these rows a 1 and each asked term as 0 or 1, and whether they have the event."""
-    columns, factors = [column[rows] for column in _columns(model)], model.cases.design.factors
+def _dichotomise_terms(model: SiteModel, numbers: Floats, rows: NDArray[np.intp]) -> tuple[Floats, Booleans]:
+    """Return [rows, 1 + terms] with a 1 and each asked term as 0 or 1, and which rows have the event."""
+    columns = [column[rows] for column in _list_columns(model)]
     cuts, terms = np.split(numbers, [len(columns)])
-    *above, is_event = (column > cut for column, cut in zip(columns, cuts, strict=True))
+    *is_above_cut, is_event = (column > cut for column, cut in zip(columns, cuts, strict=True))
     binary = np.ones((len(is_event), len(terms) + 1), order="F")
     for place, term in enumerate(terms, 1):
-        binary[:, place] = np.all([above[factor] for factor in factors[int(term)]], axis=0)
+        factors = model.cases.design.factors[int(term)]
+        binary[:, place] = np.all([is_above_cut[factor] for factor in factors], axis=0)
     return binary, is_event
 
 
-def _columns(model: SiteModel) -> list[Floats]:
+def _list_columns(model: SiteModel) -> list[Floats]:
+    """Return the slopes and then the response, [n] each, scaled by the plan's ranges as the cuts are."""
     return [*model.written_slopes.T, model.cases.design.response]
 
 
-def _off_two_values(column: Floats) -> int:
-    return int(np.sort(np.unique(column, return_counts=True)[1])[:-2].sum())
+def _count_off_two_values(column: Floats) -> int:
+    """Return how many rows have neither of the column's two commonest values."""
+    _, rows_by_value = np.unique(column, return_counts=True)
+    return int(np.sort(rows_by_value)[:-2].sum())

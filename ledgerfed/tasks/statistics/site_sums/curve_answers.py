@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
+from typing import Final
 
 import numpy as np
 
@@ -28,10 +29,21 @@ from ledgerfed.tasks.statistics.site_sums.cases import Cases, complete_rows, pla
 from ledgerfed.tasks.statistics.site_sums.counts import Sums, grouped
 from ledgerfed.tasks.statistics.site_sums.follow_up import FollowUp
 
+_FATES: Final = (CENSORED, EVENT, COMPETING)
+_POWERS: Final = np.arange(3)
+"""The powers of the weights that are added up."""
+
 
 @dataclass(frozen=True, slots=True, eq=False)
 class CurveRows:
-    """The `rows` that are complete for some `curves`; `left_out` others have passed the filters."""
+    """A site's rows for one analysis of curves.
+
+    Attributes:
+        plan: the study's plan.
+        curves: the analysis.
+        rows: those that have passed its filters and are complete.
+        left_out: how many others have passed the filters.
+    """
 
     plan: AnalysisPlan
     curves: Curves
@@ -46,8 +58,10 @@ class CurveRows:
     @property
     def followed(self) -> FollowUp:
         """The rows until an event of either kind."""
-        time, by = self._numbers(self.curves.time), self.curves.by
-        return FollowUp(time, self._fates != CENSORED, grouped(self.rows, by)[1], self.plan.groups(by))
+        by = self.curves.by
+        time = self._read_numbers(self.curves.time)
+        _, group = grouped(self.rows, by)
+        return FollowUp(time=time, event=self._fates != CENSORED, group=group, groups=self.plan.groups(by))
 
     @property
     def treatment(self) -> Cases:
@@ -57,40 +71,56 @@ class CurveRows:
 
     def life(self, numbers: Sequence[int]) -> Sums:
         """Return the answer to `life`."""
-        followed, sizes = self.followed, [int(len(self.rows) > 0), self.rows.patients]
-        counts = [self.left_out, *sizes] if self.plan.rule_set.counts_sites else [self.left_out]
-        return [followed.fates(numbers), counts, *(() if self.curves.is_adjusted else followed.log_rank())]
+        followed = self.followed
+        counts = [self.left_out]
+        if self.plan.rule_set.counts_sites:
+            counts += [int(len(self.rows) > 0), self.rows.patients]
+        sums: Sums = [followed.fates(numbers), counts]
+        if not self.curves.is_adjusted:  # curves with weights or a competing event have no test
+            sums += followed.log_rank()
+        return sums
 
     def fates(self, numbers: Iterator[int]) -> Sums:
         """Return the answer to `fates`; `numbers` are a propensity, the life table, and the part's number."""
-        weights, capped = self._weights(numbers)
+        weights, capped = self._compute_weights(numbers)
         followed = self.followed
         cells = cells_from_numbers(numbers, followed.groups)
-        asked = entries_of(self.curves, cells)[next(numbers) * MOST_ENTRIES :][:MOST_ENTRIES]
+        entries = entries_of(self.curves, cells)
+        first_entry = next(numbers) * MOST_ENTRIES
+        asked_entries = entries[first_entry:][:MOST_ENTRIES]
+
         ends = np.array([cell.end / MILLION for cell in cells])
         cell = np.minimum(np.searchsorted(ends, followed.time), len(ends) - 1)
-        sums = np.zeros((followed.groups, len(ends), 2, 3, 3))
-        place = followed.group, cell, (followed.time == ends[cell]) * 1, self._fates
-        np.add.at(sums, place, weights[:, None] ** np.arange(3))
-        found = sums[tuple(np.array(asked, np.intp).T)]
-        of_weights: Sums = [found[:, 1:].ravel().tolist(), [capped]] if self.curves.is_weighted else []
-        return [found[:, 0].astype(np.intp).tolist(), *of_weights]
+        is_at_end = (followed.time == ends[cell]).astype(np.intp)
+        # The first four axes are the fields of an `Entry`. The last has the rows, Σw and Σw².
+        totals = np.zeros((followed.groups, len(ends), 2, len(_FATES), len(_POWERS)))
+        np.add.at(totals, (followed.group, cell, is_at_end, self._fates), weights[:, None] ** _POWERS)
+
+        asked_totals = totals[tuple(np.array(asked_entries, np.intp).T)]
+        sums: Sums = [asked_totals[:, 0].astype(np.intp).tolist()]
+        if self.curves.is_weighted:
+            sums += [asked_totals[:, 1:].ravel().tolist(), [capped]]
+        return sums
 
     @property
     def _fates(self) -> np.typing.NDArray[np.intp]:
-        values, competing = self.rows.values, self.curves.competing
-        others = CENSORED if competing is None else np.where(values[competing] == 1, COMPETING, CENSORED)
-        return np.where(values[self.curves.event] == 1, EVENT, others)
+        """Each row's fate [n]; a row with both events has the EVENT."""
+        values = self.rows.values
+        has_event = values[self.curves.event] == 1
+        if self.curves.competing is None:
+            return np.where(has_event, EVENT, CENSORED)
+        without_event = np.where(values[self.curves.competing] == 1, COMPETING, CENSORED)
+        return np.where(has_event, EVENT, without_event)
 
-    def _numbers(self, name: str) -> Floats:
+    def _read_numbers(self, name: str) -> Floats:
         return numbers_of(self.rows.values[name], self.plan.variable(name))
 
-    def _weights(self, numbers: Iterator[int]) -> tuple[Floats, int]:
-        """Return the weights as shares of the largest possible, and how many were capped."""
+    def _compute_weights(self, numbers: Iterator[int]) -> tuple[Floats, int]:
+        """Return the weights [n] as shares of the largest possible, and how many were capped."""
         curves = self.curves
         if curves.propensity is not None:
             theta = [number / (1 << UNIT_BITS) for number in islice(numbers, len(curves.propensity.terms))]
             return propensity_weights(self.treatment, np.array(theta), curves.estimand)
         if curves.weights is not None:
-            return self._numbers(curves.weights.name) / (curves.weights.high / MILLION), 0
+            return self._read_numbers(curves.weights.name) / (curves.weights.high / MILLION), 0
         return np.ones(len(self.rows)), 0

@@ -29,118 +29,155 @@ from ledgerfed.tasks.statistics.site_sums.random_intercepts import marginal
 from ledgerfed.tasks.statistics.site_sums.site_model import SiteModel
 
 _Asked = Sequence[Quantity]
+_USABLE_SHARE: Final = 0.99
+"""An answer uses at most this share of its bound, which leaves room for rounding it to integers."""
 
 
-def _guards(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
-    del numbers, asked
+def _answer_guards(model: SiteModel, _numbers: Floats, _asked: _Asked) -> Sums:
     design = model.cases.design
     return [design.guarded, [len(design.z), design.left_out]]
 
 
-def _ranges(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
-    del numbers, asked
+def _answer_ranges(model: SiteModel, _numbers: Floats, _asked: _Asked) -> Sums:
     return [count_in_bins(model.fit, model.cases)]
 
 
-def _first(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
-    fit, cases, design = model.fit, model.cases, model.cases.design
-    matrix = (_matrix if starts_at_zero(fit) else _products)(model, numbers, asked[:3])
-    idle = len(cases) * (fit.methods.site_effects == FIXED and is_idle(fit.family, design.y))
-    estimating = [int(len(cases) > 1 and term in model.estimates) for term in fit.methods.heterogeneity]
-    patients = [len(cases.one_of_each_patient())] if fit.methods.by_patient else []
-    sums: Sums = [
-        *matrix,
-        [*design.guarded, *patients, len(cases), design.left_out],
-        [int(len(cases) > 0), idle, cases.capped, *estimating],
-        [cases.weights.sum(), float(cases.weights @ _outcome(model))],
-        *([] if cases.treatment is None else [_balance(cases.treatment, cases.weights)]),
-    ]
-    return [*sums, *value_sums(model)] if len(asked) > len(sums) else sums
+def _answer_first(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
+    """Return the first matrix, and all that the fit must know about its rows and members."""
+    fit = model.fit
+    cases = model.cases
+    design = cases.design
+    answer_matrix = _answer_matrix if starts_at_zero(fit) else _answer_products
+    sums = answer_matrix(model, numbers, asked[:3])  # a matrix has at most three quantities
+
+    row_counts = [*design.guarded]
+    if fit.methods.by_patient:
+        row_counts.append(len(cases.one_of_each_patient()))
+    row_counts += [len(cases), design.left_out]
+    sums.append(row_counts)
+
+    idle_rows = 0
+    if fit.methods.site_effects == FIXED and is_idle(fit.family, design.y):
+        idle_rows = len(cases)
+    has_estimates = [int(len(cases) > 1 and term in model.estimates) for term in fit.methods.heterogeneity]
+    sums.append([int(len(cases) > 0), idle_rows, cases.capped, *has_estimates])
+
+    sums.append([cases.weights.sum(), float(cases.weights @ _scale_outcome(model))])
+    if cases.treatment is not None:
+        sums.append(_sum_balance(cases.treatment, cases.weights))
+    if len(asked) > len(sums):  # only a plan with cross counts asks for more
+        sums += value_sums(model)
+    return sums
 
 
-def _balance(treatment: Cases, weights: Floats) -> list[float]:
+def _sum_balance(treatment: Cases, weights: Floats) -> list[float]:
     """Return for the controls and the treated: rows, weight, and the sums of z, z² and weighted z."""
     z = treatment.design.z[:, 1:]
     columns = np.column_stack([np.ones(len(z)), weights, z, z * z, z * weights[:, None]])
-    return [total for arm in (0, 1) for total in columns[treatment.design.y == arm].sum(axis=0).tolist()]
+    totals: list[float] = []
+    for arm in (0, 1):
+        totals += columns[treatment.design.y == arm].sum(axis=0).tolist()
+    return totals
 
 
-def _outcome(model: SiteModel) -> Floats:
+def _scale_outcome(model: SiteModel) -> Floats:
+    """Return the response [n], with counts as shares of the largest that the plan allows."""
     y = model.cases.design.y
     return y / model.fit.outcome.ceiling if model.fit.family == POISSON else y
 
 
-def _products(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
-    del numbers, asked
-    both, weights, centre = (model.cases.design.z, _outcome(model)[:, None]), model.cases.weights, None
-    if not model.fit.has_intercept and len(weights):
-        centre = np.concatenate([weights @ one for one in both]) / weights.sum()
-    return [triangle(products(both, weights, centre))]
+def _answer_products(model: SiteModel, _numbers: Floats, _asked: _Asked) -> Sums:
+    matrices = model.cases.design.z, _scale_outcome(model)[:, None]
+    weights = model.cases.weights
+    centre = None
+    if not model.fit.has_intercept and len(weights):  # centring takes out the site's own intercept
+        centre = np.concatenate([weights @ matrix for matrix in matrices]) / weights.sum()
+    return [triangle(products(matrices, weights, centre))]
 
 
-def _start(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
+def _answer_start(model: SiteModel, numbers: Floats, _asked: _Asked) -> Sums:
     """Return the first step of IRLS, from the means y + c, or a binary (y + 1/2) / 2; `numbers` is c."""
-    del asked
-    z, y, weights = model.cases.design.z, model.cases.design.y, model.cases.weights
-    if model.fit.family == BINOMIAL:
-        mean, variance, predictor = (y + 0.5) / 2, np.full(len(y), 3 / 16), (2 * y - 1) * np.log(3)
+    cases = model.cases
+    z, y = cases.design.z, cases.design.y
+    if model.fit.family == BINOMIAL:  # the means are 1/4 and 3/4, so the odds are 1/3 and 3
+        mean = (y + 0.5) / 2
+        variance = np.full(len(y), 1 / 4 * 3 / 4)
+        predictor = (2 * y - 1) * np.log(3)
     else:
         mean = variance = y + numbers[0]
         predictor = np.log(np.where(mean > 0, mean, 1))
-    working = variance * (predictor - model.cases.offset) + y - mean
-    return [(z.T @ (weights * working)).tolist(), triangle(products([z], weights * variance))]
+    working = variance * (predictor - cases.offset) + y - mean
+    return [(z.T @ (cases.weights * working)).tolist(), triangle(products([z], cases.weights * variance))]
 
 
-def _hazard(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
-    del numbers, asked
+def _answer_hazard(model: SiteModel, _numbers: Floats, _asked: _Asked) -> Sums:
     return [model.exposures.weighted().ravel().tolist()]
 
 
-def _gradient(model: SiteModel, theta: Floats, asked: _Asked) -> Sums:
-    sums: Sums = [model.at(theta).gradient().tolist()]
-    return _bounded(model, sums, asked)[:1] if model.fit.methods.baseline == COMMON else sums
-
-
-def _matrix(model: SiteModel, theta: Floats, asked: _Asked) -> Sums:
-    found = model.at(theta)
-    sums: Sums = [found.gradient().tolist(), triangle(found.information())]
+def _answer_gradient(model: SiteModel, theta: Floats, asked: _Asked) -> Sums:
+    sums: Sums = [model.derivatives_at(theta).gradient().tolist()]
     if model.fit.methods.baseline == COMMON:
-        return _bounded(model, sums, asked)
-    if model.fit.family == COX:
-        sums.append([int(model.cases.design.y.sum())])
-    if model.fit.family == POISSON and model.fit.has_intercept and isinstance(found, LinearPredictor):
-        sums.append([found.held])
+        gradient, _ = _scale_to_bounds(model, sums, asked)  # this step does not ask whether it was scaled
+        return [gradient]
     return sums
 
 
-def _mixed(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
+def _answer_matrix(model: SiteModel, theta: Floats, asked: _Asked) -> Sums:
+    derivatives = model.derivatives_at(theta)
+    sums: Sums = [derivatives.gradient().tolist(), triangle(derivatives.information())]
+    if model.fit.methods.baseline == COMMON:
+        return _scale_to_bounds(model, sums, asked)
+    if model.fit.family == COX:
+        events = int(model.cases.design.y.sum())
+        sums.append([events])
+    if model.fit.family == POISSON and model.fit.has_intercept and isinstance(derivatives, LinearPredictor):
+        sums.append([derivatives.held])
+    return sums
+
+
+def _answer_mixed(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
     """Return the derivatives of a model with a random intercept; `numbers` are θ and the scales."""
     if not len(model.cases):
-        return _nothing(asked)
-    found = marginal(model.fit.family, model.cases, *numbers.reshape(2, -1))
-    matrices = (one for one in (found.observed, found.expected, found.restriction) if one is not None)
-    return _bounded(model, [found.gradient.tolist(), *map(triangle, matrices)], asked)
+        return _answer_with_zeros(asked)
+    theta, scales = numbers.reshape(2, -1)
+    derivatives = marginal(model.fit.family, model.cases, theta, scales)
+    sums: Sums = [
+        derivatives.gradient.tolist(),
+        triangle(derivatives.observed),
+        triangle(derivatives.expected),
+    ]
+    if derivatives.restriction is not None:
+        sums.append(triangle(derivatives.restriction))
+    return _scale_to_bounds(model, sums, asked)
 
 
-def _closing(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
+def _answer_closing(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
     """Return the parts at the estimate.
 
     `numbers` are their sizes, θ, the rows of the meat, the compared terms, and any scales of the tested ones.
     """
     if not len(model.cases):
-        return _nothing(asked)
+        return _answer_with_zeros(asked)
     sizes = dict(zip(PARTS, numbers, strict=False))
     theta, rest = np.split(numbers[len(PARTS) :], [model.size])
-    rows, rest = np.split(rest, [model.size * len(model.fit.terms) * bool(sizes["meat"])])
-    terms, scales = np.split(rest, [int(sizes["moments"]) // 2])
-    sums: Sums = [[model.pearson(theta)]] if sizes["pearson"] else []
+    meat_numbers = model.size * len(model.fit.terms) if sizes["meat"] else 0
+    meat_rows, rest = np.split(rest, [meat_numbers])
+    # A compared term has four moments, and two numbers: its position and its standard error.
+    compared_terms, scales = np.split(rest, [int(sizes["moments"]) // 2])
+
+    sums: Sums = []
+    if sizes["pearson"]:
+        sums.append([model.pearson(theta)])
     if sizes["meat"]:
-        is_by_member, derivatives = model.fit.methods.cov_type == CLUSTER, model.at(theta)
-        scores = derivatives.gradient()[None] if is_by_member else model.row_scores(derivatives)
-        moves = scores @ rows.reshape(-1, model.size).T
+        derivatives = model.derivatives_at(theta)
+        if model.fit.methods.cov_type == CLUSTER:  # the site is one cluster, whose score is its gradient
+            scores = derivatives.gradient()[None]
+        else:
+            scores = model.row_scores(derivatives)
+        moves = scores @ meat_rows.reshape(-1, model.size).T
         sums.append(triangle(moves.T @ moves))
     if sizes["within"]:
-        derivatives = model.within(theta[1:])
+        derivatives = model.within(theta[1:])  # the site's own intercept replaces the common one
         sums.append(derivatives.gradient().tolist())
         if sizes["within_matrix"]:
             sums.append(triangle(derivatives.information()))
@@ -148,68 +185,84 @@ def _closing(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
         gradient, information = model.with_time(theta, scales)
         sums += [gradient.tolist(), triangle(information)]
     if sizes["moments"]:
-        own = (_own_estimate(model, theta, *term) for term in terms.reshape(-1, 2))
-        sums.append([moment for b, v in own for moment in (v, v * v, v * b, v * b * b)])
-    return _bounded(model, sums, asked)
+        moments: list[float] = []
+        for term, error in compared_terms.reshape(-1, 2):
+            distance, precision = _standardise_estimate(model, theta, term, error)
+            weighted_distance = precision * distance
+            moments += [precision, precision * precision, weighted_distance, weighted_distance * distance]
+        sums.append(moments)
+    return _scale_to_bounds(model, sums, asked)
 
 
-def _between(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
-    """Return the weights of a random-effects estimate times 1 + tau², and those times the own one."""
-    theta, terms = np.split(numbers[1:], [model.size])
-    found: list[float] = []
-    for term, error, tau2 in terms.reshape(-1, 3):
-        b, v = _own_estimate(model, theta, term, error)
-        found += [v * (1 + tau2) / (1 + v * tau2) * factor for factor in (1, b)]
-    return _bounded(model, [found], asked)
+def _answer_between(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
+    """Return the weights of a random-effects estimate times 1 + tau², and those times the site's estimate.
+
+    `numbers` are the answer's size, θ, and each term's position, standard error and tau².
+    """
+    theta, compared_terms = np.split(numbers[1:], [model.size])
+    totals: list[float] = []
+    for term, error, tau2 in compared_terms.reshape(-1, 3):
+        distance, precision = _standardise_estimate(model, theta, term, error)
+        weight = precision * (1 + tau2) / (1 + precision * tau2)
+        totals += [weight, weight * distance]
+    return _scale_to_bounds(model, [totals], asked)
 
 
-def _own_estimate(model: SiteModel, theta: Floats, term: float, error: float) -> tuple[float, float]:
-    """Return its distance from the common estimate and its precision, in that one's standard `error`."""
+def _standardise_estimate(model: SiteModel, theta: Floats, term: float, error: float) -> tuple[float, float]:
+    """Return the distance of the site's estimate from the common one, and its precision.
+
+    The unit is the common estimate's standard `error`. Both are 0 if the site has no estimate.
+    """
     if len(model.cases) <= 1 or int(term) not in model.estimates:
         return 0.0, 0.0
     estimate, variance = model.estimates[int(term)]
-    return (estimate - theta[model.nuisance + int(term)]) / error, error * error / variance
+    common_estimate = theta[model.nuisance + int(term)]
+    return (estimate - common_estimate) / error, error * error / variance
 
 
-def _pull(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
+def _answer_pull(model: SiteModel, numbers: Floats, _asked: _Asked) -> Sums:
     """Return the site's pull on each slope; `numbers` are θ, and then a row of the inverse for each slope."""
-    del asked
-    theta, *inverse = numbers.reshape(-1, model.size)
-    return [
-        (
-            np.reshape(inverse, (-1, model.size)) @ (model.gradient(theta) if len(model.cases) else 0 * theta)
-        ).tolist()
+    theta, *inverse_rows = numbers.reshape(-1, model.size)
+    inverse = np.reshape(inverse_rows, (-1, model.size))
+    gradient = model.gradient(theta) if len(model.cases) else 0 * theta
+    return [(inverse @ gradient).tolist()]
+
+
+def _scale_to_bounds(model: SiteModel, sums: Sums, asked: _Asked) -> Sums:
+    """Return the sums, all divided by one factor if any is too long, and then a count that is 1 if so."""
+    rows = max(1, len(model.cases))
+    shares_of_bounds = [
+        np.linalg.norm(vector) / (_USABLE_SHARE * quantity.bound * rows)
+        for vector, quantity in zip(sums, asked, strict=False)
     ]
-
-
-def _bounded(model: SiteModel, sums: Sums, asked: _Asked) -> Sums:
-    rooms = (0.99 * quantity.bound * max(1, len(model.cases)) for quantity in asked)
-    excess = float(np.max([np.linalg.norm(one) / room for one, room in zip(sums, rooms, strict=False)]))
+    excess = float(np.max(shares_of_bounds))
     if excess <= 1:
         return [*sums, [0]]
-    return [*([value / excess if np.isfinite(excess) else 0.0 for value in one] for one in sums), [1]]
+    if not np.isfinite(excess):  # no factor makes such sums finite
+        return [*([0.0] * len(vector) for vector in sums), [1]]
+    return [*([value / excess for value in vector] for vector in sums), [1]]
 
 
-def _nothing(asked: _Asked) -> Sums:
+def _answer_with_zeros(asked: _Asked) -> Sums:
     return [[0] * quantity.size for quantity in asked]
 
 
 FIT_STEPS: Final[Mapping[str, Callable[[SiteModel, Floats, _Asked], Sums]]] = {
-    "ranges": _ranges,
-    "first": _first,
-    "guards": _guards,
-    "products": _products,
-    "start": _start,
-    "hazard": _hazard,
-    "gradient": _gradient,
-    "matrix": _matrix,
-    "mixed": _mixed,
-    "closing": _closing,
-    "between": _between,
+    "ranges": _answer_ranges,
+    "first": _answer_first,
+    "guards": _answer_guards,
+    "products": _answer_products,
+    "start": _answer_start,
+    "hazard": _answer_hazard,
+    "gradient": _answer_gradient,
+    "matrix": _answer_matrix,
+    "mixed": _answer_mixed,
+    "closing": _answer_closing,
+    "between": _answer_between,
     "cross": cross_sums,
     "patients": patient_sums,
     "leverage": leverage_sums,
-    "pull": _pull,
+    "pull": _answer_pull,
 }
 
 

@@ -17,7 +17,15 @@ from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, GAUSSIAN
 from ledgerfed.tasks.statistics.site_sums.cases import Cases
 
 LARGEST_EXPONENT: Final = 100.0
+"""A linear predictor is limited to this, so that its exponential can still be squared and added up."""
 _LARGEST_FINITE: Final = 700.0
+"""`exp` overflows a float a little above 709."""
+_LEAST_VARIANCE: Final = 1e-100
+"""Keeps Pearson's chi-square finite where a mean is at the end of its range."""
+_LEAST_TOTAL_WEIGHT: Final = 1e-200
+"""Below it the working weights have all but vanished, and their weighted mean could be 0 / 0."""
+_INTERCEPT_TOLERANCE: Final = 1e-13
+_MOST_ITERATIONS: Final = 500
 _AT_ONCE: Final = 1 << 12
 """So many rows of a design are copied at a time."""
 
@@ -37,9 +45,15 @@ class Derivatives(Protocol):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class LinearPredictor:
-    """The derivatives of rows with `weights`, `residuals` and `variances`; `held` means were limited.
+    """The derivatives of a generalised linear model on n rows.
 
-    The design is `z` less its `centre`.
+    Attributes:
+        z: the design [n, d].
+        weights: the rows' weights [n].
+        residuals: their outcomes less their means [n].
+        variances: the variance of each outcome at its mean [n].
+        held: how many of the means were limited.
+        centre: what is subtracted from each row of the design [d], if anything.
     """
 
     z: Floats
@@ -50,10 +64,12 @@ class LinearPredictor:
     centre: Floats | None = None
 
     def gradient(self) -> Floats:
-        pulls = self.weights * self.residuals
+        weighted_residuals = self.weights * self.residuals
         if self.centre is None:
-            return self.z.T @ pulls
-        parts = (pulls[rows] @ (self.z[rows] - self.centre) for rows in _in_parts(len(pulls)))
+            return self.z.T @ weighted_residuals
+        parts = (
+            weighted_residuals[rows] @ (self.z[rows] - self.centre) for rows in _slice_rows(len(self.weights))
+        )
         return sum(parts, np.zeros(self.z.shape[1]))
 
     def information(self) -> Floats:
@@ -65,22 +81,23 @@ class LinearPredictor:
 
     def pearson(self) -> float:
         """Return Pearson's chi-square."""
-        return float(self.weights @ (self.residuals**2 / np.maximum(self.variances, 1e-100)))
+        return float(self.weights @ (self.residuals**2 / np.maximum(self.variances, _LEAST_VARIANCE)))
 
 
 def products(columns: Sequence[Floats], weights: Floats, centre: Floats | None = None) -> Floats:
     """Return the weighted sums of products of these matrices' columns, [n, k] each, less their `centre`."""
-    found = np.zeros((sum(one.shape[1] for one in columns),) * 2)
-    for rows in _in_parts(len(weights)):
-        part = np.concatenate([one[rows].T for one in columns])
+    width = sum(matrix.shape[1] for matrix in columns)
+    totals = np.zeros((width, width))
+    for rows in _slice_rows(len(weights)):
+        part = np.concatenate([matrix[rows].T for matrix in columns])
         if centre is not None:
             part -= centre[:, None]
         part *= np.sqrt(weights[rows])
-        found += part @ part.T
-    return found
+        totals += part @ part.T
+    return totals
 
 
-def _in_parts(rows: int) -> Iterator[slice]:
+def _slice_rows(rows: int) -> Iterator[slice]:
     return (slice(start, start + _AT_ONCE) for start in range(0, rows, _AT_ONCE))
 
 
@@ -99,8 +116,13 @@ def common_intercept(family: str, cases: Cases, theta: Floats, limit: float = np
     """Return the derivatives of all terms; they are exact unless a linear predictor is above the `limit`."""
     predictor = cases.design.z @ theta + cases.offset
     mean, variance = mean_and_variance(family, np.minimum(predictor, limit))
-    held = int((predictor > limit).sum())
-    return LinearPredictor(cases.design.z, cases.weights, cases.design.y - mean, variance, held)
+    return LinearPredictor(
+        z=cases.design.z,
+        weights=cases.weights,
+        residuals=cases.design.y - mean,
+        variances=variance,
+        held=int((predictor > limit).sum()),
+    )
 
 
 def own_intercept(family: str, cases: Cases, z: Floats, theta: Floats) -> LinearPredictor:
@@ -108,19 +130,29 @@ def own_intercept(family: str, cases: Cases, z: Floats, theta: Floats) -> Linear
 
     The intercept never leaves the site. If all rows have one outcome it is infinite, and they tell nothing.
     """
-    y, weights = cases.design.y, cases.weights
+    y = cases.design.y
+    weights = cases.weights
     if is_idle(family, y):
-        return LinearPredictor(z * 0, weights, y * 0, y * 0)
+        return LinearPredictor(z=z * 0, weights=weights, residuals=y * 0, variances=y * 0)
     predictor = z @ theta + cases.offset
-    mean, variance = mean_and_variance(family, predictor + intercept_of(family, y, weights, predictor))
-    working = weights * variance
-    centre = working @ z / working.sum() if working.sum() > 1e-200 else z.mean(axis=0)
-    return LinearPredictor(z, weights, y - mean, variance, centre=centre)
+    intercept = intercept_of(family, y, weights, predictor)
+    mean, variance = mean_and_variance(family, predictor + intercept)
+    # Centring by the working weights gives the information that is left once the intercept is estimated.
+    working_weights = weights * variance
+    total_weight = working_weights.sum()
+    centre = working_weights @ z / total_weight if total_weight > _LEAST_TOTAL_WEIGHT else z.mean(axis=0)
+    return LinearPredictor(z=z, weights=weights, residuals=y - mean, variances=variance, centre=centre)
 
 
 def is_idle(family: str, y: Floats) -> bool:
     """Return whether rows with an intercept of their own say nothing about slopes."""
-    return not len(y) or (family != GAUSSIAN and (not y.any() or (family == BINOMIAL and bool(y.all()))))
+    if not len(y):
+        return True
+    if family == GAUSSIAN:  # its intercept is always finite
+        return False
+    if not y.any():  # the intercept is minus infinity
+        return True
+    return family == BINOMIAL and bool(y.all())
 
 
 def intercept_of(family: str, y: Floats, weights: Floats, predictor: Floats, precision: float = 0.0) -> float:
@@ -129,12 +161,14 @@ def intercept_of(family: str, y: Floats, weights: Floats, predictor: Floats, pre
 
     if family == GAUSSIAN:
         return float(weights @ (y - predictor) / weights.sum())
-    top = float(predictor.max())
 
-    def slope(shift: float) -> float:
-        return float(weights @ (y - mean_and_variance(family, predictor + shift)[0]) - shift * precision)
+    def score(intercept: float) -> float:
+        mean, _ = mean_and_variance(family, predictor + intercept)
+        return float(weights @ (y - mean) - intercept * precision)
 
-    low, high = min(-top, 0) - LARGEST_EXPONENT, max(-float(predictor.min()), 0) + LARGEST_EXPONENT
-    if not slope(low) > 0 > slope(high):
-        return low if slope(low) <= 0 else high
-    return float(brentq(slope, low, high, xtol=1e-13, maxiter=500))
+    # At `low` every mean is all but 0, and at `high` as large as it gets. The score falls in between.
+    low = min(-float(predictor.max()), 0) - LARGEST_EXPONENT
+    high = max(-float(predictor.min()), 0) + LARGEST_EXPONENT
+    if score(low) > 0 > score(high):
+        return float(brentq(score, low, high, xtol=_INTERCEPT_TOLERANCE, maxiter=_MOST_ITERATIONS))
+    return low if score(low) <= 0 else high

@@ -40,7 +40,8 @@ def fill_slots(estimates: Iterable[OwnEstimate], asked: Sequence[Quantity]) -> S
     """Return the estimates once for each slot; `AnsweringTask` sends them only in the site's own."""
     slot: list[float] = []
     for estimate in estimates:
-        slot += estimate if np.abs(estimate).max() <= LARGEST_FIGURE else NO_ESTIMATE
+        is_within_bound = np.abs(estimate).max() <= LARGEST_FIGURE  # false for NaN too
+        slot += estimate if is_within_bound else NO_ESTIMATE
     return [slot] * len(asked)
 
 
@@ -50,12 +51,13 @@ def regression_estimates(plan: AnalysisPlan, model: SiteModel, numbers: Floats) 
     units = {int(term): unit for term, unit in compared.reshape(-1, 2)}
     if len(model.cases) <= 1:
         return [NO_ESTIMATE] * len(units)
-    small, estimates = _small_terms(plan, model), dict.fromkeys(units, NO_ESTIMATE)
+    small_terms = _find_small_terms(plan, model)
+    estimates = dict.fromkeys(units, NO_ESTIMATE)
     for term, unit in units.items():
         if term in model.estimates and unit > 0:
             value, variance = model.estimates[term]
             distance = value - theta[model.nuisance + term]
-            estimates[term] = distance / unit, sqrt(variance) / unit, term in small
+            estimates[term] = distance / unit, sqrt(variance) / unit, term in small_terms
     return [*estimates.values()]
 
 
@@ -63,55 +65,89 @@ def validation_estimates(
     estimates: Sequence[Estimate | None], cases: ValidationCases, min_cell: int
 ) -> list[OwnEstimate]:
     """Return the site's `estimates` of the asked measures, which all rest on the same cells."""
-    risks, rows = np.unique(cases.risk, return_counts=True)
     cells = [cases.count_patients(outcome) for outcome in (0, 1)]
-    if np.sort(rows)[:-_FEW_RISKS].sum() < min_cell:
-        cells += (cases.count_patients(outcome, cases.risk == risk) for risk in risks for outcome in (0, 1))
+    # If nearly all rows have one of a few risks, the outcomes at each risk are cells too.
+    risks, rows_by_risk = np.unique(cases.risk, return_counts=True)
+    rows_off_commonest_risks = np.sort(rows_by_risk)[:-_FEW_RISKS].sum()
+    if rows_off_commonest_risks < min_cell:
+        for risk in risks:
+            cells += [cases.count_patients(outcome, cases.risk == risk) for outcome in (0, 1)]
     is_small = min_cell > 1 and min(cells) < min_cell
-    return [NO_ESTIMATE if own is None else (own[0], sqrt(own[1]), is_small) for own in estimates]
+
+    own_estimates: list[OwnEstimate] = []
+    for estimate in estimates:
+        if estimate is None:
+            own_estimates.append(NO_ESTIMATE)
+        else:
+            value, variance = estimate
+            own_estimates.append((value, sqrt(variance), is_small))
+    return own_estimates
 
 
-def _small_terms(plan: AnalysisPlan, model: SiteModel) -> set[int]:
+def _find_small_terms(plan: AnalysisPlan, model: SiteModel) -> set[int]:
     """Return the terms whose own estimates must not be released."""
-    if plan.min_cell <= 1:
+    if plan.min_cell <= 1:  # such a plan has no small cells
         return set()
-    fit, cells, cross = model.fit, model.cases.design.guarded, _own_cross_counts(plan, model)
+    fit = model.fit
+    cells = model.cases.design.guarded
+    cross = _count_cross_cells(plan, model)
     patients = len(model.cases.one_of_each_patient())
-    margins = [patients, *cells[: fit.outcome_guards], *cross["events"][:1]]
+
+    # 1. Every term rests on the site's patients, and on those with and without the outcome.
+    margins = [patients, *cells[: fit.outcome_guards]]
+    if cross["events"]:
+        margins.append(cross["events"][0])
     if cross["is_binary"]:
         margins.append(cross["others"][0])
-    if min(margins) < plan.min_cell or patients < plan.rows_per_column * len(fit.methods.heterogeneity):
+    has_small_margin = min(margins) < plan.min_cell
+    has_too_few_patients = patients < plan.rows_per_column * len(fit.methods.heterogeneity)
+    if has_small_margin or has_too_few_patients:
         return {*range(len(fit.terms))}
+
+    # 2. The terms that a release would redact if the site's rows were all rows.
     table: dict[str, Any] = {"cells": cells, "cross": cross}
     if plan.checks_leverage(fit):
         table["of_one_patient"] = own_terms_of_one_patient(model)
-    small = redacted_terms(fit, table, plan)
+    small_terms = redacted_terms(fit, table, plan)
+
+    # 3. The binary terms with a small cell in their two-by-two table with the outcome.
     if cross["events"]:
+        first_slope = 1 if fit.has_intercept else 0
         for slope, two_by_two in cells_by_arm(table).items():
-            events = two_by_two[::2]
-            if min(two_by_two if cross["is_binary"] else events) < plan.min_cell:
-                small.add(slope + fit.has_intercept)
-    return small
+            events_with_term, _, events_without_term, _ = two_by_two
+            # The rows without an event are cells only if the outcome is binary.
+            judged_cells = two_by_two if cross["is_binary"] else [events_with_term, events_without_term]
+            if min(judged_cells) < plan.min_cell:
+                small_terms.add(first_slope + slope)
+    return small_terms
 
 
-def _own_cross_counts(plan: AnalysisPlan, model: SiteModel) -> dict[str, Any]:
-    """Return the key `cross` of a table, for the columns that are binary at this site."""
-    fit, response = model.fit, len(model.fit.slopes)
-    cuts, binary = np.zeros(response + 1), {*range(response + 1)}
+def _count_cross_cells(plan: AnalysisPlan, model: SiteModel) -> dict[str, Any]:
+    """Return the key `cross` of a table, for the columns that are binary at this site.
+
+    The site decides on its own rows what `cross_counts` decides on the pooled ones.
+    """
+    fit = model.fit
+    response = len(fit.slopes)  # its position among the columns
+    # An indicator is binary, with the cut 0.
+    cuts = np.zeros(response + 1)
+    binary_columns = {*range(response + 1)}
     for column, off_two_values, total in zip(numeric_columns(fit), *value_sums(model), strict=True):
-        if off_two_values < plan.min_cell:
+        if off_two_values < plan.min_cell:  # it counts as 1 above its mean
             cuts[column] = total / len(model.cases)
-        else:
+        else:  # it counts as 1 above the low end of its range
             cuts[column] = -1
-            binary.remove(column)
-    terms = sorted(binary - {response})
+            binary_columns.remove(column)
+
+    terms = sorted(binary_columns - {response})
     pairs = triangle_size(len(terms) + 1)
     asked = Quantity(COUNT, 2 * pairs), Quantity(COUNT, pairs)
-    counts, others = patient_sums(model, np.array([*cuts, *terms, plan.min_cell]), asked)
+    counts, without_event = patient_sums(model, np.array([*cuts, *terms, plan.min_cell]), asked)
+    has_events = fit.family != GAUSSIAN or response in binary_columns
     return {
         "terms": terms,
         "rows": counts[:pairs],
-        "events": counts[pairs:] if fit.family != GAUSSIAN or response in binary else [],
-        "others": others,
-        "is_binary": fit.family != COX and response in binary,
+        "events": counts[pairs:] if has_events else [],
+        "others": without_event,
+        "is_binary": fit.family != COX and response in binary_columns,
     }

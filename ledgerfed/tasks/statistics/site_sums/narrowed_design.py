@@ -19,8 +19,9 @@ from ledgerfed.tasks.statistics.site_sums.cases import Cases
 def count_in_bins(fit: Regression, cases: Cases) -> list[float]:
     """Return for each narrowable term the rows in equal bins of the range by which the cases are scaled."""
     counts: list[float] = []
-    for at in narrowable_terms(fit):
-        counts += np.histogram(np.clip(cases.design.z[:, at], -1, 1), BINS, (-1, 1))[0].tolist()
+    for position in narrowable_terms(fit):
+        rows_by_bin, _ = np.histogram(np.clip(cases.design.z[:, position], -1, 1), BINS, (-1, 1))
+        counts += rows_by_bin.tolist()
     return counts
 
 
@@ -29,10 +30,10 @@ def narrow_cases(fit: Regression, cases: Cases, ranges: Sequence[int]) -> Cases:
     if not ranges:
         return cases
     z: Floats = cases.design.z.copy(order="F")
-    for at, low, high in zip(narrowable_terms(fit), ranges[::2], ranges[1::2], strict=True):
-        written = fit.terms[at]
+    for position, low, high in zip(narrowable_terms(fit), ranges[::2], ranges[1::2], strict=True):
+        written = fit.terms[position]
         stretch = (written.high - written.low) / (high - low)
         shift = (written.high + written.low - high - low) / (high - low)
         # Only another member's false counts can leave a row outside, where it would exceed the bounds.
-        z[:, at] = np.clip(z[:, at] * stretch + shift, -1, 1)
+        z[:, position] = np.clip(z[:, position] * stretch + shift, -1, 1)
     return replace(cases, design=replace(cases.design, z=z))

@@ -11,16 +11,29 @@ import numpy as np
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.tasks.statistics.site_sums.likelihoods import Derivatives
 
-_STEPS: Final = 80
+_MOST_STEPS: Final = 80
+_LONGEST_STEP: Final = 2
+"""Steps are measured by their largest move of a slope, times the SD of its term."""
+_LAST_STEP: Final = 1e-7
+_SETTLED_STEP: Final = 1e-5
+"""A slope whose last move is longer than this is taken to grow without end."""
 _FLAT: Final = 1e-9
 """A direction is flat if it has less than this share of the largest information at 0."""
+_LEAST_INFORMATION: Final = 1e-13
+"""A direction with less is flat too, so that rows without any information have no steep one."""
+_LARGEST_FLAT_SHARE: Final = 1e-6
+"""The rows determine a slope only if less of its axis, in squares, lies in flat directions."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class OwnEstimates:
-    """The slopes `theta`, and the `inverse` information on the `rank` directions that are not flat.
+    """The maximum of a site's likelihood in d slopes.
 
-    A slope `is_finite` unless it is constant here, follows from others, or grows without end.
+    Attributes:
+        theta: the slopes [d].
+        inverse: the inverse information [d, d], on the directions that are not flat.
+        rank: the number of those directions.
+        is_finite: false for each slope [d] that is constant here, follows from others, or grows without end.
     """
 
     theta: Floats
@@ -30,18 +43,29 @@ class OwnEstimates:
 
 
 def own_estimates(derivatives: Callable[[Floats], Derivatives], z: Floats) -> OwnEstimates:
-    """Return the maximum of a site's likelihood in the slopes `z`; a step moves a term by 2 SDs at most."""
+    """Return the maximum of a site's likelihood in the slopes `z` [n, d], by Newton's method."""
+    # The terms are standardised. A constant one gets an infinite SD, so that its slope stays 0.
     spread = np.where(np.ptp(z, axis=0) > 0, z.std(axis=0), np.inf)
-    theta, least = np.zeros(z.shape[1]), None
-    for _ in range(_STEPS):
-        found = derivatives(theta)
-        values, vectors = np.linalg.eigh(found.information() / np.outer(spread, spread))
-        least = max(_FLAT * values[-1], 1e-13) if least is None else least
-        steep = vectors[:, values > least]
-        inverse = (steep / values[values > least]) @ steep.T
-        step = inverse @ (found.gradient() / spread)
-        theta = theta + step / spread / max(1, np.abs(step).max() / 2)
-        if np.abs(step).max() < 1e-7:
+    theta = np.zeros(z.shape[1])
+    flat_limit = None
+    for _ in range(_MOST_STEPS):
+        at_theta = derivatives(theta)
+        eigenvalues, eigenvectors = np.linalg.eigh(at_theta.information() / np.outer(spread, spread))
+        if flat_limit is None:
+            flat_limit = max(_FLAT * eigenvalues[-1], _LEAST_INFORMATION)
+        is_steep = eigenvalues > flat_limit
+        steep_directions = eigenvectors[:, is_steep]
+        inverse = (steep_directions / eigenvalues[is_steep]) @ steep_directions.T
+        step = inverse @ (at_theta.gradient() / spread)
+        length = np.abs(step).max()
+        theta = theta + step / spread / max(1, length / _LONGEST_STEP)
+        if length < _LAST_STEP:
             break
-    is_finite = ((steep**2).sum(axis=1) > 1 - 1e-6) & (np.abs(step) < 1e-5)
-    return OwnEstimates(theta, inverse / np.outer(spread, spread), steep.shape[1], is_finite)
+    is_determined = (steep_directions**2).sum(axis=1) > 1 - _LARGEST_FLAT_SHARE
+    has_settled = np.abs(step) < _SETTLED_STEP
+    return OwnEstimates(
+        theta=theta,
+        inverse=inverse / np.outer(spread, spread),
+        rank=steep_directions.shape[1],
+        is_finite=is_determined & has_settled,
+    )

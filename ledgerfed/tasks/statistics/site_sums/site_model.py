@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cached_property
+from typing import Final
 
 import numpy as np
 
@@ -26,38 +27,61 @@ from ledgerfed.tasks.statistics.site_sums.partial_likelihood import PartialLikel
 from ledgerfed.tasks.statistics.site_sums.random_intercepts import marginal, own_mode
 from ledgerfed.tasks.statistics.site_sums.subdistribution import Subdistribution
 
+_EXACT_FIT: Final = 1e-24
+"""A mean squared residual below this is rounding: the model reproduces the site's outcomes."""
+_LEAST_ROBUST_SHARE: Final = 1e-6
+"""A robust variance below this share of the model's own is taken for 0, and gives no estimate."""
+
 
 class SiteModel:
-    """The model `fit` of the `cases`; `times` are the pooled life table, if it has one.
+    """A regression on a site's n cases.
 
-    Its `slopes` are scaled by any narrowed `ranges`, and `written_slopes` by those of the plan.
+    Args:
+        times: the pooled life table, if the model has one.
+        ranges: both ends of each narrowed range, if any.
+
+    Attributes:
+        fit: the regression.
+        cases: its cases, scaled by the narrowed ranges.
+        slopes: their design without the intercept [n, slopes].
+        written_slopes: the same, scaled by the ranges that the plan has.
     """
 
     def __init__(
         self, fit: Regression, cases: Cases, times: PooledTimes | None = None, ranges: Sequence[int] = ()
     ) -> None:
-        self.fit, self.cases, self._pooled = fit, narrow_cases(fit, cases, ranges), times
-        self.slopes = self.cases.design.z[:, fit.has_intercept :]
-        self.written_slopes = cases.design.z[:, fit.has_intercept :]
+        self.fit = fit
+        self.cases = narrow_cases(fit, cases, ranges)
+        self._pooled_times = times
+        self._first_slope = 1 if fit.has_intercept else 0
+        self.slopes = self.cases.design.z[:, self._first_slope :]
+        self.written_slopes = cases.design.z[:, self._first_slope :]
 
     @property
     def nuisance(self) -> int:
         """How many coefficients of a common baseline come before the terms."""
-        return int(self.exposures.plain.shape[1]) if self.fit.methods.baseline == COMMON else 0
+        if self.fit.methods.baseline != COMMON:
+            return 0
+        return int(self.exposures.baseline_hazards.shape[1])
 
     @property
     def size(self) -> int:
         """The number of all coefficients."""
-        variances = (self.fit.methods.site_effects == RANDOM) * (1 + (self.fit.family == GAUSSIAN))
+        variances = 0
+        if self.fit.methods.site_effects == RANDOM:
+            # That between sites, and in a linear model also the residual variance.
+            variances = 2 if self.fit.family == GAUSSIAN else 1
         return self.nuisance + len(self.fit.terms) + variances
 
-    def at(self, theta: Floats) -> Derivatives:
+    def derivatives_at(self, theta: Floats) -> Derivatives:
         """Return the derivatives of a model without a random intercept."""
         if self.fit.methods.baseline == COMMON:
             return CommonBaseline(self.exposures, theta)
         if not self.fit.has_intercept:
             return self.within(theta)
-        limit = np.log(HELD_AT * self.fit.outcome.ceiling) if self.fit.family == POISSON else np.inf
+        limit = np.inf
+        if self.fit.family == POISSON:  # its means have no bound of their own, but an answer must have one
+            limit = np.log(HELD_AT * self.fit.outcome.ceiling)
         return common_intercept(self.fit.family, self.cases, theta, limit)
 
     def within(self, slopes: Floats) -> Derivatives:
@@ -69,33 +93,37 @@ class SiteModel:
         return own_intercept(self.fit.family, self.cases, self.slopes, slopes)
 
     def gradient(self, theta: Floats) -> Floats:
-        """Return that of any model."""
+        """Return the gradient [size], with or without a random intercept."""
         if self.fit.methods.site_effects != RANDOM:
-            return self.at(theta).gradient()
+            return self.derivatives_at(theta).gradient()
         return marginal(self.fit.family, self.cases, theta, np.ones(len(theta))).gradient
 
     def pearson(self, theta: Floats) -> float:
         """Return Pearson's chi-square of a Poisson model; a random intercept is at its mode."""
         if self.fit.methods.site_effects == RANDOM:
             mean, _ = mean_and_variance(POISSON, own_mode(POISSON, self.cases, theta))
-            return LinearPredictor(
-                self.slopes, self.cases.weights, self.cases.design.y - mean, mean
-            ).pearson()
-        found = self.at(theta)
-        assert isinstance(found, LinearPredictor)
-        return found.pearson()
-
-    def row_scores(self, found: Derivatives) -> Floats:
-        """Return the scores whose products add up to the variance of the gradient, at the user's weights."""
-        if self.fit.methods.by_patient and self.cases.patient is not None:
-            by_patient = np.zeros(
-                (self.cases.patient.max(initial=-1) + 1, (scores := found.scores()).shape[1])
+            residuals = self.cases.design.y - mean
+            at_mode = LinearPredictor(
+                z=self.slopes, weights=self.cases.weights, residuals=residuals, variances=mean
             )
+            return at_mode.pearson()
+        derivatives = self.derivatives_at(theta)
+        assert isinstance(derivatives, LinearPredictor)
+        return derivatives.pearson()
+
+    def row_scores(self, derivatives: Derivatives) -> Floats:
+        """Return the scores whose products add up to the variance of the gradient, at the user's weights."""
+        scores = derivatives.scores()
+        if self.fit.methods.by_patient and self.cases.patient is not None:
+            # A patient's rows are not independent, so they make one score.
+            patients = self.cases.patient.max(initial=-1) + 1
+            by_patient = np.zeros((patients, scores.shape[1]))
             np.add.at(by_patient, self.cases.patient, scores)
             return by_patient
-        if not self.fit.methods.frequencies:
-            return found.scores()
-        return found.scores() / np.sqrt(self.cases.weights * self.cases.largest)[:, None]
+        if self.fit.methods.frequencies:
+            # A row stands for w independent ones, so its square must count w times, and not w² times.
+            return scores / np.sqrt(self.cases.weights * self.cases.largest)[:, None]
+        return scores
 
     def with_time(self, theta: Floats, scales: Floats) -> tuple[Floats, Floats]:
         """Return gradient and information of a Cox model, with those of its terms' products with time.
@@ -103,11 +131,11 @@ class SiteModel:
         If there are `scales`, each term is multiplied by its own.
         """
         if self.fit.methods.baseline == COMMON:
-            times = self._transformed(self._times.middles)
+            times = self._transform_times(self._times.middles)
             gradient, information = CommonBaseline(self.exposures, theta).with_time(times)
         else:
             likelihood = PartialLikelihood(self._risk_sets, self.slopes, theta)
-            gradient, information = likelihood.with_time(self._transformed)
+            gradient, information = likelihood.with_time(self._transform_times)
         factors = np.ones(len(gradient))
         if len(scales):
             factors[self.nuisance : self.nuisance + len(scales)] = scales
@@ -117,25 +145,34 @@ class SiteModel:
     @cached_property
     def estimates(self) -> dict[int, tuple[float, float]]:
         """The site's own estimate and its variance, by the position of each term that has them."""
-        own = own_estimates(self.within, self.slopes)
-        found, variances = self.within(own.theta), np.diag(own.inverse) / self.cases.largest
-        if self.fit.family == GAUSSIAN:
-            assert isinstance(found, LinearPredictor)
-            rows = (
-                self.cases.weights.sum() * self.cases.largest
-                if self.fit.methods.frequencies
-                else len(self.cases)
-            )
-            if rows < own.rank + 2 or found.pearson() < 1e-24 * self.cases.weights.sum():
-                return {}
-            variances = np.diag(own.inverse) * found.pearson() / (rows - 1 - own.rank)
-        if self.fit.methods.cov_type != NONROBUST:
-            robust = ((self.row_scores(found) @ own.inverse) ** 2).sum(axis=0)
-            variances = np.where(robust > 1e-6 * variances, robust, 0)
-        terms = np.flatnonzero(own.is_finite & (variances > 0)).tolist()
-        return {j + self.fit.has_intercept: (float(own.theta[j]), float(variances[j])) for j in terms}
+        maximum = own_estimates(self.within, self.slopes)
+        derivatives = self.within(maximum.theta)
+        variances = np.diag(maximum.inverse) / self.cases.largest
 
-    def _transformed(self, times: Floats) -> Floats:
+        if self.fit.family == GAUSSIAN:  # the site must also estimate its residual variance
+            assert isinstance(derivatives, LinearPredictor)
+            rows: float = len(self.cases)
+            if self.fit.methods.frequencies:
+                rows = self.cases.weights.sum() * self.cases.largest
+            if rows < maximum.rank + 2:  # slopes and intercept leave no degree of freedom
+                return {}
+            residual_squares = derivatives.pearson()
+            if residual_squares < _EXACT_FIT * self.cases.weights.sum():
+                return {}
+            variances = np.diag(maximum.inverse) * residual_squares / (rows - 1 - maximum.rank)
+
+        if self.fit.methods.cov_type != NONROBUST:
+            robust = ((self.row_scores(derivatives) @ maximum.inverse) ** 2).sum(axis=0)
+            variances = np.where(robust > _LEAST_ROBUST_SHARE * variances, robust, 0)
+
+        estimated_slopes = np.flatnonzero(maximum.is_finite & (variances > 0)).tolist()
+        return {
+            self._first_slope + slope: (float(maximum.theta[slope]), float(variances[slope]))
+            for slope in estimated_slopes
+        }
+
+    def _transform_times(self, times: Floats) -> Floats:
+        """Return the function of time, from 0 to 1, against which proportional hazards are tested."""
         if self.fit.methods.ph_test == KM:
             return self._times.failed_before(times)
         return np.maximum(times, 0) / (self.fit.outcome.high / MILLION)
@@ -146,8 +183,8 @@ class SiteModel:
 
     @property
     def _times(self) -> PooledTimes:
-        assert self._pooled is not None
-        return self._pooled
+        assert self._pooled_times is not None
+        return self._pooled_times
 
     @cached_property
     def exposures(self) -> Exposures:

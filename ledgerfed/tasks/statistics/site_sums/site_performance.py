@@ -14,9 +14,11 @@ from ledgerfed.tasks.statistics.site_sums.validation_cases import ValidationCase
 FEWEST_PATIENTS: Final = 5
 """With fewer events or non-events, the variance of a site's estimate is too rough to weight it."""
 _MOST_STEPS: Final = 100
-_LONGEST_STEP, _LAST_STEP = 4.0, 1e-8
-"""As the root mean square of what a step adds to the log odds."""
+_LONGEST_STEP: Final = 4.0
+"""A step's length is the root mean square of what it adds to the log odds."""
+_LAST_STEP: Final = 1e-8
 _ROUNDING: Final = 1e-12
+"""A standard error, or a loss or an information for each case, counts as 0 below this."""
 
 Estimate = tuple[float, float]
 """A value and its variance."""
@@ -26,36 +28,51 @@ def site_performance(cases: ValidationCases, *, robust: bool) -> list[Estimate |
     """Return the logit of the AUROC, the intercept and the slope; None for one that is not finite."""
     if min(cases.count_patients(0), cases.count_patients(1)) < FEWEST_PATIENTS:
         return [None, None, None]
-    return [_logit_auroc(cases), *(_calibration(cases, free, robust=robust) for free in (1, 2))]
+    return [
+        _estimate_logit_auroc(cases),
+        _fit_calibration(cases, free=1, robust=robust),
+        _fit_calibration(cases, free=2, robust=robust),
+    ]
 
 
-def _logit_auroc(cases: ValidationCases) -> Estimate | None:
-    """Return it with DeLong's variance, by the delta method."""
-    rank, is_event = np.unique(cases.risk, return_inverse=True)[1], cases.y == 1
-    events, non_events = (np.bincount(rank, cases.weights * own) for own in (cases.y, 1 - cases.y))
-    below = (non_events.cumsum() - non_events / 2) / non_events.sum()
-    above = 1 - (events.cumsum() - events / 2) / events.sum()
-    area = float(events @ below / events.sum())
-    size = np.where(is_event, events.sum(), non_events.sum())
-    deviations = (np.where(is_event, below[rank], above[rank]) - area) / np.sqrt(size * (size - 1))
+def _estimate_logit_auroc(cases: ValidationCases) -> Estimate | None:
+    """Return the logit of the AUROC with DeLong's variance, by the delta method."""
+    _, rank = np.unique(cases.risk, return_inverse=True)
+    is_event = cases.y == 1
+    # These four have an entry for each distinct risk. Ties count half.
+    events = np.bincount(rank, cases.weights * cases.y)
+    non_events = np.bincount(rank, cases.weights * (1 - cases.y))
+    non_events_below = (non_events.cumsum() - non_events / 2) / non_events.sum()
+    events_above = 1 - (events.cumsum() - events / 2) / events.sum()
+    area = float(events @ non_events_below / events.sum())
+
+    placements = np.where(is_event, non_events_below[rank], events_above[rank])
+    outcome_weight = np.where(is_event, events.sum(), non_events.sum())
+    deviations = (placements - area) / np.sqrt(outcome_weight * (outcome_weight - 1))
     error = float(np.linalg.norm(cases.sum_by_patient(deviations)))
-    if error < _ROUNDING:
+    if error < _ROUNDING:  # as with an AUROC of 0 or 1, which has no finite logit
         return None
     return float(np.log(area / (1 - area))), (error / (area * (1 - area))) ** 2
 
 
-def _calibration(cases: ValidationCases, free: int, *, robust: bool) -> Estimate | None:
-    """Return the last of so many `free` coefficients, by Newton's method with halved steps."""
-    best, step, least_loss = np.array([0.0, 1.0]), np.zeros(2), np.inf
+def _fit_calibration(cases: ValidationCases, *, free: int, robust: bool) -> Estimate | None:
+    """Return the last of so many `free` coefficients, by Newton's method with halved steps.
+
+    The coefficients are the intercept and the slope, which stays 1 unless it is free.
+    """
+    best = np.array([0.0, 1.0])
+    step = np.zeros(2)
+    least_loss = np.inf
     rounding = _ROUNDING * len(cases)
     for _ in range(_MOST_STEPS):
         loss, scores, information = cases.derivatives(best + step)
-        if loss > least_loss + rounding:
+        if loss > least_loss + rounding:  # the step went too far
             step /= 2
             continue
-        if np.linalg.eigvalsh(information[:free, :free])[0] < rounding:
+        if np.linalg.eigvalsh(information[:free, :free])[0] < rounding:  # the cases do not determine them
             return None
-        best, least_loss = best + step, loss
+        best = best + step
+        least_loss = loss
         inverse = np.linalg.inv(information[:free, :free])
         influence = inverse @ scores[:free]
         step[:free] = influence.sum(axis=1)

@@ -6,30 +6,26 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import cached_property, partial
+from functools import cached_property
 from math import ceil
 from typing import Final
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ledgerfed.consensus.totals.quantities import UNIT_BITS
 from ledgerfed.consensus.totals.statistics.figures import pieces
 from ledgerfed.consensus.totals.statistics.named_sites import SITES
 from ledgerfed.consensus.totals.statistics.validation.heterogeneity import MOMENT_BOUND
 from ledgerfed.consensus.totals.statistics.validation.questions import Step, unpack
 from ledgerfed.consensus.totals.statistics.validation.ranks import POSITIONS
-from ledgerfed.consensus.totals.statistics.validation.strata import (
-    COUNTS,
-    is_robust,
-    strata_of,
-)
+from ledgerfed.consensus.totals.statistics.validation.strata import COUNTS, is_robust, strata_of
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan
 from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.protocol.totals import Ask
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_sums.counts import Sums, triangle
+from ledgerfed.tasks.statistics.site_sums.fit_answers import read_reals
 from ledgerfed.tasks.statistics.site_sums.named_answers import fill_slots, validation_estimates
 from ledgerfed.tasks.statistics.site_sums.site_performance import Estimate, site_performance
 from ledgerfed.tasks.statistics.site_sums.validation_cases import SMALLEST_RISK, StratumRows, ValidationCases
@@ -39,6 +35,10 @@ _LARGEST_COUNT: Final = 1 << 30
 """A count must stay below 2^31, which the squares of extreme weights could pass."""
 
 _Arguments = Sequence[Sequence[int]]
+_LISTS_OF_SCORE: Final = 3
+"""Placements take so many arguments for each score: its cells, its bins' edges, and the outcomes' shares."""
+_CELL_FIELDS: Final = 3
+"""Each of those cells has its start, its width and its pooled rows."""
 
 
 class ValidationAnswers:
@@ -62,6 +62,7 @@ class ValidationAnswers:
             estimates = validation_estimates(asked, self._strata[0].own_cases, self._min_cell)
             return fill_slots(estimates, ask.quantities)
         sums: Sums = []
+        # A question of weights changes the cases of its stratum for the later questions of this ask.
         cases = [stratum.own_cases for stratum in self._strata]
         for step, stratum, arguments in unpack(ask):
             if step == Step.FOLLOW_UP:
@@ -80,40 +81,46 @@ class ValidationAnswers:
             band = np.searchsorted(self._thresholds, cases.scores[score], side="right")
             return _count_outcomes(cases, band, len(self._thresholds) + 1)
         if step == Step.DERIVATIVES:
-            loss, scores, information = cases.derivatives(_reals(arguments[0]))
+            loss, scores, information = cases.derivatives(read_reals(arguments[0]))
             derivatives = [loss, *scores.sum(axis=1), *triangle(information)]
-            return [derivatives, triangle(scores @ scores.T)] if self._is_robust else [derivatives]
-        if step in _OF_CASES:
-            return _OF_CASES[step](cases, arguments)
-        return self._compare(step, arguments)
+            if self._is_robust:
+                return [derivatives, triangle(scores @ scores.T)]
+            return [derivatives]
+        if step in _ANSWERS_FROM_CASES:
+            return _ANSWERS_FROM_CASES[step](cases, arguments)
+        return self._answer_heterogeneity(step, arguments)
 
-    def _compare(self, step: Step, arguments: _Arguments) -> Sums:
-        value, precision = self._scaled_estimate(arguments[0][0], _reals(arguments[1])[0])
+    def _answer_heterogeneity(self, step: Step, arguments: _Arguments) -> Sums:
+        measure = arguments[0][0]
+        unit = read_reals(arguments[1])[0]
+        value, precision = self._scale_estimate(measure, unit)
         if step == Step.ESTIMATING:
             return [[int(precision > 0)]]
         if step == Step.MOMENTS:
-            return [_moments(value, precision)]
-        (tau2,) = _reals(arguments[2])
+            return [_list_moments(value, precision)]
+        (tau2,) = read_reals(arguments[2])
         weight = precision * (1 + tau2) / (1 + precision * tau2)
         return [[weight, weight * value]]
 
-    def _scaled_estimate(self, measure: int, unit: float) -> tuple[float, float]:
+    def _scale_estimate(self, measure: int, unit: float) -> tuple[float, float]:
         """Return the site's estimate and its precision in that unit; both are 0 if it has no usable one."""
-        if (estimate := self.own_estimates[measure]) is None:
+        estimate = self.own_estimates[measure]
+        if estimate is None:
             return 0.0, 0.0
-        value, precision = estimate[0] / unit, unit * unit / estimate[1]
-        if np.linalg.norm([1, value, *_moments(value, precision)]) > MOMENT_BOUND * len(
-            self._strata[0].own_cases
-        ):
+        value = estimate[0] / unit
+        precision = unit * unit / estimate[1]
+        # An estimate whose moments would exceed the site's bound counts as none.
+        bound = MOMENT_BOUND * len(self._strata[0].own_cases)
+        if np.linalg.norm([1, value, *_list_moments(value, precision)]) > bound:
             return 0.0, 0.0
         return value, precision
 
 
-def _moments(value: float, precision: float) -> list[float]:
+def _list_moments(value: float, precision: float) -> list[float]:
     return [precision, precision**2, precision * value, precision * value**2]
 
 
-def _totals(cases: ValidationCases, _: _Arguments) -> Sums:
+def _answer_totals(cases: ValidationCases, _: _Arguments) -> Sums:
     weights, risk, logits = cases.weights, cases.risk, cases.logits
     squared_weights = float((cases.sum_by_patient(np.ones(len(cases))) ** 2).sum())
     counts = {
@@ -136,65 +143,81 @@ def _totals(cases: ValidationCases, _: _Arguments) -> Sums:
     ]
 
 
-def _histogram(cases: ValidationCases, arguments: _Arguments) -> Sums:
+def _answer_histogram(cases: ValidationCases, arguments: _Arguments) -> Sums:
     (score, width, parts), starts = arguments
     edges = np.add.outer(starts, width * np.arange(parts + 1))
-    return [np.diff(np.searchsorted(np.sort(cases.positions[score]), edges)).ravel().tolist()]
+    rows_below = np.searchsorted(np.sort(cases.positions[score]), edges)
+    return [np.diff(rows_below).ravel().tolist()]
 
 
-def _bins(cases: ValidationCases, arguments: _Arguments) -> Sums:
+def _answer_bins(cases: ValidationCases, arguments: _Arguments) -> Sums:
     (score,), edges = arguments
     place = np.searchsorted(edges, cases.positions[score], side="right")
     sums = _count_outcomes(cases, place, len(edges) + 1)
-    if score == 0:
+    if score == 0:  # only the risk gives expected events
         sums.append(np.bincount(place, cases.risk, len(edges) + 1).tolist())
     return sums
 
 
 def _count_outcomes(cases: ValidationCases, place: NDArray[np.intp], cells: int) -> Sums:
     """Return by cell the rows and the patients with and without an event, and then their weights."""
-    counts, weights = np.bincount(place, minlength=cells).tolist(), []
+    counts = np.bincount(place, minlength=cells).tolist()
+    weights: list[float] = []
     for outcome in (1, 0):
         counts += [cases.count_patients(outcome, place == cell) for cell in range(cells)]
         weights += np.bincount(place, cases.weights * (cases.y == outcome), cells).tolist()
     return [counts, weights]
 
 
-def _placement_totals(cases: ValidationCases, arguments: _Arguments) -> Sums:
+def _answer_placements(cases: ValidationCases, arguments: _Arguments) -> Sums:
     """Return for each score the total placement of the events, and that of the non-events."""
-    placements = np.array([*map(partial(_placements, cases), cases.positions, pieces(arguments, 3))])
-    return [((placements * cases.weights) @ np.column_stack([cases.y, 1 - cases.y])).ravel().tolist()]
+    by_score = zip(cases.positions, pieces(arguments, _LISTS_OF_SCORE), strict=False)
+    placements = np.array([_compute_placements(cases, positions, bins) for positions, bins in by_score])
+    outcomes = np.column_stack([cases.y, 1 - cases.y])
+    return [((placements * cases.weights) @ outcomes).ravel().tolist()]
 
 
-def _squares(cases: ValidationCases, arguments: _Arguments) -> Sums:
-    """Return the sums of squares behind the variances."""
-    observed, brier, *means = _reals(arguments[0])
-    by_score = zip(cases.positions, pieces(arguments[1:], 3), pieces(means, 2), strict=True)
-    deviations = [
-        _placements(cases, positions, bins) - np.where(cases.y == 1, of_events, of_non_events)
-        for positions, bins, (of_events, of_non_events) in by_score
-    ]
-    rows = sum(arguments[1][2::3])
-    size, rarer = rows * np.where(cases.y == 1, observed, 1 - observed), rows * min(observed, 1 - observed)
-    if len(deviations) > 1:
+def _answer_squares(cases: ValidationCases, arguments: _Arguments) -> Sums:
+    """Return the sums of squares behind the variances of the observed risk, Brier score and AUROCs."""
+    observed, brier, *means = read_reals(arguments[0])
+    by_score = zip(cases.positions, pieces(arguments[1:], _LISTS_OF_SCORE), pieces(means, 2), strict=True)
+    deviations = []
+    for positions, bins, (of_events, of_non_events) in by_score:
+        mean_placement = np.where(cases.y == 1, of_events, of_non_events)
+        deviations.append(_compute_placements(cases, positions, bins) - mean_placement)
+    if len(deviations) > 1:  # for the gain of the risk over the existing score
         deviations.append(deviations[0] - deviations[1])
-    scale = np.sqrt(rarer * (rarer - 1) / (size * (size - 1)))
+
+    # DeLong's variance divides each outcome's squares by m (m - 1), for its m rows. One sum holds both
+    # outcomes, and is divided as if all its squares were of the rarer one.
+    cells = arguments[1]
+    pooled_rows = sum(cells[_CELL_FIELDS - 1 :: _CELL_FIELDS])
+    same_outcome = pooled_rows * np.where(cases.y == 1, observed, 1 - observed)
+    rarer_outcome = pooled_rows * min(observed, 1 - observed)
+    scale = np.sqrt(rarer_outcome * (rarer_outcome - 1) / (same_outcome * (same_outcome - 1)))
+
     influences = [cases.y - observed, (cases.y - cases.risk) ** 2 - brier]
-    influences += (deviation * scale for deviation in deviations)
+    influences += [deviation * scale for deviation in deviations]
     return [[float((cases.sum_by_patient(influence) ** 2).sum()) for influence in influences]]
 
 
-def _placements(cases: ValidationCases, positions: NDArray[np.int64], arguments: _Arguments) -> Floats:
-    """Return each case's share of the other outcome's pooled rows that it is rightly ordered against."""
+def _compute_placements(
+    cases: ValidationCases, positions: NDArray[np.int64], arguments: _Arguments
+) -> Floats:
+    """Return each case's placement [n] among the pooled rows of the other outcome."""
     cells, edges, shares = arguments
-    start, width, rows = np.reshape(cells, (-1, 3)).T
+
+    # 1. A case's pooled rank is interpolated within its cell.
+    start, width, rows = np.reshape(cells, (-1, _CELL_FIELDS)).T
     knots = np.column_stack([start, start + width]).ravel()
     ranks_at_knots = np.column_stack([rows.cumsum() - rows, rows.cumsum()]).ravel()
     ranks = np.interp(_centre_ties(positions, start, width), knots, ranks_at_knots)
+
+    # 2. Outcomes are opened only by bin, so their shares below that rank are interpolated within its bin.
     ranks_at_edges = np.interp([0, *edges, POSITIONS], knots, ranks_at_knots)
-    events_below, non_events_below = (
-        np.interp(ranks, ranks_at_edges, [0, *own.cumsum()]) for own in _reals(shares).reshape(2, -1)
-    )
+    event_shares, non_event_shares = read_reals(shares).reshape(2, -1)
+    events_below = np.interp(ranks, ranks_at_edges, [0, *event_shares.cumsum()])
+    non_events_below = np.interp(ranks, ranks_at_edges, [0, *non_event_shares.cumsum()])
     placements: Floats = np.where(cases.y == 1, non_events_below, 1 - events_below)
     return placements
 
@@ -211,14 +234,10 @@ def _centre_ties(positions: NDArray[np.int64], start: NDArray[np.int64], width: 
     return centred
 
 
-def _reals(numbers: Sequence[int]) -> Floats:
-    return np.array([number / (1 << UNIT_BITS) for number in numbers])
-
-
-_OF_CASES: Final = {
-    Step.TOTALS: _totals,
-    Step.HISTOGRAM: _histogram,
-    Step.BINS: _bins,
-    Step.PLACEMENTS: _placement_totals,
-    Step.SQUARES: _squares,
+_ANSWERS_FROM_CASES: Final = {
+    Step.TOTALS: _answer_totals,
+    Step.HISTOGRAM: _answer_histogram,
+    Step.BINS: _answer_bins,
+    Step.PLACEMENTS: _answer_placements,
+    Step.SQUARES: _answer_squares,
 }

@@ -20,10 +20,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ledgerfed.consensus.totals.statistics.validation.ranks import POSITIONS
-from ledgerfed.consensus.totals.statistics.validation.strata import (
-    LOGIT_BOUND,
-    Stratum,
-)
+from ledgerfed.consensus.totals.statistics.validation.strata import LOGIT_BOUND, Stratum
 from ledgerfed.data.metrics import expit
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Variable
@@ -38,6 +35,7 @@ LARGEST_ROUNDING: Final = 0.005
 _WIDEST_POSITION: Final = 8
 """The inverse hyperbolic sine of any float's logit is nearer to zero."""
 _LARGEST_LOSS: Final = LOGIT_BOUND // 2
+"""A case's loss is limited, so that the total stays within its bound at any intercept and slope."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -106,26 +104,27 @@ class StratumRows:
     def __init__(self, plan: AnalysisPlan, analysis: Validation, stratum: Stratum, rows: Rows) -> None:
         if stratum.column is not None:
             rows = rows[rows.values[stratum.column] == stratum.level]
-        self._all_rows, self._complete = len(rows), Rows(rows.complete(analysis.columns))
+        self._all_rows = len(rows)
+        self._complete = Rows(rows.complete(analysis.columns))
         self._variables = [plan.variable(name) for name in analysis.scores]
         self.outcomes = weigh_outcomes(plan, analysis, self._complete)
 
     @cached_property
     def own_cases(self) -> ValidationCases:
         """The cases with the site's own weights."""
-        return self._cases(self.outcomes)
+        return self._build_cases(self.outcomes)
 
     def pooled_cases(self, life_table: Sequence[int]) -> ValidationCases:
         """Return the cases with the weights of all sites."""
-        return self._cases(self.outcomes.pooled(life_table))
+        return self._build_cases(self.outcomes.pooled(life_table))
 
-    def _cases(self, outcomes: WeightedOutcomes) -> ValidationCases:
+    def _build_cases(self, outcomes: WeightedOutcomes) -> ValidationCases:
         used = self._complete[outcomes.is_used]
         scores = [numbers_of(used.values[variable.name], variable) for variable in self._variables]
         return ValidationCases(
             y=outcomes.y[outcomes.is_used],
             scores=scores,
-            positions=[*map(_positions, scores, self._variables)],
+            positions=[*map(_compute_positions, scores, self._variables)],
             weights=outcomes.weights[outcomes.is_used],
             patient=used.values.get(PATIENT, np.arange(len(used))).astype(np.intp),
             unfollowed=len(self._complete) - len(used),
@@ -133,7 +132,7 @@ class StratumRows:
         )
 
 
-def _positions(score: Floats, variable: Variable) -> NDArray[np.int64]:
+def _compute_positions(score: Floats, variable: Variable) -> NDArray[np.int64]:
     """Return a score's places in its range, on a scale that tells values near either end apart."""
     share = np.clip((score - (variable.low or 0) / MILLION) / (variable.span / MILLION), 0, 1)
     with np.errstate(divide="ignore"):

@@ -4,7 +4,7 @@ Rules:
 - the outcome is an event up to and at the horizon. A row that is censored before it has the weight 0, and
   other rows of its stratum stand for it;
 - those are the site's own (`data.censoring`). If rows are censored and none was followed to the horizon, the
-  site is *short*, and has no weights of its own;
+  site is short, and has no weights of its own;
 - given a life table of all sites (`consensus.totals.statistics.validation.follow_up`), they are all sites';
 - where cases recur, only a site's earliest are in that table, and all of a short site. Later ones keep the
   site's own weights, since their censoring differs.
@@ -33,6 +33,8 @@ HEAVY_WEIGHT: Final = 10
 """Cases that stand for more than so many are counted, since a few of them can decide a figure."""
 _DIGITS: Final = 9
 """A time at a bin's edge stays there, whatever the error of its float."""
+_FOLLOWED_CELL: Final = CELLS - 1
+"""The life table's cell of the rows that were followed to the horizon."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -69,7 +71,8 @@ class WeightedOutcomes:
         rows = np.array(life_table, np.float64)
         if not rows[-1]:  # no site followed anybody to the horizon
             return replace(self, is_used=self.is_used & ~self.in_table)
-        is_censored, remaining = np.arange(CELLS) % 2 == 1, rows[::-1].cumsum()[::-1]
+        is_censored = np.arange(CELLS) % 2 == 1
+        remaining = rows[::-1].cumsum()[::-1]
         staying = np.cumprod(1 - np.where(is_censored, rows / remaining, 0))
         weights = np.where(is_censored, 0, 1 / staying)[self.cell]
         return replace(
@@ -79,14 +82,23 @@ class WeightedOutcomes:
 
 def weigh_outcomes(plan: AnalysisPlan, analysis: Validation, rows: Rows) -> WeightedOutcomes:
     """Return the outcomes of complete rows, with the site's own weights."""
-    event, every_row = rows.values[analysis.outcome], np.ones(len(rows), np.bool_)
-    if analysis.time is None or analysis.horizon is None:
+    event = rows.values[analysis.outcome]
+    if analysis.time is None or analysis.horizon is None:  # nobody is censored
+        every_row = np.ones(len(rows), np.bool_)
         return WeightedOutcomes(
-            event, np.ones(len(rows)), every_row, every_row, np.full(len(rows), CELLS - 1)
+            y=event,
+            weights=np.ones(len(rows)),
+            is_used=every_row,
+            in_table=every_row,
+            cell=np.full(len(rows), _FOLLOWED_CELL),
         )
+
     time = numbers_of(rows.values[analysis.time], plan.variable(analysis.time))
-    followed = time / (analysis.horizon / MILLION)
-    any_event = event if analysis.competing is None else np.maximum(event, rows.values[analysis.competing])
+    followed = time / (analysis.horizon / MILLION)  # as a share of the horizon
+    # After a competing event the outcome is known, so such a row is not censored.
+    any_event = event
+    if analysis.competing is not None:
+        any_event = np.maximum(event, rows.values[analysis.competing])
     has_ended = np.where(followed <= 1, any_event, 0)
     since_entry: Floats = np.zeros(len(rows))
     if analysis.since_entry is not None:
@@ -94,10 +106,20 @@ def weigh_outcomes(plan: AnalysisPlan, analysis: Validation, rows: Rows) -> Weig
 
     weights, is_used = censoring_weights(has_ended, np.minimum(followed, 1), since_entry)
     is_short = bool((followed < 1).all() and not has_ended.all())
+    if is_short:  # it has no weights of its own, so all its rows need those of the life table
+        is_used = np.zeros(len(rows), np.bool_)
     in_table = np.full(len(rows), is_short)
-    in_table[next(runs_by_entry(since_entry), [])] = True
+    earliest_rows = next(runs_by_entry(since_entry), [])
+    in_table[earliest_rows] = True
 
     time_bin = np.clip(np.ceil(np.round(followed * TIME_BINS, _DIGITS)), 1, TIME_BINS).astype(np.intp) - 1
-    cell = np.select([has_ended == 1, followed < 1], [2 * time_bin, 2 * time_bin + 1], CELLS - 1)
-    y = np.where(followed <= 1, event, 0)
-    return WeightedOutcomes(y, weights, is_used & (not is_short), in_table, cell, is_short)
+    # Each bin has a cell for the rows that ended in it, and then one for those that were censored.
+    cell = np.select([has_ended == 1, followed < 1], [2 * time_bin, 2 * time_bin + 1], _FOLLOWED_CELL)
+    return WeightedOutcomes(
+        y=np.where(followed <= 1, event, 0),
+        weights=weights,
+        is_used=is_used,
+        in_table=in_table,
+        cell=cell,
+        is_short=is_short,
+    )
