@@ -30,7 +30,9 @@ from ledgerfed.tasks.statistics.row_sets import Condition, Definition, RowSet, c
 
 USUAL_MIN_CELL: Final = 5
 _LABELS: Final = ("column", "level", "group", "term", "time")
+"""The columns of a result that say what one of its rows is about."""
 _FIGURES: Final = ("count", "mean", "coef", "events", "expected", "auroc", "against", "brier")
+"""Those that rule 4 compares."""
 _TOLERANCE: Final = 1e-7
 """Two studies of the same rows differ by less, which is the rounding of their sums."""
 _SIZE: Final = attrgetter("size")
@@ -38,7 +40,13 @@ _SIZE: Final = attrgetter("size")
 
 @dataclass(frozen=True, slots=True)
 class _Output:
-    """An exact `result` with its `sets` by size; `study` is None for the study that is checked."""
+    """A result that is checked, or compared with one.
+
+    Attributes:
+        study: the name of its study; None for the study that is checked.
+        result: the exact result.
+        sets: the sets of rows of which it shows figures, by ascending size.
+    """
 
     study: str | None
     result: AnalysisResult
@@ -51,7 +59,8 @@ class _Output:
 
     def sets_near(self, size: int, distance: int) -> Sequence[RowSet]:
         first = bisect_left(self.sets, size - distance, key=_SIZE)
-        return self.sets[first : bisect_right(self.sets, size + distance, key=_SIZE)]
+        end = bisect_right(self.sets, size + distance, key=_SIZE)
+        return self.sets[first:end]
 
 
 def reasons_to_check(
@@ -60,37 +69,48 @@ def reasons_to_check(
     other_studies: Mapping[str, Sequence[AnalysisResult]],
 ) -> dict[str, tuple[str, ...]]:
     """Return the reasons for each exact result of a plan that is not running, by name; most have none."""
-    own = [_output(None, result) for result in results if result.status != RUNNING]
-    others = [_output(study, result) for study, theirs in other_studies.items() for result in theirs]
+    checked = [_build_output(None, result) for result in results if result.status != RUNNING]
+    of_other_studies = [
+        _build_output(study, result) for study, theirs in other_studies.items() for result in theirs
+    ]
     running = [result for result in results if result.status == RUNNING]
+    # A difference of fewer than `min_cell` rows is a small cell, so such sets are near too.
     distance = max(NEAR, plan.min_cell - 1)
-    reasons = {}
-    for output in own:
-        of_pairs = (next(_differences(output, other, distance), None) for other in (*own, *others))
-        reasons[output.result.name] = (
-            *_weakened_redaction(plan),
-            *filter(None, of_pairs),
-            *_unfinished_neighbours(output.result, running, plan),
-        )
-    return reasons
+
+    reasons_by_name = {}
+    for output in checked:
+        reasons = [*_explain_weak_redaction(plan)]
+        # An output is compared with itself too, since it can have both means of rule 3.
+        for other in (*checked, *of_other_studies):
+            first_reason = next(_explain_differences(output, other, distance), None)
+            if first_reason is not None:
+                reasons.append(first_reason)
+        reasons += _explain_unfinished_neighbours(output.result, running, plan)
+        reasons_by_name[output.result.name] = tuple(reasons)
+    return reasons_by_name
 
 
-def _output(study: str | None, result: AnalysisResult) -> _Output:
-    analysis, plan = result.analysis, result.plan
+def _build_output(study: str | None, result: AnalysisResult) -> _Output:
+    analysis = result.analysis
+    plan = result.plan
     if analysis is None or plan is None or not result.rows:  # it shows no figures
         return _Output(study, result, [])
     whole = RowSet(
-        size=result.table["rows"], conditions=_conditions(analysis, plan), columns=frozenset(), is_whole=True
+        size=result.table["rows"],
+        conditions=_collect_conditions(analysis, plan),
+        columns=frozenset(),
+        is_whole=True,
     )
     sets = kind_of(analysis).row_sets(analysis, result.table, plan, whole)
     return _Output(study, result, sorted((rows for rows in sets if rows.size), key=_SIZE))
 
 
-def _conditions(analysis: Analysis, plan: AnalysisPlan) -> frozenset[Condition]:
+def _collect_conditions(analysis: Analysis, plan: AnalysisPlan) -> frozenset[Condition]:
     return conditions_of(analysis.subset, kind_of(analysis).weights(analysis), plan)
 
 
-def _weakened_redaction(plan: AnalysisPlan) -> Iterator[str]:
+def _explain_weak_redaction(plan: AnalysisPlan) -> Iterator[str]:
+    """Yield the reasons of rule 1."""
     if plan.min_cell < USUAL_MIN_CELL:
         yield compose(
             "Its plan has {}{}, below the usual {}, so it can show figures of very few patients.",
@@ -107,84 +127,108 @@ def _weakened_redaction(plan: AnalysisPlan) -> Iterator[str]:
         )
 
 
-def _unfinished_neighbours(
+def _explain_unfinished_neighbours(
     result: AnalysisResult, running: Sequence[AnalysisResult], plan: AnalysisPlan
 ) -> Iterator[str]:
-    if result.analysis is None or not result.rows:
+    """Yield the reasons of rule 5."""
+    if result.analysis is None or not result.rows:  # it shows no figures
         return
     for other in running:
-        if other.analysis and _conditions(other.analysis, plan) != _conditions(result.analysis, plan):
+        if other.analysis is None:
+            continue
+        if _collect_conditions(other.analysis, plan) != _collect_conditions(result.analysis, plan):
             yield f"{other.name!r} has other filters and is not finished, so the two cannot be compared yet."
 
 
-def _differences(output: _Output, other: _Output, distance: int) -> Iterator[str]:
+def _explain_differences(output: _Output, other: _Output, distance: int) -> Iterator[str]:
     """Yield how the difference of two results can show a few patients; rules 2 to 4."""
+    is_same_study = other.study is None
+    for ours, theirs in _pair_near_sets(output, other, distance):
+        are_whole = ours.is_whole and theirs.is_whole
+        # Two whole results of one study come from the same rows, so they are compared whatever their columns.
+        may_overlap = (are_whole and is_same_study) or _may_be_the_same_patients(ours, theirs)
+        if not may_overlap:
+            continue
+
+        # Rule 3, the only one that also holds within a result.
+        if ours.mean_of and theirs.mean_of and _are_variants(ours.mean_of, theirs.mean_of):
+            yield (
+                f"It has the mean of {ours.mean_of.text}, and {other.in_words} that of "
+                f"{theirs.mean_of.text}. As they are derived, they may differ in only a few patients."
+            )
+        if other is output:
+            continue
+
+        # Rule 2. Equal sizes do not prove equal rows: other filters or missing values may remove as many.
+        both = f"It has {ours.in_words}, and {other.in_words} has {theirs.in_words}"
+        leaves_out_few = 0 < (output.result.left_out or 0) <= distance
+        if ours.size != theirs.size:
+            yield f"{both}. Subtracting the results can show the patients who are in only one of them."
+        elif ours.conditions != theirs.conditions:
+            yield f"{both}, selected in another way. If a few differ, subtracting can show them."
+        elif are_whole and leaves_out_few and _need_other_columns(ours, theirs):
+            yield f"{both}, but they need other columns, so each may leave out other patients."
+        # Rule 4.
+        elif are_whole and not is_same_study and _have_other_figures(output.result, other.result):
+            yield f"{both}, but other figures. Subtracting can show the rows that were changed."
+
+
+def _pair_near_sets(output: _Output, other: _Output, distance: int) -> Iterator[tuple[RowSet, RowSet]]:
+    """Yield the pairs of sets with near sizes. Whole sets come first, since only one reason is reported."""
     for ours in sorted(output.sets, key=lambda rows: not rows.is_whole):
         for theirs in sorted(other.sets_near(ours.size, distance), key=lambda rows: not rows.is_whole):
-            are_whole = ours.is_whole and theirs.is_whole
-            if not (are_whole and other.study is None) and not _may_be_the_same_patients(ours, theirs):
-                continue
-            if ours.mean_of and theirs.mean_of and _are_variants(ours.mean_of, theirs.mean_of):
-                yield (
-                    f"It has the mean of {ours.mean_of.text}, and {other.in_words} that of "
-                    f"{theirs.mean_of.text}. As they are derived, they may differ in only a few patients."
-                )
-            if other is output:
-                continue
-            both = f"It has {ours.in_words}, and {other.in_words} has {theirs.in_words}"
-            if ours.size != theirs.size:
-                yield f"{both}. Subtracting the results can show the patients who are in only one of them."
-            elif ours.conditions != theirs.conditions:
-                yield f"{both}, selected in another way. If a few differ, subtracting can show them."
-            elif (
-                are_whole
-                and 0 < (output.result.left_out or 0) <= distance
-                and _need_other_columns(ours, theirs)
-            ):
-                yield f"{both}, but they need other columns, so each may leave out other patients."
-            elif are_whole and other.study is not None and _disagree(output.result, other.result):
-                yield f"{both}, but other figures. Subtracting can show the rows that were changed."
+            yield ours, theirs
 
 
 def _may_be_the_same_patients(ours: RowSet, theirs: RowSet) -> bool:
     """Return whether figures of one column may be of nearly the same rows, and not of as many by chance."""
+    # Figures of different columns cannot be subtracted.
     if ours.columns.isdisjoint(theirs.columns):
         return False
+    # One set has all conditions of the other, and so lies within it.
     if ours.conditions <= theirs.conditions or theirs.conditions <= ours.conditions:
         return True
-    levels = {condition.subject: condition.level for condition in ours.conditions if condition.level}
-    exclude_each_other = any(
-        condition.level and levels.get(condition.subject, condition.level) != condition.level
-        for condition in theirs.conditions
-    )
-    return (
-        not exclude_each_other and _selects_by_group_of(ours, theirs) and _selects_by_group_of(theirs, ours)
-    )
+    # No row has two levels of one column.
+    our_levels = {condition.subject: condition.level for condition in ours.conditions if condition.level}
+    for condition in theirs.conditions:
+        if (
+            condition.level
+            and condition.subject in our_levels
+            and our_levels[condition.subject] != condition.level
+        ):
+            return False
+    # A group has another set's size by chance, unless that set is selected by the group's column too.
+    return _selects_by_group_of(ours, theirs) and _selects_by_group_of(theirs, ours)
 
 
 def _selects_by_group_of(rows: RowSet, other: RowSet) -> bool:
+    """Return whether the conditions of a set read a source of each group of the `other`."""
     selecting = {name for condition in rows.conditions for name in condition.subject.sources}
     return all(selecting & group.subject.sources for group in other.groups)
 
 
 def _are_variants(first: Definition, second: Definition) -> bool:
+    """Return whether two numbers have a common source, and may differ in only a few rows."""
     if first == second or first.sources.isdisjoint(second.sources):
         return False
     return first.is_piecewise or second.is_piecewise
 
 
 def _need_other_columns(ours: RowSet, theirs: RowSet) -> bool:
+    """Return whether each set has a column that the other lacks."""
     return not (ours.columns <= theirs.columns or theirs.columns <= ours.columns)
 
 
-def _disagree(result: AnalysisResult, other: AnalysisResult) -> bool:
+def _have_other_figures(result: AnalysisResult, other: AnalysisResult) -> bool:
+    """Return whether two results are of the same analysis, and differ in a figure that both have."""
     if result.title != other.title:
         return False
-    ours, theirs = _figures(result), _figures(other)
+    ours, theirs = _collect_figures(result), _collect_figures(other)
     return not all(isclose(ours[key], theirs[key], rel_tol=_TOLERANCE) for key in ours.keys() & theirs.keys())
 
 
-def _figures(result: AnalysisResult) -> dict[tuple[object, ...], float]:
+def _collect_figures(result: AnalysisResult) -> dict[tuple[object, ...], float]:
+    """Return each figure by the labels of its row and the name of its column."""
     return {
         (*map(row.get, _LABELS), name): row[name]
         for row in result.records()

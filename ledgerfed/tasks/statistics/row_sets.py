@@ -12,14 +12,12 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
-from ledgerfed.protocol.statistics.analysis_plan import (
-    AnalysisPlan,
-    Term,
-)
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Term
 from ledgerfed.tasks.statistics.plans.derived_columns import with_sources
 from ledgerfed.tasks.statistics.plans.expressions import columns_in, conditions_in
 
 _PIECEWISE: Final = ("min", "max", "abs", "where", "cut", "missing")
+"""The functions that can treat a few rows unlike all others, as a comparison can."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,11 +37,13 @@ class Definition:
     @property
     def is_piecewise(self) -> bool:
         """Whether it is derived so that it can treat a few rows unlike all others."""
-        nodes = (node for _, expression in self.derivations for node in ast.walk(_tree(expression)))
-        return any(
-            isinstance(node, ast.Compare) or (isinstance(node, ast.Name) and node.id in _PIECEWISE)
-            for node in nodes
-        )
+        for _, expression in self.derivations:
+            for node in ast.walk(_parse_expression(expression)):
+                if isinstance(node, ast.Compare):
+                    return True
+                if isinstance(node, ast.Name) and node.id in _PIECEWISE:
+                    return True
+        return False
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +80,9 @@ class RowSet:
         having = [f"{group.subject.text} = {group.level}" for group in self.groups]
         if self.mean_of is not None and not self.is_whole:
             having.append(f"a value of {self.mean_of.text}")
-        return f"{self.size:,} rows with {' and '.join(having)}" if having else f"{self.size:,} rows"
+        if not having:
+            return f"{self.size:,} rows"
+        return f"{self.size:,} rows with {' and '.join(having)}"
 
     def in_group(self, group: Condition, size: int) -> RowSet:
         """Return those of the rows that are in a group."""
@@ -93,10 +95,10 @@ class RowSet:
 
 def conditions_of(subset: Sequence[str], weights: Term | None, plan: AnalysisPlan) -> frozenset[Condition]:
     """Return what selects an analysis's rows. A column of weights does, since a weight can be nearly 0."""
-    conditions = {_condition(part, plan) for text in subset for part in conditions_in(text)}
+    conditions = {_read_condition(part, plan) for text in subset for part in conditions_in(text)}
     if weights is not None:
         conditions.add(Condition(define_column(weights.name, plan)))
-    if plan.visit is not None:
+    if plan.visit is not None:  # another study may take another row of the same patient
         conditions.add(Condition(_define(f"the visit {plan.visit}", (), plan)))
     return frozenset(conditions)
 
@@ -119,8 +121,10 @@ def sources_of(columns: Iterable[str | None], plan: AnalysisPlan) -> frozenset[s
     return _define("", [name for name in columns if name is not None], plan).sources
 
 
-def _condition(text: str, plan: AnalysisPlan) -> Condition:
-    match tree := _tree(text):
+def _read_condition(text: str, plan: AnalysisPlan) -> Condition:
+    """Return a filter as a condition, whatever its spacing; `sex == "male"` equals that of the group."""
+    tree = _parse_expression(text)
+    match tree:
         case ast.Compare(ast.Name(name), [ast.Eq()], [ast.Constant(str() | int() as level)]):
             if name in plan.codebook and str(level) in plan.variable(name).levels:
                 return Condition(define_column(name, plan), str(level))
@@ -134,5 +138,5 @@ def _define(text: str, columns: Iterable[str], plan: AnalysisPlan) -> Definition
     return Definition(text, frozenset(sources), frozenset(derivations))
 
 
-def _tree(expression: str) -> ast.expr:
+def _parse_expression(expression: str) -> ast.expr:
     return ast.parse(expression.strip(), mode="eval").body

@@ -23,29 +23,49 @@ from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 FEWEST: Final = 10
 FACTOR, FOLLOW_UP_FACTOR = 2.0, 5.0
 """A pound is 2.2 times less than a kilogram, and a week has seven days."""
+_STANDARD_ERRORS: Final = 4
+"""Chance alone hardly ever moves a mean so far."""
 
 
 class Compared(NamedTuple):
-    """A site's `own` values of a `column`, and the `mean` of all sites' so many `rows`."""
+    """A site's values of one column, beside the pooled mean.
+
+    Attributes:
+        column: the column's name.
+        values: the site's values [n], without missing ones.
+        mean: that of all sites, this one included.
+        rows: the number of values behind that mean.
+        factor: the least ratio of the means that suggests another unit.
+    """
 
     column: str
-    own: Floats
+    values: Floats
     mean: float
     rows: int
     factor: float = FACTOR
 
     def others_if_unlike(self) -> float | None:
         """Return the mean of the other sites, if it seems to be in another unit."""
-        rest = self.rows - len(self.own)
-        if min(len(self.own), rest) < FEWEST or not 0 <= self.own.min() < self.own.max():
+        other_rows = self.rows - len(self.values)
+        fewer_rows = min(len(self.values), other_rows)
+        if fewer_rows < FEWEST:
             return None
-        own, others = float(self.own.mean()), float(self.mean * self.rows - self.own.sum()) / rest
-        if own * others <= 0 or 1 / self.factor < own / others < self.factor:
+        # Negative values have no ratio scale, and a single value describes the site.
+        has_scale = 0 <= self.values.min() < self.values.max()
+        if not has_scale:
             return None
-        smaller_sd = float(self.own.std()) * min(1.0, others / own)
-        return (
-            others if abs(own - others) > smaller_sd * max(1.0, 4 / sqrt(min(len(self.own), rest))) else None
-        )
+
+        site_mean = float(self.values.mean())
+        other_mean = float(self.mean * self.rows - self.values.sum()) / other_rows
+        if site_mean * other_mean <= 0:  # no change of unit turns one into the other
+            return None
+        if 1 / self.factor < site_mean / other_mean < self.factor:
+            return None
+
+        # The site knows only its own SD. If the others' values are smaller, so is their SD.
+        smaller_sd = float(self.values.std()) * min(1.0, other_mean / site_mean)
+        least_difference = smaller_sd * max(1.0, _STANDARD_ERRORS / sqrt(fewer_rows))
+        return other_mean if abs(site_mean - other_mean) > least_difference else None
 
 
 def unit_notes(comparisons: Iterable[Compared], plan: AnalysisPlan, whose: str) -> Iterator[str]:
@@ -57,6 +77,6 @@ def unit_notes(comparisons: Iterable[Compared], plan: AnalysisPlan, whose: str) 
         unit = plan.variable(comparison.column).measured_in
         expected = f", which should be {unit}" if unit else ""
         yield (
-            f"{whose} mean of {comparison.column} is {readable(float(comparison.own.mean()))}, and that "
+            f"{whose} mean of {comparison.column} is {readable(float(comparison.values.mean()))}, and that "
             f"of all other sites {readable(mean_of_others)}; check the unit{expected}"
         )

@@ -228,7 +228,7 @@ def _row_sets(fit: Regression, table: Table, plan: AnalysisPlan, whole: RowSet) 
         whole = replace(whole, mean_of=define_column(outcome, plan))
     yield replace(whole, columns=sources_of(modelled_columns(fit), plan))
     of_outcome = replace(whole, columns=sources_of([outcome, fit.event], plan))
-    sizes = dict(_guarded_cells(fit, table, plan)) | dict(_crossed_cells(fit, table, plan))
+    sizes = dict(_read_guarded_cells(fit, table, plan)) | dict(_read_crossed_cells(fit, table, plan))
     for cell, size in sizes.items():
         yield of_outcome.in_cell(cell, size)
 
@@ -244,58 +244,75 @@ def modelled_columns(fit: Regression) -> list[str | None]:
     return columns
 
 
-def _guarded_cells(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[_Cell]:
+def _read_guarded_cells(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[_Cell]:
     """Yield the levels of a model's covariates, and the cells of their interactions, that guards count."""
-    sizes = dict(zip(fit.guards, table.get("cells", ()), strict=False))
+    size_by_guard = dict(zip(fit.guards, table.get("cells", ()), strict=False))
     for term in parse(fit.formula).terms:
         names = [factor.column for factor in term]
-        cells = {}
+        # A guard is known only by its text, so each cell is spelt as `guards.py` spells it.
+        cell_by_text: dict[str, tuple[Condition, ...]] = {}
         if all(is_category(factor, plan.codebook) for factor in term):
             for groups in product(*(list_groups(name, plan) for name in names)):
-                cells[" and ".join(f"{group.subject.text} = {group.level}" for group in groups)] = groups
-        elif len(names) == 1 and _is_flag(names[0], fit, table, plan):
-            for end, level in (("below 1", "0"), ("above 0", "1")):
-                cells[f"{spelled_column(names[0])} {end}"] = (
-                    Condition(define_column(names[0], plan), level),
-                )
-        for having, groups in cells.items():
-            if (size := sizes.get(f"rows with {having}")) is not None:
-                yield groups, size
+                text = " and ".join(f"{group.subject.text} = {group.level}" for group in groups)
+                cell_by_text[text] = groups
+        elif len(names) == 1 and _is_zero_or_one(names[0], fit, table, plan):
+            column = define_column(names[0], plan)
+            spelled = spelled_column(names[0])
+            cell_by_text[f"{spelled} below 1"] = (Condition(column, "0"),)
+            cell_by_text[f"{spelled} above 0"] = (Condition(column, "1"),)
+        for text, cell in cell_by_text.items():
+            size = size_by_guard.get(f"rows with {text}")
+            if size is not None:
+                yield cell, size
 
 
-def _crossed_cells(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[_Cell]:
+def _read_crossed_cells(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[_Cell]:
     """Yield the cells in which a number of 0 and 1 interacts with a second factor, from the cross counts."""
-    if "cross" not in table or plan.cluster_col is not None:  # those of patients are only lower bounds
+    if "cross" not in table:
         return
-    terms = [None, *(fit.slopes[at].name for at in table["cross"]["terms"])]
-    counts = np.array(symmetric(table["cross"]["rows"], len(terms)))
-    units = dict(zip(terms, np.eye(len(terms), dtype=int), strict=True))
+    if plan.cluster_col is not None:  # the cross counts of patients are only lower bounds
+        return
 
-    def indicators(factor: Factor) -> dict[Condition, Any]:
-        """Return each level's indicator as a sum of the counted terms; the first of these is 1."""
+    # The counts are Σxx′, where x is 1 followed by the binary terms. So if the indicators of two levels are
+    # a · x and b · x, then a′ (Σxx′) b rows have both.
+    names = [fit.slopes[position].name for position in table["cross"]["terms"]]
+    counts = np.array(symmetric(table["cross"]["rows"], len(names) + 1))
+    constant, *unit_vectors = np.eye(len(names) + 1, dtype=int)
+    vector_by_term = dict(zip(names, unit_vectors, strict=True))
+
+    def express_levels(factor: Factor) -> dict[Condition, Any]:
+        """Return the vector a of each level; none unless the factor is a category, or is 0 or 1."""
         column = define_column(factor.column, plan)
-        if factor.name in units and _is_flag(factor.column, fit, table, plan):
-            ones = units[factor.name]
-            return {Condition(column, "0"): units[None] - ones, Condition(column, "1"): ones}
+        if factor.name in vector_by_term and _is_zero_or_one(factor.column, fit, table, plan):
+            of_ones = vector_by_term[factor.name]
+            return {Condition(column, "0"): constant - of_ones, Condition(column, "1"): of_ones}
         category = next((known for known in fit.categories if known.column == factor.column), None)
         if category is None or not is_category(factor, plan.codebook):
             return {}
-        others = [units[fit.terms[own[0]].name] for own in category.terms]
-        levels = (Condition(column, level) for level in category.levels)
-        return dict(zip(levels, [units[None] - sum(others), *others], strict=True))
+        # A level's first term is its main effect. The reference level has no term, and all remaining rows.
+        of_other_levels = [vector_by_term[fit.terms[positions[0]].name] for positions in category.terms]
+        of_reference = constant - sum(of_other_levels)
+        levels = [Condition(column, level) for level in category.levels]
+        return dict(zip(levels, [of_reference, *of_other_levels], strict=True))
 
     for term in parse(fit.formula).terms:
-        if len(term) == 2:
-            for (first, left), (second, right) in product(*(indicators(factor).items() for factor in term)):
-                yield (first, second), int(left @ counts @ right)
+        if len(term) != 2:
+            continue
+        first_levels, second_levels = map(express_levels, term)
+        for first, second in product(first_levels, second_levels):
+            yield (first, second), int(first_levels[first] @ counts @ second_levels[second])
 
 
-def _is_flag(name: str, fit: Regression, table: Table, plan: AnalysisPlan) -> bool:
+def _is_zero_or_one(name: str, fit: Regression, table: Table, plan: AnalysisPlan) -> bool:
     """Return whether a covariate is a number of 0 and 1, by the codebook or by the cross counts."""
     variable = plan.variable(name)
-    crossed = {fit.slopes[at].name for at in table.get("cross", {}).get("terms", ())}
+    binary_positions = table.get("cross", {}).get("terms", ())
+    binary_terms = {fit.slopes[position].name for position in binary_positions}
+    # A range from 0 to 1 is not enough, since a share has that too.
     is_two_valued = (
-        bool(variable.levels) or define_column(name, plan).is_piecewise or spelled_column(name) in crossed
+        bool(variable.levels)
+        or define_column(name, plan).is_piecewise
+        or spelled_column(name) in binary_terms
     )
     return is_two_valued and (variable.low, variable.high) == (0, MILLION)
 
