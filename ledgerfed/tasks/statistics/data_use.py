@@ -24,12 +24,13 @@ def data_use(plan: AnalysisPlan) -> DataUse:
     table = f"one table, in all its rows (and its ids, only for this site's own record of patients{joins})"
     labels = {variable.name: Label(title=variable.label or "") for variable in plan.variables}
     results = [Wording(words, plain_of(words, labels)) for words in map(analysis_in_words, plan.analyses)]
-    read = [variable for variable in plan.variables if variable.expression is None]
     if can_name_sites(plan):
         option = Wording(f" (--option {NAMED}=true)")
         results.append(compose("only if this site consents{}: {}", option, WHAT_NAMING_OPENS))
+    read = [variable for variable in plan.variables if variable.expression is None]
+    columns = tuple(Wording(variable.name, variable.label or variable.name) for variable in read)
     use = DataUse(
-        reads=(Read(table, tuple(Wording(column.name, column.label or column.name) for column in read)),),
+        reads=(Read(table, columns),),
         results=tuple(results),
         how_often=(
             "one answer for each sum until the plan is complete, and then nothing more; a model takes a sum "
@@ -38,7 +39,7 @@ def data_use(plan: AnalysisPlan) -> DataUse:
             "do not reach the study. A patient who is withdrawn before it starts is dropped",
         ),
     )
-    return use if plan.risk_model is None else _with_model(use, plan, plan.risk_model)
+    return use if plan.risk_model is None else _add_model(use, plan, plan.risk_model)
 
 
 def wanted_with_model(plan: AnalysisPlan, model: CertifiedModel) -> tuple[WantedColumn, ...]:
@@ -50,10 +51,11 @@ def wanted_with_model(plan: AnalysisPlan, model: CertifiedModel) -> tuple[Wanted
     return *of_model, *(replace(column, table=of_model[0].table) for column in further)
 
 
-def _with_model(use: DataUse, plan: AnalysisPlan, model: CertifiedModel) -> DataUse:
+def _add_model(use: DataUse, plan: AnalysisPlan, model: CertifiedModel) -> DataUse:
     task, training = task_of_model(model)
     reads = [*task.data_use(training).reads]
-    if further := further_names(plan, model.basis):
+    further = further_names(plan, model.basis)
+    if further:
         reads.append(Read("further columns of these tables", further))
     parts = "its coefficients" if training.has_descent else "its coefficients, their information matrix"
     warnings = (

@@ -27,7 +27,7 @@ class StatisticsMember(WithoutWithdrawals):
     @property
     def status(self) -> dict[str, str]:
         """Each analysis's status by name: `running`, `done`, or what went wrong."""
-        return {shown.name: shown.status for shown in self.shown()}
+        return {result.name: result.status for result in self.shown()}
 
     @property
     def sizes(self) -> dict[str, int]:
@@ -41,7 +41,7 @@ class StatisticsMember(WithoutWithdrawals):
 
         Asking for another analysis raises FitError if it failed, and NotFoundError while it runs.
         """
-        return _Results({shown.name: shown for shown in self.shown()})
+        return _Results({result.name: result for result in self.shown()})
 
     def shown(self) -> tuple[AnalysisResult, ...]:
         """Return every analysis of the plan, as `ledgerfed results` shows it."""
@@ -58,17 +58,21 @@ class StatisticsMember(WithoutWithdrawals):
 
 
 class _Results(Mapping[str, StatisticsResult]):
-    def __init__(self, shown: Mapping[str, AnalysisResult]) -> None:
-        self._shown = shown
-        self._standing = [name for name, one in shown.items() if one.status != RUNNING and not one.problem]
+    """Lists only the analyses with a result; asking for another of the plan says why it has none."""
+
+    def __init__(self, results: Mapping[str, AnalysisResult]) -> None:
+        self._results = results
+        self._standing = [
+            name for name, result in results.items() if result.status != RUNNING and not result.problem
+        ]
 
     def __getitem__(self, name: str) -> StatisticsResult:
-        shown = self._shown[name]
-        if shown.status == RUNNING:
+        result = self._results[name]
+        if result.status == RUNNING:
             raise NotFoundError(
                 f"the analysis {name!r} is still running; `ledgerfed status` says who is awaited"
             )
-        return result_of(shown)
+        return result_of(result)
 
     def __contains__(self, name: object) -> bool:
         return name in self._standing

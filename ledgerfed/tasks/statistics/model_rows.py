@@ -43,7 +43,8 @@ def task_of_model(model: CertifiedModel) -> tuple[Task, FederationConfig]:
 def read_model_rows(site: Site, plan: AnalysisPlan, model: CertifiedModel) -> Rows:
     """Return a row for each of the site's cases; a LedgerFedError: its files do not fit model or plan."""
     task, _ = task_of_model(model)
-    return rows_of_cases(task.score_cases(site, model, further_names(plan, model.basis)), plan, model.basis)
+    cases = task.score_cases(site, model, further_names(plan, model.basis))
+    return rows_of_cases(cases, plan, model.basis)
 
 
 def rows_of_cases(cases: ScoredCases, plan: AnalysisPlan, basis: RiskBasis) -> Rows:
@@ -57,13 +58,16 @@ def rows_of_cases(cases: ScoredCases, plan: AnalysisPlan, basis: RiskBasis) -> R
         FOLLOW_UP: cases.followed * horizon_of(basis)[0],
         SINCE_ENTRY: cases.since_entry,
     }
-    place, notes = f"the cases of {cases.origin}", [*cases.notes]
+    place = f"the cases of {cases.origin}"
+    notes = [*cases.notes]
     for name, cells in cases.further.items():
-        columns[name], said = prepare_cells(cells, plan.variable(name), f"{place}, {name!r}", plan.rules)
-        notes += said
+        columns[name], cell_notes = prepare_cells(
+            cells, plan.variable(name), f"{place}, {name!r}", plan.rules
+        )
+        notes += cell_notes
     rows = rows_of(columns, plan, place=place, doubts=cases.doubts)
-    of_model = RISK_KIND, PREDICTORS  # most of their levels are unused
-    notes += [note for note in rows.notes if subject_of(note) not in of_model]
+    # Most levels of these two columns are unused, which is worth no note.
+    notes += [note for note in rows.notes if subject_of(note) not in (RISK_KIND, PREDICTORS)]
     patients = np.unique(cases.patients, return_inverse=True)[1].astype(np.float64)
     return replace(
         rows,

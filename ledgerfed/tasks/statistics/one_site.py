@@ -51,8 +51,12 @@ def validate_alone(
     """
     analysis = model_validation(basis, {**chosen, "trained": None})
     entries = {name: as_entry(entry) for name, entry in columns.items()}
-    expressions, uses, given = expressions_of(entries), uses_in(analysis), model_columns(basis)
-    cases = score(sorted(with_sources(uses, expressions) - expressions.keys() - given.keys()))
+    expressions = expressions_of(entries)
+    uses = uses_in(analysis)
+    from_model = model_columns(basis)
+    further_columns = with_sources(uses, expressions) - expressions.keys() - from_model.keys()
+    cases = score(sorted(further_columns))
+
     guessed = {}
     for name in cases.further.keys() - entries.keys():
         cells, _ = without_missing_words(cases.further[name], repr(name), is_known=False)
@@ -60,30 +64,36 @@ def validate_alone(
         if column.holds_numbers and all(float(value).is_integer() for value in column.values):
             column = replace(column, values=[*map(int, column.values)])
         guessed[name] = entry_of(column, uses.get(name, {Use.READ}))
-    plan = make_plan([analysis], {**given, **guessed, **entries, **given}, cluster_col=CLUSTER)
+    # The model's columns come first, and no entry of the user replaces them.
+    codebook = {**from_model, **guessed, **entries, **from_model}
+
+    plan = make_plan([analysis], codebook, cluster_col=CLUSTER)
     rows = rows_of_cases(cases, plan, basis)
-    table = {**_run_plan(plan, rows), "heterogeneity": []}
-    shown = build_result(plan.analyses[0], table, plan, {})
+    table = {**_run_plan(plan, rows), "heterogeneity": []}  # one site has none to compare with
+    result = build_result(plan.analyses[0], table, plan, {})
     inputs = Counter(level.value for level in cases.predictors)
     return replace(
-        shown,
+        result,
         inputs=inputs,
         doubts=input_doubts(cases.notes),
-        notes=(*rows.notes, *shown.notes),
+        notes=(*rows.notes, *result.notes),
     )
 
 
 def _run_plan(plan: AnalysisPlan, rows: Rows) -> Mapping[str, Any]:
-    sites = [rows, rows[np.zeros(len(rows), np.bool_)]]  # a sum has two members at least
+    no_rows = rows[np.zeros(len(rows), np.bool_)]
+    sites = [rows, no_rows]  # a sum has two members at least
     config = sum_configuration(
         name=NAME,
         basis=plan.to_bytes(),
         task=TaskId(STATISTICS, StatisticsSettings.VERSION),
-        stakes=[DeclaredSize(usual_size(len(own))) for own in sites],
+        stakes=[DeclaredSize(usual_size(len(site_rows))) for site_rows in sites],
         hidden=False,
     )
-    run = SumRun(config, [AnsweringTask(SiteAnswers(plan, own, rows.digest)) for own in sites])
+    run = SumRun(config, [AnsweringTask(SiteAnswers(plan, site_rows, rows.digest)) for site_rows in sites])
     while run.is_due():
-        if not isinstance(outcome := run.play(), Outcome):
-            raise FitError(f"the validation failed: {run.sat_out[0].why if run.sat_out else outcome}")
+        outcome = run.play()
+        if not isinstance(outcome, Outcome):
+            reason = run.sat_out[0].why if run.sat_out else outcome
+            raise FitError(f"the validation failed: {reason}")
     return progress_of(run.models[-1]).tables[0]

@@ -36,8 +36,9 @@ from ledgerfed.tasks.statistics.site_file import read_rows
 FOLDER: Final = "statistics"
 SNAPSHOT: Final = f"{FOLDER}/rows.npz"
 APPROVED: Final = f"{FOLDER}/approved.npz"
-_OF_CLIENT: Final = ("options", "size")
-_OF_SOURCE: Final = ("mapping", "place", "query", "sheet")
+_CLIENT_FIELDS: Final = ("options", "size")
+_SOURCE_FIELDS: Final = ("mapping", "place", "query", "sheet")
+"""A study uses only these fields of `OwnClient` and of `Source`."""
 
 
 def require_only_table(
@@ -48,14 +49,17 @@ def require_only_table(
     The files for a `plan` with a risk model are judged by that model's task.
     """
     if plan is not None and plan.risk_model is not None:
-        source, modalities = Source(source.place), {}
-    unused = [name for name in field_names(Source) if name not in _OF_SOURCE and getattr(source, name)]
-    unused += [name for name in field_names(OwnClient) if name not in _OF_CLIENT and getattr(client, name)]
-    unused += ["modality"] if modalities else []
-    for name in unused:
-        raise ConfigurationError(
-            f"a study reads one table, whose columns the plan names; leave out --{name.replace('_', '-')}"
-        )
+        source = Source(source.place)
+        modalities = {}
+    unused = [name for name in field_names(Source) if name not in _SOURCE_FIELDS and getattr(source, name)]
+    unused += [
+        name for name in field_names(OwnClient) if name not in _CLIENT_FIELDS and getattr(client, name)
+    ]
+    if modalities:
+        unused.append("modality")
+    if unused:
+        flag = unused[0].replace("_", "-")
+        raise ConfigurationError(f"a study reads one table, whose columns the plan names; leave out --{flag}")
     require_known(client.options, (*SummingTask.OPTIONS, NAMED), "option of a study")
 
 
@@ -67,7 +71,7 @@ def table_rows(site: Site, plan: AnalysisPlan) -> Rows:
     """
     if not site.source.place:
         raise ConfigurationError("this member's rows are part of the study; name your table")
-    rows = _present(site, plan)
+    rows = _read_current_rows(site, plan)
     for note in (*rows.notes, *single_level_notes(plan, rows)):
         site.tell.once("table", note)
     return rows
@@ -86,7 +90,7 @@ def freeze_rows(site: Site, plan: AnalysisPlan) -> None:
                 "the study has just started with the rows that you approved before; for others, propose a "
                 "successor"
             )
-        _save(rows, site.home / APPROVED)
+        _save_rows(rows, site.home / APPROVED)
 
 
 def snapshot_rows(site: Site, plan: AnalysisPlan) -> Rows:
@@ -99,57 +103,63 @@ def snapshot_rows(site: Site, plan: AnalysisPlan) -> Rows:
     if not path.exists():
         _take_snapshot(site, plan)
     rows, _ = Rows.load(path)
-    if (difference := _difference(site, plan, rows)) is not None:
-        site.tell.once("note", f"{difference}. {_kept(path)}")
+    difference = _describe_difference(site, plan, rows)
+    if difference is not None:
+        site.tell.once(
+            "note",
+            f"{difference}. The node answers from its snapshot {path}, since all sums of a plan must have "
+            "the same rows. If it has given no answer from that file, delete it to use the table",
+        )
     return rows
 
 
 def _take_snapshot(site: Site, plan: AnalysisPlan) -> None:
-    approved = site.home / APPROVED
-    unapproved = None if approved.exists() else table_rows(site, plan)
+    approved_path = site.home / APPROVED
+    rows = None
+    if not approved_path.exists():  # the member has joined without an approval
+        rows = table_rows(site, plan)
     # A withdrawal or a new approval comes before the snapshot, or finds it.
     with locked(consortium_home(site.home) / LOCK):
-        rows = Rows.load(approved)[0] if unapproved is None else unapproved
+        if rows is None:
+            rows, _ = Rows.load(approved_path)
         _require_size(site, rows)
         kept = rows.without(read_record(site.home).withdrawn)
-        _save(replace(kept, ids=()), site.home / SNAPSHOT)
-        approved.unlink(missing_ok=True)
-    for note in kept.notes[len(rows.notes) :]:
+        _save_rows(replace(kept, ids=()), site.home / SNAPSHOT)
+        approved_path.unlink(missing_ok=True)
+    notes_on_withdrawals = kept.notes[len(rows.notes) :]
+    for note in notes_on_withdrawals:
         site.tell.once("table", note)
 
 
-def _present(site: Site, plan: AnalysisPlan) -> Rows:
+def _read_current_rows(site: Site, plan: AnalysisPlan) -> Rows:
+    """Return the rows that the member's files have now, without those of withdrawn patients."""
     model = plan.risk_model
     rows = read_rows(site.source, plan) if model is None else read_model_rows(site, plan, model)
     return rows.without(read_record(site.home).withdrawn)
 
 
-def _save(rows: Rows, path: Path) -> None:
+def _save_rows(rows: Rows, path: Path) -> None:
     path.parent.mkdir(mode=0o700, exist_ok=True)
     rows.save(path, b"")
 
 
 def _require_size(site: Site, rows: Rows) -> None:
     """Raise InvalidValueError if a table has outgrown the size with which its member joined."""
-    file, address = require_founded(site.home), own_signer(site.home).address
+    file = require_founded(site.home)
+    address = own_signer(site.home).address
     size = sum(file.config.size_of(index) for index, known in enumerate(file.addresses) if known == address)
-    if len(rows) > size > 0:
+    if size > 0 and len(rows) > size:  # a member of the size 0 is in no sum
         raise InvalidValueError(
             f"your table has {len(rows)} rows by now, and you joined with the size {size}, which cannot "
             "change; bring back the table that you joined with"
         )
 
 
-def _difference(site: Site, plan: AnalysisPlan, kept: Rows) -> str | None:
+def _describe_difference(site: Site, plan: AnalysisPlan, snapshot: Rows) -> str | None:
     try:
-        now = _present(site, plan)
+        current = _read_current_rows(site, plan)
     except LedgerFedError as error:
         return f"your table cannot be used now: {error}"
-    return None if now.digest == kept.digest else "your table has changed since its rows were copied"
-
-
-def _kept(path: Path) -> str:
-    return (
-        f"The node answers from its snapshot {path}, since all sums of a plan must have the same rows. If it "
-        "has given no answer from that file, delete it to use the table"
-    )
+    if current.digest != snapshot.digest:
+        return "your table has changed since its rows were copied"
+    return None

@@ -55,11 +55,15 @@ _COUNTS: Final = (
     "non_events",
     "risk_group",
 )
+"""These columns hold whole numbers, unless one of their cells is empty."""
 _NAMES: Final = ("column", "level", "group", "term", "step", "component", "test", "measure", "site")
-_SPLINES: Final = "write one into the formula, as in rcs(age, [35, 49, 61, 77]), and see its notes"
+"""These hold text, and all others hold numbers."""
+
+# What to do if a result lacks a further table.
+_ADD_SPLINE: Final = "write one into the formula, as in rcs(age, [35, 49, 61, 77]), and see its notes"
 _SEE_NOTES: Final = "see its notes"
-_NAMING: Final = "see its notes; sites must consent (`named`), and a regression needs heterogeneity="
-_LATER: Final = "a study of rules 7 has none; propose it anew"
+_NAME_SITES: Final = "see its notes; sites must consent (`named`), and a regression needs heterogeneity="
+_PROPOSE_ANEW: Final = "a study of rules 7 has none; propose it anew"
 
 
 class Summary(str):
@@ -101,7 +105,7 @@ class StatisticsResult:
     @property
     def table(self) -> pd.DataFrame:
         """The figures with all digits, in the columns of the CSV file; NaN where there is none."""
-        return _frame(self._shown)
+        return _make_frame(self._shown)
 
     @property
     def notes(self) -> tuple[str, ...]:
@@ -121,9 +125,11 @@ class StatisticsResult:
     @property
     def flow(self) -> pd.DataFrame:
         """The flow of patients: the rows `removed` by each filter and as incomplete, and `remaining`."""
-        if self._shown.part(FLOW) is None and not self.is_released and self._shown.analysis is not None:
-            return _frame(flow_of(self._shown.analysis, self._shown.table))
-        return self._part(FLOW, "give a subset")
+        result = self._shown
+        # An analysis without filters shows no flow. It follows from exact counts, so a release gets none.
+        if result.part(FLOW) is None and not self.is_released and result.analysis is not None:
+            return _make_frame(flow_of(result.analysis, result.table))
+        return self._require_part(FLOW, "give a subset")
 
     @property
     def is_released(self) -> bool:
@@ -133,12 +139,12 @@ class StatisticsResult:
     @property
     def members(self) -> tuple[str, ...]:
         """The members' names."""
-        return self._simulation().members
+        return self._require_simulation().members
 
     @property
     def model_hash(self) -> str:
         """The hash of the last certified totals."""
-        return to_hex(self._simulation().decided[-1].model)
+        return to_hex(self._require_simulation().decided[-1].model)
 
     def verdicts(self) -> pd.DataFrame:
         """Return every round's verdict on every member; a round adds up one set of totals.
@@ -149,7 +155,7 @@ class StatisticsResult:
             A row for each `round` and `member`: the `verdict`, the update's `weight` from 0 to 1, whether it
             was `rejected`, and the `reason` as a code and `why` in words.
         """
-        return verdict_table(self._simulation().decided, self.members)
+        return verdict_table(self._require_simulation().decided, self.members)
 
     def rounds(self) -> pd.DataFrame:
         """Return the certified rounds of this analysis.
@@ -160,7 +166,7 @@ class StatisticsResult:
             `round`, the number of `admitted` answers, the `rejected` members, and in `model` the hash of the
             totals.
         """
-        return round_table(self._simulation().decided, self.members)
+        return round_table(self._require_simulation().decided, self.members)
 
     def release(self) -> Self:
         """Return the result for publication, with small counts redacted and the others rounded.
@@ -175,10 +181,10 @@ class StatisticsResult:
         FitError
             It rests on too few rows to be released.
         """
-        shown = release_analysis(self._shown)
-        if shown.problem is not None:
-            raise FitError(shown.problem)
-        return replace(self, _shown=shown)
+        released = release_analysis(self._shown)
+        if released.problem is not None:
+            raise FitError(released.problem)
+        return replace(self, _shown=released)
 
     def summary(self) -> Summary:
         """Return the table as journals print it, with its notes.
@@ -209,18 +215,19 @@ class StatisticsResult:
         Path(path).write_text(text, encoding="utf-8", newline="")
         return None
 
-    def _part(self, name: str, remedy: str) -> pd.DataFrame:
-        if (part := self._shown.part(name)) is None:
+    def _require_part(self, name: str, remedy: str) -> pd.DataFrame:
+        part = self._shown.part(name)
+        if part is None:
             raise NotFoundError(f"this result has no {name}; {remedy}")
-        return _frame(part)
+        return _make_frame(part)
 
-    def _simulation(self) -> Simulated:
+    def _require_simulation(self) -> Simulated:
         if self._simulated is None:
             raise NotFoundError("only a simulation's result has its rounds; `ledgerfed serve` shows a node's")
         return self._simulated
 
 
-def _frame(table: Tabular) -> pd.DataFrame:
+def _make_frame(table: Tabular) -> pd.DataFrame:
     frame = pd.DataFrame([*table.rows], columns=[*table.header])
     numbers = [name for name in table.header if name not in _NAMES]
     whole = [name for name in _COUNTS if name in table.header and frame[name].notna().all()]
@@ -249,18 +256,17 @@ class Description(StatisticsResult):
             The table shows no levels of that column.
         """
         levels = self.table.dropna(subset="level")
-        if (own := levels[levels["column"] == column]).empty:
-            shown = ", ".join(levels["column"].unique()) or "none"
+        cells = levels[levels["column"] == column]
+        if cells.empty:
+            choices = ", ".join(levels["column"].unique()) or "none"
             raise InvalidValueError(
-                f"this table shows no levels of {column!r}; choose a categorical column of it: {shown}"
+                f"this table shows no levels of {column!r}; choose a categorical column of it: {choices}"
             )
-        names, groups = own["level"].unique(), own["group"]
-        counts = (
-            own["count"]
-            .to_numpy(np.float64 if own["count"].isna().any() else np.int64)
-            .reshape(len(names), -1)
-        )
-        return pd.DataFrame(counts, pd.Index(names, name=column), [*groups[: counts.shape[1]]])
+        level_names = cells["level"].unique()
+        dtype = np.float64 if cells["count"].isna().any() else np.int64  # only a float can be NaN
+        counts = cells["count"].to_numpy(dtype).reshape(len(level_names), -1)
+        groups = cells["group"][: counts.shape[1]]  # every level has the same
+        return pd.DataFrame(counts, pd.Index(level_names, name=column), [*groups])
 
 
 class _TimeToEvent(StatisticsResult):
@@ -269,7 +275,7 @@ class _TimeToEvent(StatisticsResult):
     @property
     def at_times(self) -> pd.DataFrame:
         """Those `at_risk` and the estimate with its 95 % interval, at the asked or a few round times."""
-        return self._part(AT_TIMES, _LATER)
+        return self._require_part(AT_TIMES, _PROPOSE_ANEW)
 
     def plot(self, path: str | Path | IO[bytes] | None = None) -> Figure:
         """Draw the curves with 95 % confidence intervals and the numbers at risk.
@@ -309,7 +315,7 @@ class SurvivalCurves(_TimeToEvent):
     @property
     def medians(self) -> pd.DataFrame:
         """Each group's `median` survival with its 95 % interval; NaN where that is not reached."""
-        return self._part(MEDIANS, _LATER)
+        return self._require_part(MEDIANS, _PROPOSE_ANEW)
 
     @property
     def survival_function(self) -> pd.DataFrame:
@@ -324,12 +330,12 @@ class _ComparesSites(StatisticsResult):
     @property
     def sites(self) -> pd.DataFrame:
         """Each named site's own `estimate` of each compared `term`, with its 95 % interval."""
-        return self._part(SITES, _NAMING)
+        return self._require_part(SITES, _NAME_SITES)
 
     @property
     def site_summary(self) -> pd.DataFrame:
         """For each term with named sites: the random-effects mean, and the prediction interval."""
-        return self._part(SITE_SUMMARY, f"it needs three sites; {_NAMING}")
+        return self._require_part(SITE_SUMMARY, f"it needs three sites; {_NAME_SITES}")
 
     def plot_sites(self, path: str | Path | IO[bytes] | None = None) -> Figure:
         """Draw forest plots of `sites` above their `site_summary`.
@@ -346,7 +352,7 @@ class _ComparesSites(StatisticsResult):
         """
         from ledgerfed.tasks.statistics.plots import saved, sites_figure
 
-        self._part(SITES, _NAMING)
+        self._require_part(SITES, _NAME_SITES)
         return saved(sites_figure(self._shown), path)
 
 
@@ -356,58 +362,59 @@ class RegressionResult(_ComparesSites):
     @property
     def params(self) -> pd.Series:
         """The coefficients, by term."""
-        return self._by_term("coef")
+        return self._index_by_term("coef")
 
     @property
     def bse(self) -> pd.Series:
         """The standard errors."""
-        return self._by_term("se")
+        return self._index_by_term("se")
 
     @property
     def tvalues(self) -> pd.Series:
         """The coefficients in standard errors."""
-        return self._by_term("z")
+        return self._index_by_term("z")
 
     @property
     def pvalues(self) -> pd.Series:
         """The two-sided p-values."""
-        return self._by_term("p")
+        return self._index_by_term("p")
 
     @property
     def heterogeneity(self) -> pd.DataFrame:
         """For each asked term: Cochran's `Q`, `I2`, `tau2`, and the random-effects estimate `coef`."""
-        return self._part(study_methods.HETEROGENEITY, "name terms with heterogeneity=")
+        return self._require_part(study_methods.HETEROGENEITY, "name terms with heterogeneity=")
 
     @property
     def ph_test(self) -> pd.DataFrame:
         """The tests of proportional hazards, for each term or spline, and for all."""
-        return self._part(study_methods.PH_TEST, "fit a Cox model with ph_test=True")
+        return self._require_part(study_methods.PH_TEST, "fit a Cox model with ph_test=True")
 
     @property
     def spline_tests(self) -> pd.DataFrame:
         """For each spline, the Wald tests of any effect and of one that is not linear."""
-        return self._part(SPLINE_TESTS, _SPLINES)
+        return self._require_part(SPLINE_TESTS, _ADD_SPLINE)
 
     @property
     def spline_curves(self) -> pd.DataFrame:
         """For each spline, the contrast of each `value` with the median of its knots."""
-        return self._part(SPLINE_CURVES, _SPLINES)
+        return self._require_part(SPLINE_CURVES, _ADD_SPLINE)
 
     @property
     def not_estimable(self) -> pd.Series:
         """Why terms have no estimate: `empty`, `aliased`, `separated` or `reference`; empty if released."""
-        terms, found = self.params.index, reasons(self._shown.table)
-        return pd.Series([*found.values()], terms[[*found]], dtype=object)
+        terms = self.params.index
+        reason_by_position = reasons(self._shown.table)
+        return pd.Series([*reason_by_position.values()], terms[[*reason_by_position]], dtype=object)
 
     @property
     def balance(self) -> pd.DataFrame:
         """Each term's standardised difference of the treated, before and after weighting."""
-        return self._part(study_methods.BALANCE, "weight the rows with propensity=")
+        return self._require_part(study_methods.BALANCE, "weight the rows with propensity=")
 
     @property
     def site_sd(self) -> float:
         """The SD of the members' random intercepts."""
-        return float(self._part(study_methods.VARIANCES, 'use site_effects="random"')["sd"].iloc[-1])
+        return float(self._require_part(study_methods.VARIANCES, 'use site_effects="random"')["sd"].iloc[-1])
 
     @property
     def dispersion(self) -> float:
@@ -494,7 +501,7 @@ class RegressionResult(_ComparesSites):
         """
         from ledgerfed.tasks.statistics.plots import saved, splines_figure
 
-        self._part(SPLINE_CURVES, _SPLINES)
+        self._require_part(SPLINE_CURVES, _ADD_SPLINE)
         return saved(splines_figure(self._shown), path)
 
     def plot(self, path: str | Path | IO[bytes] | None = None) -> Figure:
@@ -520,7 +527,7 @@ class RegressionResult(_ComparesSites):
             return self.plot_splines(path)
         return saved(forest_figure(self._shown), path)
 
-    def _by_term(self, column: str) -> pd.Series:
+    def _index_by_term(self, column: str) -> pd.Series:
         table = self.table
         return pd.Series(table[column].to_numpy(), [*table["term"]])
 
@@ -541,17 +548,17 @@ class ValidationResult(_ComparesSites):
     @property
     def calibration(self) -> pd.DataFrame:
         """For up to ten risk groups: the `expected` and the `observed` share, with its interval."""
-        return self._part(CALIBRATION, _SEE_NOTES)
+        return self._require_part(CALIBRATION, _SEE_NOTES)
 
     @property
     def net_benefit(self) -> pd.DataFrame:
         """At each `threshold`: that of the `model`, of the score `against`, and of `treat_all`."""
-        return self._part(NET_BENEFIT, _SEE_NOTES)
+        return self._require_part(NET_BENEFIT, _SEE_NOTES)
 
     @property
     def heterogeneity(self) -> pd.DataFrame:
         """For AUROC, intercept and slope: Cochran's `Q`, the mean, and the interval of a new site."""
-        return self._part(study_methods.HETEROGENEITY, _SEE_NOTES)
+        return self._require_part(study_methods.HETEROGENEITY, _SEE_NOTES)
 
     def plot(self, path: str | Path | IO[bytes] | None = None) -> Figure:
         """Draw the calibration plot and the decision curve.
@@ -582,7 +589,7 @@ _CLASSES: Final = {
 
 
 def result_of(
-    shown: AnalysisResult,
+    result: AnalysisResult,
     *,
     codebook: Mapping[str, Mapping[str, Any]] | None = None,
     workspace: Path | None = None,
@@ -594,8 +601,8 @@ def result_of(
         NotFoundError: its sums are not all in.
         FitError: it has failed; the line has the reason and the remedy.
     """
-    if shown.status == RUNNING:
-        raise NotFoundError(f"{shown.name!r} has no result yet; keep the node running until its sums are in")
-    if shown.problem is not None:
-        raise FitError(shown.problem)
-    return _CLASSES[shown.kind](shown, codebook, workspace, simulated)
+    if result.status == RUNNING:
+        raise NotFoundError(f"{result.name!r} has no result yet; keep the node running until its sums are in")
+    if result.problem is not None:
+        raise FitError(result.problem)
+    return _CLASSES[result.kind](result, codebook, workspace, simulated)

@@ -13,7 +13,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, replace
-from itertools import takewhile
 from math import nan
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -49,7 +48,13 @@ SECTION: Final = "statistics"
 
 @dataclass(frozen=True, slots=True)
 class SiteSettings:
-    """The settings of a table's `columns`, the name of their `file`, and a note if that has none."""
+    """A site's column settings for one table.
+
+    Attributes:
+        columns: the settings, by the table's own names of its columns.
+        file: the name of the file that has them.
+        notes: a note if that file has no settings for a study.
+    """
 
     columns: ColumnSettings
     file: str = ""
@@ -58,8 +63,11 @@ class SiteSettings:
     @classmethod
     def beside(cls, place: str, named: str | None = None) -> SiteSettings:
         """Return the settings in the `named` file, or beside a table; a LedgerFedError: malformed ones."""
-        file = None if "://" in place else settings_beside(Path(place).expanduser())
-        file = Path(named) if named else file
+        file = None
+        if "://" not in place:  # a database has no file beside it
+            file = settings_beside(Path(place).expanduser())
+        if named:
+            file = Path(named)
         if file is None:
             return cls({})
         written = read_toml(file, "correct it")
@@ -69,8 +77,9 @@ class SiteSettings:
 
     def own(self, *names: str | None) -> list[str]:
         """Return these names, and those of the table's columns that get one of them."""
-        given = [*filter(None, names)]
-        return [*given, *(own for own, one in self.columns.items() if one.name in given)]
+        given = [name for name in names if name]
+        renamed = [heading for heading, setting in self.columns.items() if setting.name in given]
+        return [*given, *renamed]
 
     def applied(self, table: Opened) -> Opened:
         """Return the table with the settings applied; InvalidValueError: one does not fit it."""
@@ -79,22 +88,28 @@ class SiteSettings:
 
     def id_column(self, table: Opened) -> str | None:
         """Return the column to which the settings give a usual name of ids, such as `unique_id`."""
-        named = (table.find(one.name) for one in self.columns.values() if one.name in ID_HEADINGS)
-        return next(filter(None, named), None)
+        id_names = [setting.name for setting in self.columns.values() if setting.name in ID_HEADINGS]
+        return next(filter(None, map(table.find, id_names)), None)
 
     def notes_on(self, table: Opened, used: Collection[str | None]) -> Iterator[str]:
         """Yield the notes of a table to which the settings are applied, without those on unused columns."""
         unused = self.own(*(name for name in table.frame.columns if name not in used))
-        choosing = [name for name, one in self.columns.items() if one.keep]
-        left_out = {name for name in unused if name and name not in choosing}
+        # A column that selects rows matters even if the plan does not use it.
+        selecting = [heading for heading, setting in self.columns.items() if setting.keep]
+        left_out = {name for name in unused if name and name not in selecting}
         return (note for note in table.notes if subject_of(note) not in left_out)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _SiteTable:
-    """A table as it was `read`, and as it is `opened` with its `settings`.
+    """A site's table, before its rows are joined.
 
-    Rows are joined by `id_col`. Patients are withdrawn, and compared with other studies, by `known_by`.
+    Attributes:
+        read: the table as it was read.
+        opened: the same with its settings applied.
+        settings: those settings.
+        id_col: the column by which rows are joined.
+        known_by: the column by which patients are withdrawn, and compared with other studies.
     """
 
     read: Table
@@ -112,29 +127,34 @@ def read_rows(source: Source, plan: AnalysisPlan) -> Rows:
         InvalidValueError: it is no table, a cell is outside the codebook, or a patient's rows differ and the
             plan does not say which counts.
     """
-    table = _open(source, plan)
-    frame, patients = table.opened.frame, _patients(table, plan)
-    variables = _variables(frame.columns, plan)
-    columns = {name: frame[name].iloc[patients.first] for name in frame.columns}
+    table = _open_table(source, plan)
+    frame = table.opened.frame
+    origin = table.opened.origin
+    patients = _find_patients(table, plan)
+    variables = _match_variables(frame.columns, plan)
     notes = [*table.settings.notes_on(table.opened, (*variables, patients.id_col, patients.visit_col))]
-    notes += [*_summaries(table.read), *patients.notes]
-    for name, variable in variables.items() if plan.rule_set.joins_visits else ():
-        cells, said = prepare_cells(frame[name], variable, f"{table.opened.origin}, {name!r}", plan.rules)
-        rows, on_visits = patients.rows_for(name, cells, own_visit=variable.visit, visit=plan.visit)
-        columns[name] = patients.cells_at(cells, rows).rename_axis(ROW)
-        notes += [*said, *on_visits]
-    found = rows_of(columns, plan, place=table.opened.origin, doubts=table.opened.doubts)
+    notes += [*_note_summary_rows(table.read), *patients.notes]
+
+    columns = {name: frame[name].iloc[patients.first] for name in frame.columns}
+    if plan.rule_set.joins_visits:  # each variable may come from another of the patient's rows
+        for name, variable in variables.items():
+            cells, cell_notes = prepare_cells(frame[name], variable, f"{origin}, {name!r}", plan.rules)
+            chosen, visit_notes = patients.rows_for(name, cells, own_visit=variable.visit, visit=plan.visit)
+            columns[name] = patients.cells_at(cells, chosen).rename_axis(ROW)
+            notes += [*cell_notes, *visit_notes]
+
+    rows = rows_of(columns, plan, place=origin, doubts=table.opened.doubts)
     if plan.cluster_col is not None:
-        found = found.of_patients(frame[table.id_col], table.opened.origin)
-    return replace(found, notes=(*notes, *found.notes), ids=_hashed_ids(table, patients))
+        rows = rows.of_patients(frame[table.id_col], origin)
+    return replace(rows, notes=(*notes, *rows.notes), ids=_hash_ids(table, patients))
 
 
 def cells_by_variable(source: Source, plan: AnalysisPlan) -> dict[str, pd.Series]:
     """Return the cells of each variable that the table has, before rows are joined; raises as `read_rows`."""
-    opened = _open(source, plan).opened
+    opened = _open_table(source, plan).opened
     return {
         variable.name: prepare_cells(opened.frame[name], variable, repr(name), plan.rules)[0]
-        for name, variable in _variables(opened.frame.columns, plan).items()
+        for name, variable in _match_variables(opened.frame.columns, plan).items()
     }
 
 
@@ -142,85 +162,121 @@ def id_headings(source: Source, plan: AnalysisPlan | None = None) -> list[str]:
     """Return the table's own names of the ids that the plan or the settings name; raises as `read_rows`."""
     settings = SiteSettings.beside(source.place, source.mapping)
     if plan is not None and (plan.id_col or plan.cluster_col or plan.visit_col):
-        return settings.own(_open(source, plan).known_by)[::-1]
-    return [own for own, one in settings.columns.items() if one.name in ID_HEADINGS]
+        names = settings.own(_open_table(source, plan).known_by)
+        return names[::-1]  # a heading that the settings rename comes before its new name
+    return [heading for heading, setting in settings.columns.items() if setting.name in ID_HEADINGS]
 
 
-def _open(source: Source, plan: AnalysisPlan) -> _SiteTable:
-    whole = source.resolved()
-    return read_once(
-        (whole.place, whole.query, whole.sheet, whole.mapping, plan), lambda: _read(source, plan)
+def _open_table(source: Source, plan: AnalysisPlan) -> _SiteTable:
+    resolved = source.resolved()
+    key = resolved.place, resolved.query, resolved.sheet, resolved.mapping, plan
+    return read_once(key, lambda: _read_site_table(source, plan))
+
+
+def _read_site_table(source: Source, plan: AnalysisPlan) -> _SiteTable:
+    settings = SiteSettings.beside(source.place, source.mapping)
+    key_columns = settings.own(plan.id_col, plan.cluster_col, plan.visit_col, *ID_HEADINGS)
+    levels_by_column = {
+        heading: variable.levels
+        for variable in plan.variables
+        if variable.levels
+        for heading in settings.own(variable.name)
+    }
+
+    # 1. Read the table. In a file with value labels, the plan decides which labelled codes are missing.
+    def keeps_code(column: str, code: Any, label: str) -> bool:
+        if not plan.rule_set.matches_labels_to_levels or find_name(key_columns, column):
+            return not says_unknown(label)
+        levels = levels_by_column.get(find_name(levels_by_column, column) or "", ())
+        number = nan if isinstance(code, str) else code
+        return level_of(label, levels, number) is not None
+
+    wanted = (*key_columns, *settings.columns, *(variable.name for variable in plan.variables))
+    read = read_table(
+        source.place, source.query, sheet=source.sheet, timed=False, keeps=keeps_code, named=wanted
     )
 
+    # 2. Apply the settings. Levels, dates and ids stay as they are written.
+    dates = [variable.name for variable in plan.variables if variable.is_date]
+    numbers = [variable.name for variable in plan.variables if not variable.levels and not variable.is_date]
+    number_columns = settings.own(*numbers)
+    text_columns = [*levels_by_column, *settings.own(*dates)]
+    text_columns += [name for name in key_columns if find_name(number_columns, name) is None]
+    text_columns += read.of(Kind.TIME)  # a code such as 20240131 is what the codebook says
+    text_columns += [name for name in read.of(Kind.NUMBER) if has_long_numbers(read.columns[name].values)]
+    opened = settings.applied(source_of(read, Path(), text_columns, time_col=""))
 
-def _read(source: Source, plan: AnalysisPlan) -> _SiteTable:
-    settings = SiteSettings.beside(source.place, source.mapping)
-    keys = settings.own(plan.id_col, plan.cluster_col, plan.visit_col, *ID_HEADINGS)
-    levels = {own: one.levels for one in plan.variables if one.levels for own in settings.own(one.name)}
-
-    def keeps(column: str, code: Any, text: str) -> bool:
-        if not plan.rule_set.matches_labels_to_levels or find_name(keys, column):
-            return not says_unknown(text)
-        own = levels.get(find_name(levels, column) or "", ())
-        return level_of(text, own, nan if isinstance(code, str) else code) is not None
-
-    asked = (*keys, *settings.columns, *(variable.name for variable in plan.variables))
-    read = read_table(source.place, source.query, sheet=source.sheet, timed=False, keeps=keeps, named=asked)
-    numbers = settings.own(*(one.name for one in plan.variables if not one.levels and not one.is_date))
-    texts = [*levels, *settings.own(*(one.name for one in plan.variables if one.is_date))]
-    texts += [name for name in keys if find_name(numbers, name) is None]
-    texts += read.of(Kind.TIME)  # a code such as 20240131 is what the codebook says
-    texts += [name for name in read.of(Kind.NUMBER) if has_long_numbers(read.columns[name].values)]
-    opened = settings.applied(source_of(read, Path(), texts, time_col=""))
-    key, name = ("id_col", plan.id_col) if plan.cluster_col is None else ("cluster_col", plan.cluster_col)
-    named = _required(opened, name, key, plan) if name else settings.id_column(opened)
-    found = named or find_ids(opened.frame, visit=opened.find(plan.visit_col))
-    return _SiteTable(read, opened, settings, found, named or usual_id(opened.frame.columns) or found)
+    # 3. Find the ids: by the plan, or else by the settings, or else in the table itself.
+    key, heading = "id_col", plan.id_col
+    if plan.cluster_col is not None:
+        key, heading = "cluster_col", plan.cluster_col
+    named_ids = _require_column(opened, heading, key, plan) if heading else settings.id_column(opened)
+    id_col = named_ids or find_ids(opened.frame, visit=opened.find(plan.visit_col))
+    known_by = named_ids or usual_id(opened.frame.columns) or id_col
+    return _SiteTable(read=read, opened=opened, settings=settings, id_col=id_col, known_by=known_by)
 
 
-def _required(table: Opened, name: str, key: str, plan: AnalysisPlan) -> str:
-    if (found := table.find(name)) is None:
-        read = (one.name for one in plan.variables if one.expression is None and one.name != name)
-        others = ", ".join(repr(one) for one in read if table.find(one) is None)
-        raise NotFoundError(
-            f"{table.origin} has no column {name!r}, which is the plan's {key}, only "
-            f"{listed(table.frame.columns)}; rename yours, or write {renaming('YOURS', name)} into your "
-            "column settings" + (f". It also lacks {others}" if others else "")
-        )
-    return found
+def _require_column(table: Opened, name: str, key: str, plan: AnalysisPlan) -> str:
+    """Return the table's heading of the column that the plan has as its `key`; NotFoundError: it has none."""
+    heading = table.find(name)
+    if heading is not None:
+        return heading
+    message = (
+        f"{table.origin} has no column {name!r}, which is the plan's {key}, only "
+        f"{listed(table.frame.columns)}; rename yours, or write {renaming('YOURS', name)} into your "
+        "column settings"
+    )
+    wanted = [variable.name for variable in plan.variables if variable.expression is None]
+    also_lacking = [other for other in wanted if other != name and table.find(other) is None]
+    if also_lacking:
+        message += f". It also lacks {', '.join(map(repr, also_lacking))}"
+    raise NotFoundError(message)
 
 
-def _patients(table: _SiteTable, plan: AnalysisPlan) -> PatientRows:
+def _find_patients(table: _SiteTable, plan: AnalysisPlan) -> PatientRows:
     """Return the patients; a table with a row for each needs no column of visits."""
-    origin, frame = table.opened.origin, table.opened.frame
+    origin = table.opened.origin
+    frame = table.opened.frame
     visit_col = table.opened.find(plan.visit_col) if plan.visit_col else event_column(frame)
-    rows = patient_rows(origin, frame, id_col=None, visit_col=visit_col)
-    if plan.id_col == "" or plan.cluster_col is not None:
-        return rows
+    unjoined = patient_rows(origin, frame, id_col=None, visit_col=visit_col)
+    if plan.id_col == "" or plan.cluster_col is not None:  # the plan keeps every row
+        return unjoined
     if table.id_col is None:
         if not plan.rule_set.joins_visits:
-            return rows
+            return unjoined
         has_visits = bool(visit_col and (plan.visit_col or plan.visit))
-        return replace(rows, notes=without_ids(origin, frame, has_visits=has_visits))
+        return replace(unjoined, notes=without_ids(origin, frame, has_visits=has_visits))
+
     joined = patient_rows(origin, frame, id_col=table.id_col, visit_col=visit_col)
     if joined.repeats and plan.visit_col:
-        _required(table.opened, plan.visit_col, "visit_col", plan)
+        _require_column(table.opened, plan.visit_col, "visit_col", plan)
     if plan.rule_set.joins_visits:
-        return joined if plan.id_col else joined.unless_stray(frame[name] for name in frame.columns)
+        if plan.id_col:
+            return joined
+        # The plan does not name this column, so a few repeated ids may be mistakes and no visits.
+        return joined.unless_stray(frame[name] for name in frame.columns)
+
+    if not joined.repeats:
+        return replace(unjoined, notes=())
     note = (
         f"{origin}: {table.id_col!r} repeats, and this plan of an earlier release counts its "
         f"{counted(len(frame), 'row')}, not its {counted(len(joined), 'patient')}; keep one row for each "
         "patient, or propose a new plan, which joins them"
     )
-    return replace(rows, notes=(note,) if joined.repeats else ())
+    return replace(unjoined, notes=(note,))
 
 
-def _variables(names: Collection[str], plan: AnalysisPlan) -> dict[str, Variable]:
-    """Return the plan's variables by the table's names; `rows_of` says which it lacks."""
-    wanted = {one.name: one for one in plan.variables if one.expression is None}
-    spare = [name for name in names if name not in wanted]
-    found = {name if name in names else find_name(spare, name): one for name, one in wanted.items()}
-    return {name: one for name, one in found.items() if name is not None}
+def _match_variables(headings: Collection[str], plan: AnalysisPlan) -> dict[str, Variable]:
+    """Return the plan's variables by the table's headings; `rows_of` says which it lacks."""
+    wanted = {variable.name: variable for variable in plan.variables if variable.expression is None}
+    # A heading that is exactly one variable's name cannot be another spelling of a second one.
+    spare_headings = [heading for heading in headings if heading not in wanted]
+    variables = {}
+    for name, variable in wanted.items():
+        heading = name if name in headings else find_name(spare_headings, name)
+        if heading is not None:
+            variables[heading] = variable
+    return variables
 
 
 def prepare_cells(
@@ -234,19 +290,21 @@ def prepare_cells(
     return without_missing_words(cells, place, is_known=True)
 
 
-def _hashed_ids(table: _SiteTable, patients: PatientRows) -> tuple[str, ...]:
+def _hash_ids(table: _SiteTable, patients: PatientRows) -> tuple[str, ...]:
     if table.known_by is None:
         return ()
     cells = table.opened.frame[table.known_by]
     ids = labels(patients.cells_at(cells, patients.filled(cells)))
-    return tuple(short_hash(plain(one).encode()).hex() for one in ids)
+    return tuple(short_hash(plain(patient).encode()).hex() for patient in ids)
 
 
-def _summaries(table: Table) -> Iterator[str]:
+def _note_summary_rows(table: Table) -> Iterator[str]:
     """Yield a note on each last row that begins as a total or a mean does; only a true sum was left out."""
-    first = next(iter(table.columns.values())).cells
-    for row in takewhile(lambda row: TOTAL.fullmatch(first[row]), reversed(range(len(first)))):
+    first_cells = next(iter(table.columns.values())).cells
+    for row in reversed(range(len(first_cells))):
+        if not TOTAL.fullmatch(first_cells[row]):
+            return
         yield (
-            f"{table.place}: row {row + 1} begins with {first[row]!r}, and is used like any other; remove it "
-            "if it sums up the rows above"
+            f"{table.place}: row {row + 1} begins with {first_cells[row]!r}, and is used like any other; "
+            "remove it if it sums up the rows above"
         )

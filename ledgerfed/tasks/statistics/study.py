@@ -145,6 +145,7 @@ def simulate_statistics(
         raise InvalidValueError(
             f"columns is a codebook such as {{'age': {{'range': [18, 110]}}}}, got {columns!r:.80}"
         )
+    # Under a `cluster_col` a patient's rows stay apart, and an empty `id_col` keeps them all.
     id_col = chosen["id_col"] if chosen["cluster_col"] is None else ""
     table = open_pooled(
         df,
@@ -159,13 +160,13 @@ def simulate_statistics(
     home = workspace_of(workspace)
     if home is not None:
         require_empty(home)
-    members = _members_of(table.members, MOST_MEMBERS if home is None else MOST_FOUNDERS)
+    members = _split_by_member(table.members, MOST_MEMBERS if home is None else MOST_FOUNDERS)
     return Study(
         privacy=privacy,
         **chosen | {"round_to": chosen["round_to"] or 0},
         _table=table,
         _members=members,
-        _named=_consenting(named, [*members]),
+        _named=_read_consent(named, [*members]),
         _columns=dict(columns or {}),
         _directory=home,
         _on_progress=on_progress,
@@ -230,9 +231,16 @@ class Study(Controls):
         Description
             The figures in `table`, with `summary()` and `crosstab()`.
         """
-        is_one = isinstance(columns, str) or not isinstance(columns, Iterable)
-        keys = {"columns": [columns] if is_one else [*columns], "by": by, "categorical": categorical}
-        return cast("Description", self._run("describe", name, **keys, subset=subset))
+        is_single = isinstance(columns, str) or not isinstance(columns, Iterable)
+        result = self._run(
+            "describe",
+            name,
+            columns=[columns] if is_single else [*columns],
+            by=by,
+            categorical=categorical,
+            subset=subset,
+        )
+        return cast("Description", result)
 
     def kaplan_meier(
         self,
@@ -279,14 +287,19 @@ class Study(Controls):
         SurvivalCurves
             The curves, their estimates at the `times`, medians and tests, with `summary()` and `plot()`.
         """
-        keys = {
-            "time": time,
-            "event": event,
-            "by": by,
-            "times": [*times] if isinstance(times, Iterator) else times,
-        }
-        keys |= {"weights_col": weights_col, "propensity": propensity, "estimand": estimand}
-        return cast("SurvivalCurves", self._run("kaplan_meier", name, **keys, subset=subset))
+        result = self._run(
+            "kaplan_meier",
+            name,
+            time=time,
+            event=event,
+            by=by,
+            times=_list_if_iterator(times),
+            weights_col=weights_col,
+            propensity=propensity,
+            estimand=estimand,
+            subset=subset,
+        )
+        return cast("SurvivalCurves", result)
 
     def cumulative_incidence(
         self,
@@ -332,19 +345,20 @@ class Study(Controls):
         CumulativeIncidence
             The curve of each group, with `summary()` and `plot()`.
         """
-        keys = {
-            "time": time,
-            "event": event,
-            "by": by,
-            "times": [*times] if isinstance(times, Iterator) else times,
-        }
-        keys |= {
-            "competing": competing,
-            "weights_col": weights_col,
-            "propensity": propensity,
-            "estimand": estimand,
-        }
-        return cast("CumulativeIncidence", self._run("cumulative_incidence", name, **keys, subset=subset))
+        result = self._run(
+            "cumulative_incidence",
+            name,
+            time=time,
+            event=event,
+            by=by,
+            times=_list_if_iterator(times),
+            competing=competing,
+            weights_col=weights_col,
+            propensity=propensity,
+            estimand=estimand,
+            subset=subset,
+        )
+        return cast("CumulativeIncidence", result)
 
     def glm(
         self,
@@ -404,26 +418,30 @@ class Study(Controls):
             "exposure": exposure,
             "freq_weights": freq_weights,
             "var_weights": var_weights,
-        }
-        keys |= {
             "site_effects": site_effects,
             "propensity": propensity,
             "estimand": estimand,
             "cov_type": cov_type,
+            "formula": formula,
+            "family": family,
+            "heterogeneity": heterogeneity,
+            "subset": subset,
         }
-        keys |= {"formula": formula, "family": family, "heterogeneity": heterogeneity, "subset": subset}
-        rest = without_category(formula, self._table.members.name) if site_effects is None else None
+        # If a formula with a term for each site fails, fixed site effects can fit the same slopes.
+        formula_without_sites = None
+        if site_effects is None:
+            formula_without_sites = without_category(formula, self._table.members.name)
         try:
             return cast("RegressionResult", self._run("glm", name, **keys))
         except (FitError, InvalidValueError):
-            if rest is None:
+            if formula_without_sites is None:
                 raise
         note = (
             f"{self._table.members.name!r} has too many or too small sites for a term each, so it is "
             f'taken for site_effects="{FIXED}", whose intercepts stay hidden'
         )
-        found = self._run("glm", name, note, **keys | {"formula": rest, "site_effects": FIXED})
-        return cast("RegressionResult", found)
+        keys |= {"formula": formula_without_sites, "site_effects": FIXED}
+        return cast("RegressionResult", self._run("glm", name, note, **keys))
 
     def cox(
         self,
@@ -489,11 +507,26 @@ class Study(Controls):
         RegressionResult
             The log hazard ratios in `params`, with `bse`, `conf_int()`, `summary()` and `plot()`.
         """
-        keys = {"baseline": baseline, "strata": strata, "entry": entry, "ph_test": ph_test, "offset": offset}
-        keys |= {"site_effects": site_effects, "heterogeneity": heterogeneity, "weights_col": weights_col}
-        keys |= {"propensity": propensity, "estimand": estimand, "cov_type": cov_type, "subset": subset}
-        keys |= {"competing": competing}
-        return cast("RegressionResult", self._run("cox", name, formula=formula, event=event, **keys))
+        result = self._run(
+            "cox",
+            name,
+            formula=formula,
+            event=event,
+            baseline=baseline,
+            strata=strata,
+            entry=entry,
+            ph_test=ph_test,
+            offset=offset,
+            site_effects=site_effects,
+            heterogeneity=heterogeneity,
+            weights_col=weights_col,
+            propensity=propensity,
+            estimand=estimand,
+            cov_type=cov_type,
+            subset=subset,
+            competing=competing,
+        )
+        return cast("RegressionResult", result)
 
     def validate(
         self,
@@ -546,11 +579,22 @@ class Study(Controls):
         ValidationResult
             Discrimination, calibration and net benefit, with `summary()` and `plot()`.
         """
-        keys: dict[str, Any] = {"outcome": outcome, "risk": risk, "against": against, "by": by}
-        keys["thresholds"] = [*thresholds] if isinstance(thresholds, Iterator) else thresholds
-        keys |= {"trained": trained, "time": time, "horizon": horizon, "competing": competing}
-        keys |= {"since_entry": since_entry, "subset": subset}
-        return cast("ValidationResult", self._run("validate", name, **keys))
+        result = self._run(
+            "validate",
+            name,
+            outcome=outcome,
+            risk=risk,
+            against=against,
+            by=by,
+            thresholds=_list_if_iterator(thresholds),
+            trained=trained,
+            time=time,
+            horizon=horizon,
+            competing=competing,
+            since_entry=since_entry,
+            subset=subset,
+        )
+        return cast("ValidationResult", result)
 
     def write_plan(self, path: str | Path) -> Path:
         """Write the analyses that gave a result, with their codebook, as the plan of a real study.
@@ -575,38 +619,48 @@ class Study(Controls):
         """
         if not self._analyses:
             raise InvalidValueError("this study has no result yet; run the analyses that the plan is to have")
-        written = self._planned([*self._analyses.values()]).written
+        written = self._make_plan([*self._analyses.values()]).written
         write_whole(Path(path), (_SIMULATED + written.text()).encode())
         return Path(path)
 
-    def _planned(self, analyses: Sequence[Mapping[str, Any]]) -> PooledPlan:
+    def _make_plan(self, analyses: Sequence[Mapping[str, Any]]) -> PooledPlan:
         controls = {key: getattr(self, key) for key in CONTROLS}
         return pooled_plan(self._table, WrittenPlan(columns=self._columns, analysis=analyses, **controls))
 
     def _run(self, kind: str, name: str | None, /, *notes: str, **keys: Any) -> StatisticsResult:
-        if isinstance(offset := keys.get("offset"), str) and offset in (*self._table.columns, *self._columns):
+        """Run one analysis, and remember it for `write_plan`; `notes` come before the result's own."""
+        offset = keys.get("offset")
+        # An offset is read like a term of a formula, where a column's name may need quoting.
+        if isinstance(offset, str) and offset in (*self._table.columns, *self._columns):
             keys["offset"] = spelled_column(offset)
-        analysis = {"name": kind if name is None else name, "kind": kind, **_given(keys)}
-        pooled = self._planned([analysis])
-        result = self._result(pooled, self._workspace(kind), notes)
+        analysis = {"name": kind if name is None else name, "kind": kind, **_convert_arguments(keys)}
+        pooled = self._make_plan([analysis])
+        result = self._simulate_plan(pooled, self._choose_workspace(kind), notes)
         if name is None:
-            names = (kind if k == 1 else f"{kind}-{k}" for k in count(1))
-            name = next(
-                one
-                for one in names
-                if self._analyses.get(one, analysis | {"name": one}) == analysis | {"name": one}
-            )
+            name = self._choose_name(kind, analysis)
         self._analyses[name] = analysis | {"name": name}
         if isinstance(result, RegressionResult) and not result.converged:
             warn(["the fit has not fully converged; its `notes` say more"])
         return result
 
-    def _result(self, pooled: PooledPlan, workspace: Path | None, said: Sequence[str]) -> StatisticsResult:
-        plan, rows = pooled.plan, pooled.rows
-        sites = rows.dealt(self._members)
-        secrets = {name: keccak(own.digest + name.encode(errors="replace")) for name, own in sites.items()}
-        answers = {name: SiteAnswers(plan, own, secrets[name]) for name, own in sites.items()}
-        run = self._run_of(plan, sites, answers)
+    def _choose_name(self, kind: str, analysis: dict[str, Any]) -> str:
+        """Return the first numbered name that is free, or that the same analysis already has."""
+        return next(
+            name
+            for name in _number_names(kind)
+            if name not in self._analyses or self._analyses[name] == analysis | {"name": name}
+        )
+
+    def _simulate_plan(
+        self, pooled: PooledPlan, workspace: Path | None, first_notes: Sequence[str]
+    ) -> StatisticsResult:
+        plan = pooled.plan
+        sites = pooled.rows.dealt(self._members)
+        answers = {}
+        for name, rows in sites.items():
+            secret = keccak(rows.digest + name.encode(errors="replace"))
+            answers[name] = SiteAnswers(plan, rows, secret)
+        run = self._prepare_run(plan, sites, answers)
         with progress_bar(None, self._on_progress) as tell:
             played = play_task(
                 run,
@@ -617,24 +671,30 @@ class Study(Controls):
                 check_rehearsal=self._require_answers,
             )
         self._require_answers(played)
-        [shown] = build_results(run.config, played.model, dict(enumerate(self.members)))
-        shown = with_neighbours(with_own_checks(shown, answers, are_all=True), self._rows_used)
-        if shown.rows and shown.rows_used is not None:
-            self._rows_used[shown.title] = shown.rows_used
-        of_levels = lone_level_notes(plan, sites) if self.privacy == SECURE_SUM else ()
-        notes = (
-            *said,
-            *rows.notes,
-            *shown.notes,
-            *of_levels,
-            *_note_on(pooled.guessed),
-            *caveats(run.config),
-        )
-        shown = replace(shown, notes=notes)
-        simulated = Simulated(self.members, played.decided)
-        return result_of(shown, codebook=pooled.written.columns, workspace=workspace, simulated=simulated)
 
-    def _run_of(
+        [result] = build_results(run.config, played.model, dict(enumerate(self.members)))
+        result = with_own_checks(result, answers, are_all=True)
+        result = with_neighbours(result, self._rows_used)
+        if result.rows and result.rows_used is not None:  # later results are compared with this one
+            self._rows_used[result.title] = result.rows_used
+
+        notes = [*first_notes, *pooled.rows.notes, *result.notes]
+        if self.privacy == SECURE_SUM:  # in open sums, every member's own figures are public anyway
+            notes += lone_level_notes(plan, sites)
+        if pooled.guessed:
+            notes.append(
+                f"ranges and levels of {', '.join(pooled.guessed)} were taken from the pooled table "
+                "(`codebook`); real nodes take them from the plan"
+            )
+        notes += caveats(run.config)
+        return result_of(
+            replace(result, notes=tuple(notes)),
+            codebook=pooled.written.columns,
+            workspace=workspace,
+            simulated=Simulated(self.members, played.decided),
+        )
+
+    def _prepare_run(
         self, plan: AnalysisPlan, sites: Mapping[str, Rows], answers: Mapping[str, SiteAnswers]
     ) -> SumRun:
         """Return the members, each with its own rows, as a run of the plan."""
@@ -643,45 +703,64 @@ class Study(Controls):
             basis=plan.to_bytes(),
             task=TaskId(STATISTICS, StatisticsSettings.VERSION),
             stakes=[
-                DeclaredSize(usual_size(len(own)), is_named=name in self._named)
-                for name, own in sites.items()
+                DeclaredSize(usual_size(len(rows)), is_named=name in self._named)
+                for name, rows in sites.items()
             ],
             hidden=self.privacy == SECURE_SUM,
         )
         return SumRun(config, [*map(AnsweringTask, answers.values())])
 
-    def _workspace(self, kind: str) -> Path | None:
+    def _choose_workspace(self, kind: str) -> Path | None:
         """Return the first of `glm`, `glm-2`, … that the directory lacks; None without a workspace."""
         if self._directory is None:
             return None
-        paths = (self._directory / (kind if k == 1 else f"{kind}-{k}") for k in count(1))
+        paths = (self._directory / name for name in _number_names(kind))
         return next(path for path in paths if not path.exists())
 
     def _require_answers(self, played: PlayedRounds) -> None:
-        for absent in played.sat_out:
+        if played.sat_out:
+            absent = played.sat_out[0]
             raise FitError(f"{self.members[absent.index]!r} cannot answer: {absent.why}")
-        for why in played.aborted.values():
-            raise FitError(f"a sum failed: {why}")
+        if played.aborted:
+            first_reason = next(iter(played.aborted.values()))
+            raise FitError(f"a sum failed: {first_reason}")
 
 
-def _given(keys: Mapping[str, Any]) -> dict[str, Any]:
+def _number_names(kind: str) -> Iterator[str]:
+    """Yield `glm`, `glm-2`, `glm-3` and so on."""
+    yield kind
+    for number in count(2):
+        yield f"{kind}-{number}"
+
+
+def _list_if_iterator(numbers: float | Iterable[float] | None) -> float | Iterable[float] | None:
+    """Return an iterator as a list, since `write_plan` reads an analysis a second time."""
+    return [*numbers] if isinstance(numbers, Iterator) else numbers
+
+
+def _convert_arguments(arguments: Mapping[str, Any]) -> dict[str, Any]:
     """Return the arguments that are given, as a plan's file has them."""
-    return {
-        key: value.tolist() if hasattr(value, "tolist") else [*value] if isinstance(value, range) else value
-        for key, value in keys.items()
-        if value is not None
-    }
+    converted = {}
+    for key, value in arguments.items():
+        if hasattr(value, "tolist"):  # an array, a series or a NumPy number
+            converted[key] = value.tolist()
+        elif isinstance(value, range):
+            converted[key] = [*value]
+        elif value is not None:
+            converted[key] = value
+    return converted
 
 
-def _members_of(column: nw.Series[Any], most: int) -> dict[str, Integers]:
+def _split_by_member(column: nw.Series[Any], most: int) -> dict[str, Integers]:
     """Return the positions of each member's rows, in the order of the names, whatever that of the rows."""
     codes, values = distinct(column)
-    if nameless := [code for code, value in enumerate(values) if is_missing(value)]:
+    nameless = [code for code, value in enumerate(values) if is_missing(value)]
+    if nameless:
         raise InvalidValueError(
             f"{int(np.isin(codes, nameless).sum())} rows have no member in {column.name!r}; "
             "fill it in, or drop these rows"
         )
-    names, of_code = np.unique(np.array([*map(str, values)], str), return_inverse=True)
+    names, member_of_code = np.unique(np.array([*map(str, values)], str), return_inverse=True)
     require_few_sites(column.name, len(names), most)
     if not FEWEST_MEMBERS <= len(names) <= most:
         noun = "member" if len(names) == 1 else "members"
@@ -689,17 +768,18 @@ def _members_of(column: nw.Series[Any], most: int) -> dict[str, Integers]:
             f"{column.name!r} names {len(names)} {noun}, and a federation is "
             f"founded with {FEWEST_MEMBERS} to {most}; name the column of the sites with member_col"
         )
-    sizes = np.bincount(of_code[codes])
+    member_of_row = member_of_code[codes]
+    sizes = np.bincount(member_of_row)
     if sizes.max() > MAX_SIZE:
         raise InvalidValueError(
             f"{str(names[sizes.argmax()])!r} has {sizes.max()} rows, and a member brings at most {MAX_SIZE}; "
             "divide them among several members"
         )
-    positions = np.split(np.argsort(of_code[codes], kind="stable"), np.cumsum(sizes)[:-1])
+    positions = np.split(np.argsort(member_of_row, kind="stable"), np.cumsum(sizes)[:-1])
     return dict(zip(names.tolist(), positions, strict=True))
 
 
-def _consenting(named: bool | Sequence[str], members: Sequence[str]) -> frozenset[str]:
+def _read_consent(named: bool | Sequence[str], members: Sequence[str]) -> frozenset[str]:
     if isinstance(named, bool):
         return frozenset(members if named else ())
     if isinstance(named, Iterable) and not isinstance(named, str | Mapping):
@@ -709,12 +789,3 @@ def _consenting(named: bool | Sequence[str], members: Sequence[str]) -> frozense
     raise InvalidValueError(
         f"named is True, or a list of members such as [{members[0]!r}]; got {named!r:.80}"
     )
-
-
-def _note_on(derived: Sequence[str]) -> list[str]:
-    if not derived:
-        return []
-    return [
-        f"ranges and levels of {', '.join(derived)} were taken from the pooled table (`codebook`); "
-        "real nodes take them from the plan"
-    ]

@@ -81,12 +81,14 @@ class MultiCentreStatistics(SummingTask):
     OPTIONS = (*SummingTask.OPTIONS, NAMED)
 
     def read(self, file: FounderFile) -> Chosen:
-        for name in filter(file.own.__contains__, KEYS):
-            raise InvalidValueError(f"{name} concerns all members; move it above [own]")
-        for name in filter({*file.own, *file.shared}.__contains__, self.OPTIONS):
-            raise InvalidValueError(
-                f"{name} is an option of your own; write options = {{{name} = …}} below [own]"
-            )
+        for name in KEYS:
+            if name in file.own:
+                raise InvalidValueError(f"{name} concerns all members; move it above [own]")
+        for name in self.OPTIONS:
+            if name in file.own or name in file.shared:
+                raise InvalidValueError(
+                    f"{name} is an option of your own; write options = {{{name} = …}} below [own]"
+                )
         shared = dict(file.shared)
         written = WrittenPlan.taken_from(shared)
         require_known(shared, self.known_keys(), "setting of a study")
@@ -104,8 +106,8 @@ class MultiCentreStatistics(SummingTask):
     def lines(self, founder: Founder, size: int | None) -> Lines:
         del size
         written: WrittenPlan = founder.plan
-        own = founder.client
-        options = setting_lines({"options": own.options, "size": own.size}) if own else _OWN_OPTIONS
+        client = founder.client
+        options = setting_lines({"options": client.options, "size": client.size}) if client else _OWN_OPTIONS
         return replace(
             written.lines(),
             model=setting_lines(StatisticsSettings.CONSTANTS),
@@ -127,20 +129,23 @@ class MultiCentreStatistics(SummingTask):
         return plan_in_words(settings.require_plan())
 
     def from_proposers_data(self, settings: StatisticsSettings) -> str:
-        if (model := settings.require_plan().risk_model) is not None:
+        model = settings.require_plan().risk_model
+        if model is not None:
             return f"the model of {model.study!r}; your approval has a bound on your number of rows"
         return "only what you have written into the plan; your approval has a bound on your number of rows"
 
     def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
         site = founders_site(home, founder, tell)
         require_only_table(site.source, site.modalities, site.client, _settings_of(founder).plan)
-        settings, file = _settings_of(founder), founded(home)
+        settings = _settings_of(founder)
+        file = founded(home)
         if file is None:
             _require_certified(home, settings.require_plan())
             _tell_plan(tell, settings.require_plan())
             return founder
-        bound, written = read_plan(file.config.basis), founder.plan
-        if bound != settings.plan and bound != _under_rules_of(bound, written):
+        bound = read_plan(file.config.basis)
+        # An earlier release may have founded the study from the same settings, under its own rules.
+        if bound != settings.plan and bound != _finish_under_rules_of(bound, founder.plan):
             tell(
                 "note",
                 "the settings have another plan than the founding bound, which holds; a new plan needs a new "
@@ -181,12 +186,13 @@ class MultiCentreStatistics(SummingTask):
         return tuple(column_counts(source, plan)) if plan.risk_model is None else ()
 
     def patients(self, site: Site, config: FederationConfig) -> Patients:
-        if (model := read_plan(config.basis).risk_model) is not None:
-            task, training = task_of_model(model)
+        plan = read_plan(config.basis)
+        if plan.risk_model is not None:
+            task, training = task_of_model(plan.risk_model)
             return task.patients(site, training)
-        found = table_patients(site.source, id_headings(site.source, read_plan(config.basis)))
-        kept = compress(found.names, ~read_record(site.home).withdrawn.among(found.names))
-        return replace(found, names=frozenset(kept))
+        patients = table_patients(site.source, id_headings(site.source, plan))
+        is_withdrawn = read_record(site.home).withdrawn.among(patients.names)
+        return replace(patients, names=frozenset(compress(patients.names, ~is_withdrawn)))
 
     def approve(self, site: Site, config: FederationConfig) -> None:
         freeze_rows(site, read_plan(config.basis))
@@ -234,8 +240,8 @@ class MultiCentreStatistics(SummingTask):
 
     def local_results(self, home: Path, certified: Results) -> Results:
         """Add the member's own pull on each fit."""
-        shown = [table.shows for table in certified.tables if isinstance(table, AnalysisTable)]
-        return replace(certified, tables=tuple(map(table_of, with_own_pulls(shown, home))))
+        results = [table.shows for table in certified.tables if isinstance(table, AnalysisTable)]
+        return replace(certified, tables=tuple(map(table_of, with_own_pulls(results, home))))
 
     def open(self, home: Path) -> StatisticsMember:
         """Return the results in a member's directory, or in a simulation's workspace."""
@@ -261,7 +267,7 @@ def _require_certified(home: Path, plan: AnalysisPlan) -> None:
         require_certified(home, plan.risk_model)
 
 
-def _under_rules_of(bound: AnalysisPlan, written: WrittenPlan) -> AnalysisPlan:
+def _finish_under_rules_of(bound: AnalysisPlan, written: WrittenPlan) -> AnalysisPlan:
     flags: dict[str, Any] = {"round_to": None} if bound.has_flags else {}
     return replace(written, **flags).finished(bound.rules)
 
