@@ -29,18 +29,21 @@ def level_of(text: str, levels: Sequence[str], number: float = nan, answer: floa
     """
     ways = (
         [label(level) == label(text) for level in levels],
-        [_plain(level) == _plain(text) for level in levels],
-        [_is_number(level, number) for level in levels],
+        [_normalize_text(level) == _normalize_text(text) for level in levels],
+        [_equals_number(level, number) for level in levels],
         [meaning == answer for meaning in no_and_yes(levels)],
     )
-    return next((matches.index(True) for matches in ways if sum(matches) == 1), None)
+    for matches in ways:
+        if matches.count(True) == 1:
+            return matches.index(True)
+    return None
 
 
 def no_and_yes(levels: Sequence[str]) -> tuple[float, ...]:
     """Return (0, 1) or (1, 0) if there are two levels and they say no and yes; otherwise ()."""
     answers = meanings([*map(label, levels)])
-    said = tuple(answers.get(label(level), nan) for level in levels)
-    return said if said in ((0, 1), (1, 0)) else ()
+    meant = tuple(answers.get(label(level), nan) for level in levels)
+    return meant if meant in ((0, 1), (1, 0)) else ()
 
 
 def meanings(texts: Collection[str]) -> dict[str, float]:
@@ -60,8 +63,13 @@ def numbers_of(values: Floats, variable: Variable) -> Floats:
     """Return a numeric variable's numbers; if it has levels too, its `values` are their indices."""
     if not variable.levels:
         return values
-    numbers = np.array([*map(number_of, variable.levels), np.nan])
-    return numbers[np.nan_to_num(values, nan=-1).astype(np.intp)]
+    return look_up([*map(number_of, variable.levels)], values)
+
+
+def look_up(number_by_level: Sequence[float], indices: Floats) -> Floats:
+    """Return in each row the number for the level of that index; NaN where the index is missing."""
+    numbers = np.array([*number_by_level, nan])
+    return numbers[np.nan_to_num(indices, nan=-1).astype(np.intp)]  # -1 picks the NaN at the end
 
 
 def are_numbers(levels: Sequence[str]) -> bool:
@@ -69,11 +77,14 @@ def are_numbers(levels: Sequence[str]) -> bool:
     return not any(isnan(number_of(level)) for level in levels)
 
 
-def _is_number(level: str, number: float) -> bool:
+def _equals_number(level: str, number: float) -> bool:
     """Return whether a level is this number; a fraction may have been saved in single precision."""
     meant = number_of(level)
-    return meant == number or (0 < meant % 1 < 1 and float(np.float32(meant)) == number)
+    if meant == number:
+        return True
+    is_fraction = 0 < meant % 1 < 1
+    return is_fraction and float(np.float32(meant)) == number
 
 
-def _plain(text: str) -> str:
+def _normalize_text(text: str) -> str:
     return " ".join(unicodedata.normalize("NFKC", label(text)).casefold().split())

@@ -38,38 +38,45 @@ def codebook_of(columns: object, rules: int | None = RULES.version) -> dict[str,
         name for name, entry in entries.items() if isinstance(entry, Mapping) and "expression" in entry
     ]
     codebook = {name: variable_of(name, entry) for name, entry in entries.items() if name not in derived}
-    for name in derived:
-        require_earlier(name, entries[name]["expression"], derived[derived.index(name) :])
-        codebook[name] = variable_of(name, _with_values(name, entries[name], codebook))
+    for position, name in enumerate(derived):
+        require_earlier(name, entries[name]["expression"], later=derived[position:])
+        codebook[name] = variable_of(name, _complete_entry(name, entries[name], codebook))
     return codebook
 
 
 def require_earlier(name: str, expression: str, later: Iterable[str]) -> None:
     """Raise InvalidValueError if a derived column uses itself, one of the `later` ones, or no column."""
-    if not (used := columns_in(expression)):
+    used = columns_in(expression)
+    if not used:
         raise InvalidValueError(f"the derived column {name!r} = {expression!r:.80} uses no column; name one")
-    for other in {*used} & {name, *later}:
+    not_yet_derived = {*used} & {name, *later}
+    if not_yet_derived:
+        other = next(iter(not_yet_derived))
         remedy = "give it a new name" if other == name else f"move {other!r} above it"
         raise InvalidValueError(f"the derived column {name!r} uses {other!r}; {remedy}")
 
 
 def with_sources(names: Iterable[str], expressions: Mapping[str, str | None]) -> set[str]:
     """Return these columns and all from which they are derived, given the derived ones in their order."""
-    found = {*names}
-    for name in reversed([*expressions]):
-        if name in found and (expression := expressions[name]) is not None:
-            found |= {*columns_in(expression)}
-    return found
+    needed = {*names}
+    # A column uses only earlier ones, so one pass from the last finds the sources of sources too.
+    for name, expression in reversed([*expressions.items()]):
+        if name in needed and expression is not None:
+            needed |= {*columns_in(expression)}
+    return needed
 
 
-def _with_values(name: str, entry: Mapping[str, Any], codebook: Codebook) -> Mapping[str, Any]:
+def _complete_entry(name: str, entry: Mapping[str, Any], codebook: Codebook) -> Mapping[str, Any]:
     """Return an entry with the levels of a category or the range of a condition, unless it has its own."""
-    found = evaluated(entry["expression"], {}, codebook)
+    # This comes first, since it also refuses an expression that does not fit the codebook.
+    value = evaluated(entry["expression"], {}, codebook)
     if entry.keys() & {"range", "levels", "date"}:
         return entry
-    if not (found.levels or found.is_condition):
-        raise InvalidValueError(
-            f"the derived column {name!r} holds numbers, and has no range; write it as "
-            f'{{expression = "{entry["expression"]}", range = [LOW, HIGH]}}'
-        )
-    return {**entry, **({"levels": found.levels} if found.levels else {"range": (0, 1)})}
+    if value.levels:
+        return {**entry, "levels": value.levels}
+    if value.is_condition:
+        return {**entry, "range": (0, 1)}
+    raise InvalidValueError(
+        f"the derived column {name!r} holds numbers, and has no range; write it as "
+        f'{{expression = "{entry["expression"]}", range = [LOW, HIGH]}}'
+    )

@@ -46,10 +46,17 @@ _TRANSFORMS: Final[Mapping[str, Callable[[Floats], Floats]]] = {
 
 @dataclass(frozen=True, slots=True)
 class Model:
-    """A regression's columns and guards. `response` is the `outcome`, but in a Cox model the event.
+    """A regression's columns and guards.
 
-    `uses` names the columns of the table that a complete row has. `shapes` has the last of the guards, each
-    with the columns that rest on it.
+    Attributes:
+        family: that of a GLM, or `COX`.
+        outcome: what stands before the formula's ~; in a Cox model the time.
+        response: the outcome, but in a Cox model the event.
+        columns: those of the design matrix; a GLM's begin with the intercept.
+        guards: all guards, with those of `shapes` last.
+        cross_table: the further cells that the coefficients give away (`cross_table_of`).
+        uses: the columns of the table in which a complete row has a value.
+        shapes: each guard of `shape_guards`, with the columns that rest on it.
     """
 
     family: str
@@ -64,10 +71,16 @@ class Model:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Design:
-    """A site's n complete rows: the scaled matrix `z` [n, d], the response `y` [n], and the `outcome` [n].
+    """A model on a site's n complete rows.
 
-    The outcome is in the user's units. `guarded` counts the patients of each guard, and of the cross table.
-    `response` is scaled like a term, and has no offset. Each slope is the product of the slopes `factors`.
+    Attributes:
+        z: the scaled design matrix [n, d].
+        y: the response [n], scaled only in a gaussian model.
+        outcome: the outcome [n] in the user's units.
+        guarded: the number of patients in each guard, and then in each cell of the cross table.
+        left_out: the number of rows that are not complete.
+        response: the response [n], scaled like a term in every family, and without an offset.
+        factors: for each slope, the positions among the slopes of those whose product it is.
     """
 
     z: Floats
@@ -94,7 +107,7 @@ def model_of(
         InvalidValueError: it is none, or does not fit the codebook.
     """
     formula = parse(text)
-    outcome = _outcome(formula, family, codebook)
+    outcome = _make_outcome(formula, family, codebook)
     if event in formula.columns:
         raise InvalidValueError(
             f"the event {event!r} also stands in the formula; write the time before the ~, and only "
@@ -102,11 +115,22 @@ def model_of(
         )
     response = outcome if event is None else event_column(event, codebook, "an event")
     columns = design_columns(formula, codebook, intercept=family != COX)
+    used_names = (*formula.columns, event) if event else formula.columns
+
     guards = guards_of(family, formula, response, columns, codebook=codebook, described=described or ())
-    cells = cross_table_of(family, formula, response, codebook) if described is None else ()
-    uses = (*formula.columns, *filter(None, [event]))
+    has_flags = described is not None
+    cross_table = () if has_flags else cross_table_of(family, formula, response, codebook)
     shapes = shape_guards(columns, codebook) if plan_rules(rules).guards_shapes else {}
-    return Model(family, outcome, response, columns, (*guards, *shapes), cells, uses, shapes)
+    return Model(
+        family=family,
+        outcome=outcome,
+        response=response,
+        columns=columns,
+        guards=(*guards, *shapes),
+        cross_table=cross_table,
+        uses=used_names,
+        shapes=shapes,
+    )
 
 
 def event_column(name: str, codebook: Codebook, role: str) -> DesignColumn:
@@ -120,28 +144,29 @@ def event_column(name: str, codebook: Codebook, role: str) -> DesignColumn:
 
 def design_of(model: Model, rows: Rows, codebook: Codebook) -> Design:
     """Return a model's design on those of a site's rows that are complete."""
-    complete = _Complete(rows.complete(model.uses), codebook)
-    y = complete.column(model.response)
-    z = np.empty((len(y), len(model.columns)), order="F")
-    for at, column in enumerate(model.columns):
-        z[:, at] = scaled(complete.column(column), column.term)
+    complete = _CompleteRows(rows.complete(model.uses), codebook)
+    response = complete.compute_column(model.response)
+    z = np.empty((len(response), len(model.columns)), order="F")
+    for position, column in enumerate(model.columns):
+        z[:, position] = scaled(complete.compute_column(column), column.term)
     return Design(
         z=z,
-        y=scaled(y, model.response.term) if model.family == GAUSSIAN else y,
-        outcome=y if model.outcome == model.response else complete.column(model.outcome),
-        guarded=tuple(map(complete.count, (*model.guards, *model.cross_table))),
+        y=scaled(response, model.response.term) if model.family == GAUSSIAN else response,
+        outcome=response if model.outcome == model.response else complete.compute_column(model.outcome),
+        guarded=tuple(map(complete.count_patients, (*model.guards, *model.cross_table))),
         left_out=len(rows) - len(z),
-        response=scaled(y, model.response.term),
-        factors=_factors(model.columns),
+        response=scaled(response, model.response.term),
+        factors=_locate_factors(model.columns),
     )
 
 
-def _factors(columns: Sequence[DesignColumn]) -> tuple[tuple[int, ...], ...]:
-    slopes = [parts for column in columns if (parts := (*column.numbers, *column.levels))]
-    return tuple(tuple(slopes.index((part,)) for part in parts) for parts in slopes)
+def _locate_factors(columns: Sequence[DesignColumn]) -> tuple[tuple[int, ...], ...]:
+    """Return `Design.factors`. Each factor is a slope too, since an interaction needs its lower terms."""
+    slopes = [(*column.numbers, *column.levels) for column in columns if not column.is_intercept]
+    return tuple(tuple(slopes.index((factor,)) for factor in slope) for slope in slopes)
 
 
-def _outcome(formula: Formula, family: str, codebook: Codebook) -> DesignColumn:
+def _make_outcome(formula: Formula, family: str, codebook: Codebook) -> DesignColumn:
     factor = formula.outcome
     variable = find(codebook, factor.column)
     if factor.transform == CATEGORY or (factor.transform and family != GAUSSIAN):
@@ -149,19 +174,17 @@ def _outcome(formula: Formula, family: str, codebook: Codebook) -> DesignColumn:
             f"the outcome of a {family} model cannot be {factor.name}; write the column's name before the ~"
         )
     if family == BINOMIAL:
-        return _named(event_column(factor.column, codebook, "a binomial outcome"), factor.name)
-    is_answer = not variable.is_numeric and no_and_yes(variable.levels) and not factor.transform
-    if is_answer and family != COX:  # risk differences and risk ratios
+        column = event_column(factor.column, codebook, "a binomial outcome")
+        return replace(column, term=replace(column.term, name=factor.name))
+    # A gaussian model of no and yes gives risk differences, and a Poisson model risk ratios.
+    is_no_or_yes = not variable.is_numeric and no_and_yes(variable.levels) and not factor.transform
+    if is_no_or_yes and family != COX:
         column = event_column(factor.column, codebook, "an outcome with levels")
         return replace(column, term=Term(factor.name, 0, MILLION, is_indicator=False))
     if family == GAUSSIAN:
         return DesignColumn(numeric_term(factor.name, (factor,), codebook), (factor,))
     _, high = range_from_zero(variable, "a Poisson outcome" if family == POISSON else "a time")
     return DesignColumn(Term(factor.name, 0, high, is_indicator=False), (factor,))
-
-
-def _named(column: DesignColumn, name: str) -> DesignColumn:
-    return replace(column, term=replace(column.term, name=name))
 
 
 def factor_values(factor: Factor, values: Mapping[str, Floats], codebook: Codebook) -> Floats:
@@ -177,44 +200,59 @@ def scaled(values: Floats, term: Term) -> Floats:
     """Return a term's values with its range as [-1, 1]; an indicator stays as it is."""
     if term.is_indicator:
         return values
-    return (values - (term.low + term.high) / (2 * MILLION)) / ((term.high - term.low) / (2 * MILLION))
+    middle = (term.low + term.high) / (2 * MILLION)
+    half_length = (term.high - term.low) / (2 * MILLION)
+    return (values - middle) / half_length
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Complete:
+class _CompleteRows:
     """The `values` of the complete rows, by the table's columns."""
 
     values: Mapping[str, Floats]
     codebook: Codebook
 
-    def column(self, column: DesignColumn) -> Floats:
-        found = self._having(column.levels).astype(np.float64)
+    def compute_column(self, column: DesignColumn) -> Floats:
+        """Return a column of the design in each row, not yet scaled."""
+        product = self._select_levels(column.levels).astype(np.float64)
         for factor in column.numbers:
-            found *= factor_values(factor, self.values, self.codebook)
-        return found
+            product *= factor_values(factor, self.values, self.codebook)
+        return product
 
-    def count(self, guard: Guard) -> int:
-        chosen = self._having(tuple(guard.levels))
-        # The range of a transform is rounded outwards, so a value within a millionth of an end is at it.
+    def count_patients(self, guard: Guard) -> int:
+        """Return how many patients have a row that meets all conditions of a guard."""
+        selected = self._select_levels(tuple(guard.levels))
         if guard.above is not None:
-            chosen &= self.column(guard.above) > (guard.above.term.low + _slack(guard.above)) / MILLION
+            low = guard.above.term.low + _find_slack(guard.above)
+            selected &= self.compute_column(guard.above) > low / MILLION
         if guard.below is not None:
-            chosen &= self.column(guard.below) < (guard.below.term.high - _slack(guard.below)) / MILLION
+            high = guard.below.term.high - _find_slack(guard.below)
+            selected &= self.compute_column(guard.below) < high / MILLION
         for name, start, end in guard.spans:
             numbers = numbers_of(self.values[name], self.codebook[name])
-            chosen &= (start <= numbers) & (numbers < end)
+            selected &= (start <= numbers) & (numbers < end)
+        # This comes last, since the commonest values are those among the rows that meet all else.
         if guard.uncommon is not None:
-            name, commonest = guard.uncommon
-            values, rows = np.unique(self.values[name][chosen], return_counts=True)
-            chosen &= ~np.isin(self.values[name], values[np.argsort(rows, kind="stable")[-commonest:]])
-        return len(np.unique(self.values[PATIENT][chosen])) if PATIENT in self.values else int(chosen.sum())
+            name, how_many = guard.uncommon
+            distinct, counts = np.unique(self.values[name][selected], return_counts=True)
+            commonest = distinct[np.argsort(counts, kind="stable")[-how_many:]]
+            selected &= ~np.isin(self.values[name], commonest)
 
-    def _having(self, levels: Sequence[tuple[str, int]]) -> Booleans:
-        chosen = np.ones(len(next(iter(self.values.values()))), np.bool_)
+        # Where a patient's rows stay apart, many rows of one patient must not pass for many patients.
+        if PATIENT in self.values:
+            return len(np.unique(self.values[PATIENT][selected]))
+        return int(selected.sum())
+
+    def _select_levels(self, levels: Sequence[tuple[str, int]]) -> Booleans:
+        any_column = next(iter(self.values.values()))
+        selected = np.ones(len(any_column), np.bool_)
         for name, level in levels:
-            chosen &= self.values[name] == level
-        return chosen
+            selected &= self.values[name] == level
+        return selected
 
 
-def _slack(column: DesignColumn) -> int:
-    return len(column.numbers) > 1 or any(factor.transform for factor in column.numbers)
+def _find_slack(column: DesignColumn) -> int:
+    """Return within how many millionths of an end of its range a column's value counts as at that end."""
+    # The range of a product or a transform is rounded outwards, so its true end can lie a millionth inside.
+    is_computed = len(column.numbers) > 1 or any(factor.transform for factor in column.numbers)
+    return 1 if is_computed else 0

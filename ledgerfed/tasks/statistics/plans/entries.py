@@ -11,12 +11,20 @@ from ledgerfed.tasks.statistics.plans.variables import as_number, variable_of
 
 def written_column(variable: Variable) -> dict[str, Any]:
     """Return a column's entry in `[columns]`."""
-    dates = variable_of(variable.name, {"date": True})
-    is_any_date = variable.is_date and (variable.low, variable.high) == (dates.low, dates.high)
-    ends = [as_number(end) for end in (variable.low, variable.high) if end is not None and not is_any_date]
-    entry: dict[str, Any] = {"expression": variable.expression, "range": ends, "levels": [*variable.levels]}
-    entry |= {"skewed": variable.skewed, "date": variable.is_date, "visit": variable.visit}
-    entry |= {"label": variable.label, "unit": variable.measured_in}
+    ends = [as_number(end) for end in (variable.low, variable.high) if end is not None]
+    any_date = variable_of(variable.name, {"date": True})
+    if variable.is_date and (variable.low, variable.high) == (any_date.low, any_date.high):
+        ends = []  # `date = true` gives this range by itself
+    entry: dict[str, Any] = {
+        "expression": variable.expression,
+        "range": ends,
+        "levels": [*variable.levels],
+        "skewed": variable.skewed,
+        "date": variable.is_date,
+        "visit": variable.visit,
+        "label": variable.label,
+        "unit": variable.measured_in,
+    }
     return {key: value for key, value in entry.items() if value}
 
 

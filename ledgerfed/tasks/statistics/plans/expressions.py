@@ -35,20 +35,30 @@ from ledgerfed.data.modalities.labels import label, listed
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.display.text import visible, without_middle
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.statistics.analysis_plan import MILLION
 from ledgerfed.protocol.versions import RULES, plan_rules
 from ledgerfed.tasks.statistics.levels import (
     are_numbers,
     level_of,
+    look_up,
     meanings,
     no_and_yes,
     number_of,
     numbers_of,
 )
-from ledgerfed.tasks.statistics.plans.variables import Codebook, find
+from ledgerfed.tasks.statistics.plans.variables import MILLISECONDS_A_DAY, Codebook, find
 
 LONGEST: Final = 500
-_SHOWN: Final = 80
-_MILLISECONDS_A_DAY: Final = 86_400_000
+"""The most characters of an expression."""
+_MOST_PARTS: Final = LONGEST // 4
+"""The evaluation is recursive, and this also limits its depth."""
+_LARGEST_NUMBER: Final = 1e30
+"""No range of a codebook ends further from zero."""
+_SMALLEST_STEP: Final = 1e-6
+"""A plan has its ranges in millionths."""
+_SHOWN_CHARACTERS: Final = 80
+_NO_SUCH_LEVEL: Final = -1
+"""An index that equals that of no level."""
 _ARITHMETIC: Final[Mapping[type, Callable[..., Any]]] = {
     ast.Add: operator.add,
     ast.Sub: operator.sub,
@@ -61,13 +71,13 @@ _ORDER: Final[Mapping[type, Callable[..., Any]]] = {
     ast.Gt: operator.gt,
     ast.GtE: operator.ge,
 }
-_OF_ONE: Final[Mapping[str, Callable[..., Any]]] = {
+_UNARY_FUNCTIONS: Final[Mapping[str, Callable[..., Any]]] = {
     "abs": np.abs,
     "exp": np.exp,
     "log": np.log,
     "sqrt": np.sqrt,
 }
-_OF_MANY: Final[Mapping[str, Callable[..., Any]]] = {"min": np.minimum, "max": np.maximum}
+_VARIADIC_FUNCTIONS: Final[Mapping[str, Callable[..., Any]]] = {"min": np.minimum, "max": np.maximum}
 _GRAMMAR: Final = (
     "it can have columns, numbers, + - * /, comparisons, in [...], and, or, not, min, max, abs, exp, log, "
     "sqrt, missing, where and cut; write a power as exp(b * log(a)), and a name with spaces or signs "
@@ -77,7 +87,13 @@ _GRAMMAR: Final = (
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Value:
-    """Each row's number, or the index of its level among `levels`; NaN if it is missing."""
+    """What an expression gives.
+
+    Attributes:
+        numbers: each row's number, or the index of its level; NaN if it is missing.
+        levels: those of a category; a quoted text is a category with one level.
+        is_condition: whether the numbers are 1 for true and 0 for false.
+    """
 
     numbers: Floats
     levels: tuple[str, ...] = ()
@@ -86,27 +102,32 @@ class Value:
 
 def columns_in(text: str) -> tuple[str, ...]:
     """Return the columns that an expression names; InvalidValueError: it cannot be read."""
-    nodes = [*ast.walk(_parsed(text))]
+    nodes = [*ast.walk(_parse(text))]
     functions = {part for node in nodes if isinstance(node, ast.Call) for part in ast.walk(node.func)}
     if any(isinstance(node, ast.Attribute) and node not in functions for node in nodes):
-        raise _error(text, "has a name with a dot", 'write it as Q("the.name")')
-    names = (_column_of(node) for node in nodes if node not in functions)
+        raise _make_error(text, "has a name with a dot", 'write it as Q("the.name")')
+    names = (_read_column_name(node) for node in nodes if node not in functions)
     return tuple(dict.fromkeys(filter(None, names)))
 
 
 def conditions_in(text: str) -> list[str]:
     """Return the parts that `and` joins, as they are written; InvalidValueError: it cannot be read."""
-    whole = _parsed(text)
-    parts = whole.values if isinstance(whole, ast.BoolOp) and isinstance(whole.op, ast.And) else [whole]
+    whole = _parse(text)
+    parts = [whole]
+    if isinstance(whole, ast.BoolOp) and isinstance(whole.op, ast.And):
+        parts = whole.values
     return [ast.get_source_segment(text.strip(), part) or text for part in parts]
 
 
 def least_positive(text: str) -> float | None:
     """Return the least value that a filter such as x > 0 or x >= 1 lets pass, if it is above 0."""
-    match _parsed(text):
+    match _parse(text):
         case ast.Compare(left, [ast.Gt() | ast.GtE() as sign], [ast.Constant(int() | float() as least)]):
-            if _column_of(left) is not None and least <= 1e30 and (least or isinstance(sign, ast.Gt)):
-                return max(least, 1e-6)
+            is_column = _read_column_name(left) is not None
+            # A constant is never negative: Python parses its minus as an operation.
+            excludes_zero = least > 0 or isinstance(sign, ast.Gt)
+            if is_column and excludes_zero and least <= _LARGEST_NUMBER:
+                return max(least, _SMALLEST_STEP)
     return None
 
 
@@ -115,7 +136,7 @@ def evaluated(
 ) -> Value:
     """Return an expression in each row of the `values`; InvalidValueError: it does not fit the codebook."""
     with np.errstate(all="ignore"):  # what is undefined is missing
-        return _Evaluation(text, values, codebook, rules).value(_parsed(text))
+        return _Evaluation(text, values, codebook, rules).evaluate(_parse(text))
 
 
 def condition(
@@ -123,243 +144,301 @@ def condition(
 ) -> Floats:
     """Return 1 where a filter is true, 0 where it is false, and else NaN; raises as `evaluated`."""
     with np.errstate(all="ignore"):
-        return _Evaluation(text, values, codebook, rules).truth(_parsed(text))
+        return _Evaluation(text, values, codebook, rules).evaluate_condition(_parse(text))
 
 
 def undefined(text: str, values: Mapping[str, Floats], codebook: Codebook) -> Booleans:
     """Return the rows that an operation such as x / 0 leaves without a value; raises as `evaluated`."""
     evaluation = _Evaluation(text, values, codebook, RULES.version)
     with np.errstate(all="ignore"):
-        missing: Booleans = np.isnan(evaluation.value(_parsed(text)).numbers)
+        missing: Booleans = np.isnan(evaluation.evaluate(_parse(text)).numbers)
     return missing & evaluation.undefined
 
 
-def _parsed(text: str) -> ast.expr:
+def _parse(text: str) -> ast.expr:
     if not isinstance(text, str) or not text.strip():
         raise InvalidValueError(f'an expression is a text such as "age >= 18", got {text!r:.80}')
     if len(text) > LONGEST or visible(text) != text or "\\" in text:
-        raise _error(text, "cannot be read", f"write one line of at most {LONGEST} characters, without \\")
+        raise _make_error(
+            text, "cannot be read", f"write one line of at most {LONGEST} characters, without \\"
+        )
     try:
-        found = ast.parse(text.strip(), mode="eval").body
+        tree = ast.parse(text.strip(), mode="eval").body
     except (SyntaxError, ValueError, RecursionError, MemoryError) as error:
-        raise _error(text, "cannot be read", f"write == to compare; {_GRAMMAR}") from error
-    if b"#" in text.strip().encode()[found.end_col_offset :]:
-        raise _error(text, "cannot be read", "leave out the comment after #")
-    if sum(isinstance(node, ast.expr) for node in ast.walk(found)) > LONGEST // 4:
-        raise _error(text, "has too many parts", "derive a column for some of them")
-    return found
+        raise _make_error(text, "cannot be read", f"write == to compare; {_GRAMMAR}") from error
+    unparsed_rest = text.strip().encode()[tree.end_col_offset :]  # the offset counts bytes
+    if b"#" in unparsed_rest:
+        raise _make_error(text, "cannot be read", "leave out the comment after #")
+    if sum(isinstance(node, ast.expr) for node in ast.walk(tree)) > _MOST_PARTS:
+        raise _make_error(text, "has too many parts", "derive a column for some of them")
+    return tree
 
 
-def _column_of(node: ast.AST) -> str | None:
+def _read_column_name(node: ast.AST) -> str | None:
     match node:
         case ast.Name(name) | ast.Call(ast.Name("Q"), [ast.Constant(str(name))], []):
             return name
     return None
 
 
-def _error(text: str, problem: str, remedy: str) -> InvalidValueError:
-    return InvalidValueError(f"the expression {without_middle(text, _SHOWN)!r} {problem}; {remedy}")
+def _make_error(text: str, problem: str, remedy: str) -> InvalidValueError:
+    return InvalidValueError(
+        f"the expression {without_middle(text, _SHOWN_CHARACTERS)!r} {problem}; {remedy}"
+    )
 
 
 class _Evaluation:
+    """Evaluates the parts of one expression in all rows. Without rows, it only checks them.
+
+    Attributes:
+        undefined: the rows in which an operation has so far made no finite number of known operands.
+    """
+
     def __init__(
         self, text: str, values: Mapping[str, Floats], codebook: Codebook, rules: int | None
     ) -> None:
-        self._text, self._values, self._codebook = text, values, codebook
-        self._rows = len(next(iter(values.values()), ()))
-        self._known: dict[ast.expr, Value] = {}
+        self._text = text
+        self._values = values
+        self._codebook = codebook
+        self._row_count = len(next(iter(values.values()), ()))
+        self._cache: dict[ast.expr, Value] = {}
         self._is_like_pandas = plan_rules(rules).evaluates_like_pandas
-        self.undefined: Booleans = np.zeros(self._rows, np.bool_)
+        self.undefined: Booleans = np.zeros(self._row_count, np.bool_)
 
-    def value(self, node: ast.expr) -> Value:
-        if node not in self._known:  # or the work doubles at each depth
-            self._known[node] = self._value(node)
-        return self._known[node]
+    def evaluate(self, node: ast.expr) -> Value:
+        # A comparison asks for its operands twice, so without the cache the work doubles at each depth.
+        if node not in self._cache:
+            self._cache[node] = self._compute_value(node)
+        return self._cache[node]
 
-    def _value(self, node: ast.expr) -> Value:
-        if (name := _column_of(node)) is not None:
-            variable = find(self._codebook, name)
-            found = self._values[name] if self._rows else np.empty(0)
-            return (
-                Value(numbers_of(found, variable)) if variable.is_numeric else Value(found, variable.levels)
+    def evaluate_number(self, node: ast.expr) -> Floats:
+        """Return a part as numbers; levels must say no and yes, or spell numbers."""
+        value = self.evaluate(node)
+        if not value.levels:
+            return value.numbers
+        answers = no_and_yes(value.levels)
+        number_by_level: Sequence[float]
+        if isinstance(node, ast.Constant):
+            number_by_level = [_read_text_as_number(value.levels[0])]
+        elif answers:
+            number_by_level = answers
+        elif are_numbers(value.levels):
+            number_by_level = [*map(number_of, value.levels)]
+        else:
+            raise self._blame_part(
+                node, f"has the levels {listed(value.levels)}", "compare it with == or in [...]"
             )
+        if isnan(number_by_level[0]):
+            raise self._blame_part(
+                node, "is no number", 'write a number without quotes, and a date as "2020-01-31"'
+            )
+        return look_up(number_by_level, value.numbers)
+
+    def evaluate_condition(self, node: ast.expr) -> Floats:
+        """Return a part as 1, 0 or NaN. A column from 0 to 1, or of no and yes, is a condition too."""
+        value = self.evaluate(node)
+        name = _read_column_name(node)
+        variable = None if name is None else self._codebook[name]
+        is_binary = variable is not None and (variable.low, variable.high) == (0, MILLION)
+        if not (value.is_condition or is_binary or no_and_yes(value.levels)):
+            raise self._blame_part(
+                node, "is no condition", "compare it with something, and join conditions with and"
+            )
+        numbers = self.evaluate_number(node)
+        return _propagate_missing(numbers != 0, numbers)
+
+    def _compute_value(self, node: ast.expr) -> Value:
+        name = _read_column_name(node)
+        if name is not None:
+            variable = find(self._codebook, name)
+            cells = self._values[name] if self._row_count else np.empty(0)
+            if variable.is_numeric:
+                return Value(numbers_of(cells, variable))
+            return Value(cells, levels=variable.levels)
         match node:
             case ast.Constant(str(text)):
-                return Value(np.zeros(self._rows), (text,))
+                return Value(np.zeros(self._row_count), levels=(text,))
             case ast.Constant(int() | float()):
-                return Value(np.full(self._rows, self._constant(node)), (), isinstance(node.value, bool))
+                numbers = np.full(self._row_count, self._read_constant(node))
+                return Value(numbers, is_condition=isinstance(node.value, bool))
             case ast.UnaryOp(ast.USub(), inner):
-                return Value(-self.number(inner))
+                return Value(-self.evaluate_number(inner))
             case ast.BinOp(left, ast.Sub(), right) if self._are_dates(left, right) and self._is_like_pandas:
-                days = self.number(left) - self.number(right)
-                return Value(np.rint(days * _MILLISECONDS_A_DAY) / _MILLISECONDS_A_DAY)
+                days = self.evaluate_number(left) - self.evaluate_number(right)
+                return Value(np.rint(days * MILLISECONDS_A_DAY) / MILLISECONDS_A_DAY)
             case ast.BinOp(left, sign, right) if type(sign) in _ARITHMETIC:
-                return self._computed(_ARITHMETIC[type(sign)], left, right)
+                return self._apply_operation(_ARITHMETIC[type(sign)], left, right)
             case ast.Call(ast.Name(function) | ast.Attribute(ast.Name("np"), function)):
-                return self._call(function, node)
-        return Value(self._logic(node), is_condition=True)
+                return self._call_function(function, node)
+        return Value(self._evaluate_logic(node), is_condition=True)
 
     def _are_dates(self, *nodes: ast.expr) -> bool:
-        return all(name and find(self._codebook, name).is_date for name in map(_column_of, nodes))
+        return all(name and find(self._codebook, name).is_date for name in map(_read_column_name, nodes))
 
-    def _computed(self, operation: Callable[..., Any], *nodes: ast.expr) -> Value:
-        operands = [*map(self.number, nodes)]
-        found = operation(*operands)
-        is_finite = np.isfinite(found)
-        self.undefined |= ~is_finite & ~np.isnan(operands).any(axis=0)
-        return Value(np.where(is_finite, found, nan) if self._is_like_pandas else found)
+    def _apply_operation(self, operation: Callable[..., Any], *nodes: ast.expr) -> Value:
+        operands = [*map(self.evaluate_number, nodes)]
+        result = operation(*operands)
+        is_finite = np.isfinite(result)
+        lacks_operand = np.isnan(operands).any(axis=0)
+        self.undefined |= ~is_finite & ~lacks_operand
+        if self._is_like_pandas:
+            return Value(np.where(is_finite, result, nan))
+        return Value(result)
 
-    def _beside(self, node: ast.expr, *others: ast.expr) -> Floats:
+    def _evaluate_logic(self, node: ast.expr) -> Floats:
+        match node:
+            case ast.UnaryOp(ast.Not() | ast.Invert(), inner):
+                return 1 - self.evaluate_condition(inner)
+            case ast.BoolOp(sign, parts):
+                conditions = [*map(self.evaluate_condition, parts)]
+                return _join_conditions(conditions, by_and=isinstance(sign, ast.And))
+            case ast.BinOp(left, ast.BitAnd() | ast.BitOr() as sign, right):
+                conditions = [self.evaluate_condition(left), self.evaluate_condition(right)]
+                return _join_conditions(conditions, by_and=isinstance(sign, ast.BitAnd))
+            case ast.Compare(left, signs, others):  # a < b < c is a < b and b < c
+                pairs = zip(signs, pairwise([left, *others]), strict=True)
+                return _join_conditions([self._compare(sign, *pair) for sign, pair in pairs], by_and=True)
+        raise self._blame_part(node, "is not allowed", _GRAMMAR)
+
+    def _compare(self, sign: ast.cmpop, left: ast.expr, right: ast.expr) -> Floats:
+        if type(sign) in _ORDER:
+            return self._compare_numbers(_ORDER[type(sign)], left, right)
+        if isinstance(sign, ast.Is | ast.IsNot):
+            raise self._blame_part(right, "stands after is", "write == or missing(x)")
+        choices = self._read_list(right) if isinstance(sign, ast.In | ast.NotIn) else [right]
+        equals_any = _join_conditions([self._test_equality(left, choice) for choice in choices], by_and=False)
+        return equals_any if isinstance(sign, ast.Eq | ast.In) else 1 - equals_any
+
+    def _test_equality(self, left: ast.expr, right: ast.expr) -> Floats:
+        if isinstance(left, ast.Constant):  # the cases below expect a constant on the right
+            left, right = right, left
+        first = self.evaluate(left)
+        second = self.evaluate(right)
+        if first.levels and isinstance(right, ast.Constant):
+            text = label(right.value)
+            answer = meanings([text]).get(text, nan)
+            index = level_of(text, first.levels, number=number_of(text), answer=answer)
+            if index is None:
+                raise self._blame_part(right, "is no level", f"choose among {listed(first.levels)}")
+            return _propagate_missing(first.numbers == index, first.numbers)
+        # Two categories can list the same level at different indices.
+        if first.levels and second.levels:
+            index_in_first = [
+                first.levels.index(level) if level in first.levels else _NO_SUCH_LEVEL
+                for level in second.levels
+            ]
+            is_equal = first.numbers == look_up(index_in_first, second.numbers)
+            return _propagate_missing(is_equal, first.numbers, second.numbers)
+        return self._compare_numbers(operator.eq, left, right)
+
+    def _compare_numbers(self, comparison: Callable[..., Any], left: ast.expr, right: ast.expr) -> Floats:
+        first = self._snap_to_constants(left, [right])
+        second = self._snap_to_constants(right, [left])
+        return _propagate_missing(comparison(first, second), first, second)
+
+    def _snap_to_constants(self, node: ast.expr, compared_with: Sequence[ast.expr]) -> Floats:
         """Return numbers to compare; where one is a written number in single precision, it is that number."""
-        numbers = self.number(node)
-        for other in others if self._is_like_pandas else ():
+        numbers = self.evaluate_number(node)
+        if not self._is_like_pandas:
+            return numbers
+        for other in compared_with:
             match other:
                 case ast.Constant(float()) | ast.UnaryOp(ast.USub(), ast.Constant(float())):
-                    written = self._constant(other)
-                    if written % 1 and float(f"{written:.6g}") == written:  # the digits that float32 keeps
+                    written = self._read_constant(other)
+                    is_fraction = written % 1 != 0
+                    fits_single_precision = float(f"{written:.6g}") == written  # float32 keeps six digits
+                    if is_fraction and fits_single_precision:
                         numbers = np.where(numbers == float(np.float32(written)), written, numbers)
         return numbers
 
-    def number(self, node: ast.expr) -> Floats:
-        found = self.value(node)
-        if not found.levels:
-            return found.numbers
-        numbers = no_and_yes(found.levels) or [*map(number_of, found.levels)]
-        if isinstance(node, ast.Constant):
-            numbers = [_text_as_number(found.levels[0])]
-        elif not (no_and_yes(found.levels) or are_numbers(found.levels)):
-            raise self._error(
-                node, f"has the levels {listed(found.levels)}", "compare it with == or in [...]"
-            )
-        if isnan(numbers[0]):
-            raise self._error(
-                node, "is no number", 'write a number without quotes, and a date as "2020-01-31"'
-            )
-        return _picked(numbers, found.numbers)
-
-    def truth(self, node: ast.expr) -> Floats:
-        found, name = self.value(node), _column_of(node)
-        variable = None if name is None else self._codebook[name]
-        is_binary = variable is not None and variable.is_numeric and variable.edges[::32] == (0, 10**6)
-        if not (found.is_condition or is_binary or no_and_yes(found.levels)):
-            raise self._error(
-                node, "is no condition", "compare it with something, and join conditions with and"
-            )
-        numbers = self.number(node)
-        return _unless_missing(numbers != 0, numbers)
-
-    def _logic(self, node: ast.expr) -> Floats:
-        match node:
-            case ast.UnaryOp(ast.Not() | ast.Invert(), inner):
-                return 1 - self.truth(inner)
-            case ast.BoolOp(sign, parts):
-                return _joined([*map(self.truth, parts)], by_and=isinstance(sign, ast.And))
-            case ast.BinOp(left, ast.BitAnd() | ast.BitOr() as sign, right):
-                return _joined([self.truth(left), self.truth(right)], by_and=isinstance(sign, ast.BitAnd))
-            case ast.Compare(left, signs, others):
-                pairs = zip(signs, pairwise([left, *others]), strict=True)
-                return _joined([self._compared(sign, *pair) for sign, pair in pairs], by_and=True)
-        raise self._error(node, "is not allowed", _GRAMMAR)
-
-    def _compared(self, sign: ast.cmpop, left: ast.expr, right: ast.expr) -> Floats:
-        if type(sign) in _ORDER:
-            one, other = self._beside(left, right), self._beside(right, left)
-            return _unless_missing(_ORDER[type(sign)](one, other), one, other)
-        if isinstance(sign, ast.Is | ast.IsNot):
-            raise self._error(right, "stands after is", "write == or missing(x)")
-        choices = self._items(right) if isinstance(sign, ast.In | ast.NotIn) else [right]
-        found = _joined([self._equal(left, one) for one in choices], by_and=False)
-        return found if isinstance(sign, ast.Eq | ast.In) else 1 - found
-
-    def _equal(self, left: ast.expr, right: ast.expr) -> Floats:
-        left, right = (right, left) if isinstance(left, ast.Constant) else (left, right)
-        one, other = self.value(left), self.value(right)
-        if one.levels and isinstance(right, ast.Constant):
-            text = label(right.value)
-            level = level_of(text, one.levels, number_of(text), meanings([text]).get(text, nan))
-            if level is None:
-                raise self._error(right, "is no level", f"choose among {listed(one.levels)}")
-            return _unless_missing(one.numbers == level, one.numbers)
-        if one.levels and other.levels:
-            places = [one.levels.index(level) if level in one.levels else -1 for level in other.levels]
-            return _unless_missing(one.numbers == _picked(places, other.numbers), one.numbers, other.numbers)
-        first, second = self._beside(left, right), self._beside(right, left)
-        return _unless_missing(first == second, first, second)
-
-    def _call(self, function: str, node: ast.Call) -> Value:
+    def _call_function(self, function: str, node: ast.Call) -> Value:
+        keywords = {keyword.arg: keyword.value for keyword in node.keywords}
         match function, node.args, node.keywords:
-            case _, [inner], [] if function in _OF_ONE:
-                return self._computed(_OF_ONE[function], inner)
-            case _, [_, _, *_], [] if function in _OF_MANY:
-                return Value(reduce(_OF_MANY[function], map(self.number, node.args)))
+            case _, [inner], [] if function in _UNARY_FUNCTIONS:
+                return self._apply_operation(_UNARY_FUNCTIONS[function], inner)
+            case _, [_, _, *_], [] if function in _VARIADIC_FUNCTIONS:
+                return Value(reduce(_VARIADIC_FUNCTIONS[function], map(self.evaluate_number, node.args)))
             case "missing", [inner], []:
-                return Value(np.isnan(self.value(inner).numbers) * 1.0, is_condition=True)
-            case "where", [test, first, second], []:
-                return self._where(self.truth(test), first, second)
-            case "cut", [inner, edges], keywords if {one.arg for one in keywords} <= {"right", "labels"}:
-                return self._cut(inner, edges, {one.arg: one.value for one in keywords})
-        raise self._error(node, "is not allowed", _GRAMMAR)
+                is_missing = np.isnan(self.evaluate(inner).numbers)
+                return Value(is_missing.astype(np.float64), is_condition=True)
+            case "where", [test, if_true, if_false], []:
+                return self._evaluate_where(self.evaluate_condition(test), if_true, if_false)
+            case "cut", [inner, edges], _ if keywords.keys() <= {"right", "labels"}:
+                return self._evaluate_cut(inner, edges, keywords)
+        raise self._blame_part(node, "is not allowed", _GRAMMAR)
 
-    def _where(self, test: Floats, first: ast.expr, second: ast.expr) -> Value:
-        one, other = self.value(first), self.value(second)
-        levels = tuple(dict.fromkeys(one.levels + other.levels)) if one.levels and other.levels else ()
-        if levels:
-            chosen = [_picked([*map(levels.index, own.levels)], own.numbers) for own in (one, other)]
+    def _evaluate_where(self, test: Floats, if_true: ast.expr, if_false: ast.expr) -> Value:
+        first = self.evaluate(if_true)
+        second = self.evaluate(if_false)
+        if first.levels and second.levels:
+            levels = tuple(dict.fromkeys(first.levels + second.levels))
+            where_true = look_up([*map(levels.index, first.levels)], first.numbers)
+            where_false = look_up([*map(levels.index, second.levels)], second.numbers)
         else:
-            chosen = [self.number(first), self.number(second)]
-        found = _unless_missing(np.where(test == 1, chosen[0], chosen[1]), test)
-        return Value(found, levels, one.is_condition and other.is_condition)
+            levels = ()
+            where_true = self.evaluate_number(if_true)
+            where_false = self.evaluate_number(if_false)
+        numbers = _propagate_missing(np.where(test == 1, where_true, where_false), test)
+        return Value(numbers, levels=levels, is_condition=first.is_condition and second.is_condition)
 
-    def _cut(self, inner: ast.expr, given: ast.expr, chosen: Mapping[str | None, ast.expr]) -> Value:
-        edges, numbers = [*map(self._constant, self._items(given))], self._beside(inner, *self._items(given))
+    def _evaluate_cut(
+        self, inner: ast.expr, edge_list: ast.expr, keywords: Mapping[str | None, ast.expr]
+    ) -> Value:
+        edge_nodes = self._read_list(edge_list)
+        edges = [*map(self._read_constant, edge_nodes)]
+        numbers = self._snap_to_constants(inner, edge_nodes)
         if len(edges) < 2 or any(start >= end for start, end in pairwise(edges)):
-            raise self._error(given, "are no edges", "give two or more numbers that ascend")
-        is_right = "right" not in chosen or bool(self._constant(chosen["right"]))
-        form = "({}, {}]" if is_right else "[{}, {})"
-        levels = [form.format(label(start), label(end)) for start, end in pairwise(edges)]
-        if "labels" in chosen:
-            levels = [
-                label(one.value) for one in self._items(chosen["labels"]) if isinstance(one, ast.Constant)
-            ]
-            if len({*levels}) != len(levels) or len(levels) != len(edges) - 1:
-                raise self._error(chosen["labels"], "do not fit", f"give {len(edges) - 1} different texts")
-        bins = np.searchsorted(edges, numbers, side="left" if is_right else "right") - 1
-        return Value(np.where((bins >= 0) & (bins < len(levels)), bins, nan), tuple(levels))
+            raise self._blame_part(edge_list, "are no edges", "give two or more numbers that ascend")
+        bin_count = len(edges) - 1
 
-    def _items(self, node: ast.expr) -> list[ast.expr]:
+        # As in `pandas.cut`, a bin includes its right edge by default.
+        includes_right = "right" not in keywords or bool(self._read_constant(keywords["right"]))
+        if "labels" in keywords:
+            items = self._read_list(keywords["labels"])
+            levels = [label(item.value) for item in items if isinstance(item, ast.Constant)]
+            if len({*levels}) != len(levels) or len(levels) != bin_count:
+                raise self._blame_part(keywords["labels"], "do not fit", f"give {bin_count} different texts")
+        else:
+            interval = "({}, {}]" if includes_right else "[{}, {})"
+            levels = [interval.format(label(start), label(end)) for start, end in pairwise(edges)]
+
+        bins = np.searchsorted(edges, numbers, side="left" if includes_right else "right") - 1
+        is_in_a_bin = (bins >= 0) & (bins < bin_count)  # NaN is sorted beyond the last edge
+        return Value(np.where(is_in_a_bin, bins, nan), levels=tuple(levels))
+
+    def _read_list(self, node: ast.expr) -> list[ast.expr]:
         if not isinstance(node, ast.List | ast.Tuple) or not node.elts:
-            raise self._error(node, "is no list", "write one as [1, 2]")
+            raise self._blame_part(node, "is no list", "write one as [1, 2]")
         return node.elts
 
-    def _constant(self, node: ast.expr) -> float:
+    def _read_constant(self, node: ast.expr) -> float:
         match node:
             case ast.UnaryOp(ast.USub(), inner):
-                return -self._constant(inner)
-            case ast.Constant(int() | float() as number) if abs(number) <= 1e30:
+                return -self._read_constant(inner)
+            case ast.Constant(int() | float() as number) if abs(number) <= _LARGEST_NUMBER:
                 return float(number)
-        raise self._error(node, "is no number up to 1e30", "write one")
+        raise self._blame_part(node, "is no number up to 1e30", "write one")
 
-    def _error(self, node: ast.expr, problem: str, remedy: str) -> InvalidValueError:
-        part = without_middle(ast.get_source_segment(self._text.strip(), node) or "", _SHOWN)
-        return _error(self._text, f"has {part}, which {problem}", remedy)
+    def _blame_part(self, node: ast.expr, problem: str, remedy: str) -> InvalidValueError:
+        part = without_middle(ast.get_source_segment(self._text.strip(), node) or "", _SHOWN_CHARACTERS)
+        return _make_error(self._text, f"has {part}, which {problem}", remedy)
 
 
-def _text_as_number(text: str) -> float:
-    with suppress(ValueError):  # it may say yes or no
+def _read_text_as_number(text: str) -> float:
+    """Return a date as its days since 1970, no and yes as 0 and 1, and any other text as NaN."""
+    with suppress(ValueError):
         return float((date.fromisoformat(text) - date(1970, 1, 1)).days)
     return meanings([text]).get(text, nan)
 
 
-def _picked(choices: Sequence[float], indices: Floats) -> Floats:
-    return np.array([*choices, nan])[np.nan_to_num(indices, nan=-1).astype(np.intp)]
+def _propagate_missing(result: Any, *operands: Floats) -> Floats:
+    """Return the result, but NaN in each row in which an operand is missing."""
+    return np.where(np.isnan(operands).any(axis=0), nan, result)
 
 
-def _unless_missing(found: Any, *needed: Floats) -> Floats:
-    return np.where(np.isnan(needed).any(axis=0), nan, found)
-
-
-def _joined(parts: Sequence[Floats], *, by_and: bool) -> Floats:
-    """Return the parts joined by and or by or; one that decides does so beside missing ones."""
+def _join_conditions(parts: Sequence[Floats], *, by_and: bool) -> Floats:
+    """Return the parts joined by `and` or by `or`, in R's logic of three values."""
+    # One false part decides an `and`, and one true part an `or`, even if another part is missing.
     decisive = 0.0 if by_and else 1.0
     is_decided = (np.array(parts) == decisive).any(axis=0)
-    return np.where(is_decided, decisive, _unless_missing(1 - decisive, *parts))
+    return np.where(is_decided, decisive, _propagate_missing(1 - decisive, *parts))

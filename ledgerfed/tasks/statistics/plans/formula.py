@@ -30,9 +30,11 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import MAX_TERMS
 
 LONGEST: Final = 1_000
+"""The most characters of a formula."""
 CATEGORY: Final = "C"
 SPLINE: Final = "rcs"
-FEWEST_KNOTS, MOST_KNOTS = 3, 7
+FEWEST_KNOTS: Final = 3
+MOST_KNOTS: Final = 7
 _FUNCTIONS: Final = ("log", "log1p", "sqrt")
 _POWERS: Final = {"2": "square", "3": "cube"}
 _TOKEN: Final = re.compile(
@@ -41,7 +43,7 @@ _TOKEN: Final = re.compile(
     r"|(?P<word>(?:[\w.]|[^\s\x00-\x7f])+)"
     r"|(?P<sign>\*\*|\S)"
 )
-_SHOWN: Final = 80
+_SHOWN_CHARACTERS: Final = 80
 _GRAMMAR: Final = (
     "a formula has names, +, :, *, C(x), np.log(x), np.log1p(x), np.sqrt(x), I(x**2), I(x**3) and "
     'rcs(x, [KNOTS]), as in "dead ~ age + C(arm)"'
@@ -66,10 +68,15 @@ _REMEDIES: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Factor:
-    """A `column` under a `transform`: "" for none, `CATEGORY`, "log", "log1p", "sqrt", "square" or "cube".
+    """A column of the table under a transform.
 
-    `reference` is the level that the formula chooses. Factors that differ only in their `name` are equal.
-    Under `SPLINE` it is a `piece`, from 1, of the spline with these `knots`.
+    Attributes:
+        name: how results spell it. Factors that differ only in their name are equal.
+        column: the column's name in the codebook.
+        transform: "" for none, `CATEGORY`, `SPLINE`, "log", "log1p", "sqrt", "square" or "cube".
+        reference: of a category, the level that the formula chooses as the reference, if it does.
+        knots: of a spline, its knots as they are written.
+        piece: of a spline, which of its pieces this is, from 1.
     """
 
     name: str = field(compare=False)
@@ -108,7 +115,7 @@ def parse(text: str) -> Formula:
         raise InvalidValueError(f'a formula is text such as "dead ~ age + C(arm)", got {type(text).__name__}')
     if len(text) > LONGEST:
         _refuse(text, f"has {len(text):,} characters, and the limit is {LONGEST:,}", "use fewer terms")
-    formula = _Parser(text).formula()
+    formula = _Parser(text).read_formula()
     _require_lower_terms(text, formula.terms)
     if any(factor.column == formula.outcome.column for factor in formula.factors):
         _refuse(text, f"has {formula.outcome.column!r} on both sides", "remove it after the ~")
@@ -117,23 +124,30 @@ def parse(text: str) -> Formula:
 
 def parse_factor(text: str) -> Factor:
     """Return one factor, such as an offset; InvalidValueError: it is outside the grammar."""
-    return _Parser(text[: LONGEST + 1]).lone_factor()
+    return _Parser(text[: LONGEST + 1]).read_lone_factor()
 
 
 def without_category(text: str, column: str) -> str | None:
     """Return a formula without the term C(column); None unless that is its only use, beside other terms."""
     formula = parse(text)
-    others = [term for term in formula.terms if all(factor.column != column for factor in term)]
-    own = [[factor.transform for factor in term] for term in formula.terms if term not in others]
-    if own != [[CATEGORY]] or not others or any(factor.knots for factor in formula.factors):
+    other_terms = [term for term in formula.terms if all(factor.column != column for factor in term)]
+    terms_of_column = [term for term in formula.terms if term not in other_terms]
+    transforms = [[factor.transform for factor in term] for term in terms_of_column]
+    if transforms != [[CATEGORY]] or not other_terms:
         return None
-    return f"{formula.outcome.name} ~ {' + '.join(':'.join(one.name for one in term) for term in others)}"
+    # The names of a spline's pieces are outside the grammar, so the result could not be parsed.
+    if any(factor.knots for factor in formula.factors):
+        return None
+    spelled_terms = [":".join(factor.name for factor in term) for term in other_terms]
+    return f"{formula.outcome.name} ~ {' + '.join(spelled_terms)}"
 
 
 def spelled_column(name: str) -> str:
     """Return a column's name as a formula or an expression has it."""
+    if name.isidentifier() and not iskeyword(name):
+        return name
     quote = "'" if '"' in name else '"'
-    return name if name.isidentifier() and not iskeyword(name) else f"Q({quote}{name}{quote})"
+    return f"Q({quote}{name}{quote})"
 
 
 class _Token(NamedTuple):
@@ -146,160 +160,185 @@ class _Parser:
     """Reads the tokens from left to right, with one method for each rule of the grammar."""
 
     def __init__(self, text: str) -> None:
-        self._text, self._at = text, 0
-        found = (_Token(str(token.lastgroup), token[0], token.start()) for token in _TOKEN.finditer(text))
-        self._tokens = [*found, *[_Token("end", "", len(text))] * 2]
+        self._text = text
+        self._position = 0
+        tokens = [_Token(str(match.lastgroup), match[0], match.start()) for match in _TOKEN.finditer(text)]
+        end = _Token("end", "", len(text))
+        self._tokens = [*tokens, end, end]  # twice, since the parser looks one token beyond the next
 
-    def formula(self) -> Formula:
-        outcome = self._factor()
+    def read_formula(self) -> Formula:
+        outcome = self._read_factor()
         self._expect("~", f'begin with one outcome and ~, as in "dead ~ age"; {_QUOTE}')
-        terms = [] if self._skip("1") else self._product()
+        terms = [] if self._skip("1") else self._read_product()
         while self._skip("+"):
-            terms = self._distinct([*terms, *self._product()])
+            terms = self._drop_repeats([*terms, *self._read_product()])
         if self._next.kind != "end":
-            self._unexpected(f"join terms with +, : or *; {_QUOTE}", _REMEDIES)
+            self._refuse_token(f"join terms with +, : or *; {_QUOTE}", _REMEDIES)
         return Formula(outcome, tuple(terms))
 
-    def lone_factor(self) -> Factor:
-        factor = self._factor()
+    def read_lone_factor(self) -> Factor:
+        factor = self._read_factor()
         if self._next.kind != "end":
-            self._unexpected(f"name one column, or np.log of one; {_DERIVE}")
+            self._refuse_token(f"name one column, or np.log of one; {_DERIVE}")
         return factor
 
-    def _product(self) -> list[Interaction]:
-        terms = self._term()
+    def _read_product(self) -> list[Interaction]:
+        terms = self._read_term()
         while self._skip("*"):
-            others = self._term()
-            terms = self._distinct([*terms, *others, *_crossed(terms, others)])
+            others = self._read_term()
+            terms = self._drop_repeats([*terms, *others, *_cross_terms(terms, others)])
         return terms
 
-    def _term(self) -> list[Interaction]:
-        terms = self._factors()
+    def _read_term(self) -> list[Interaction]:
+        terms = self._read_factor_or_spline()
         while self._skip(":"):
-            terms = self._distinct(_crossed(terms, self._factors()))
+            terms = self._drop_repeats(_cross_terms(terms, self._read_factor_or_spline()))
         return terms
 
-    def _factors(self) -> list[Interaction]:
-        if not self._opens(SPLINE):
-            return [(self._factor(),)]
-        name, column = self._name()
+    def _read_factor_or_spline(self) -> list[Interaction]:
+        """Return the main effects that come next: one factor, or a spline's column and its pieces."""
+        if not self._skip_call(SPLINE):
+            return [(self._read_factor(),)]
+        name, column = self._read_name()
         self._expect(",", _KNOTS)
-        end, knots = ")" if self._opens("c") else "]", list[str]()
-        if end == "]":
+        knots = self._read_knots()
+        self._expect(")", _KNOTS)
+        terms: list[Interaction] = [(Factor(name, column),)]
+        for piece in range(1, len(knots) - 1):
+            factor = Factor(f"{SPLINE}({name})[{piece}]", column, SPLINE, knots=knots, piece=piece)
+            terms.append((factor,))
+        return terms
+
+    def _read_knots(self) -> tuple[str, ...]:
+        if self._skip_call("c"):  # as R writes a list
+            closing_bracket = ")"
+        else:
             self._expect("[", _KNOTS)
+            closing_bracket = "]"
+        knots: list[str] = []
         while not knots or self._skip(","):
-            is_next = self._next.kind == "number" and (
-                not knots or Decimal(knots[-1]) < Decimal(self._next.text)
-            )
-            if not is_next or len(knots) == MOST_KNOTS:
-                self._unexpected(_KNOTS)
+            if self._next.kind != "number" or len(knots) == MOST_KNOTS:
+                self._refuse_token(_KNOTS)
+            if knots and Decimal(self._next.text) <= Decimal(knots[-1]):
+                self._refuse_token(_KNOTS)
             knots.append(self._take())
         if len(knots) < FEWEST_KNOTS:
-            self._unexpected(_KNOTS)
-        self._expect(end, _KNOTS)
-        self._expect(")", _KNOTS)
-        pieces = (
-            Factor(f"{SPLINE}({name})[{piece}]", column, SPLINE, knots=tuple(knots), piece=piece)
-            for piece in range(1, len(knots) - 1)
-        )
-        return [(Factor(name, column),), *zip(pieces, strict=True)]
+            self._refuse_token(_KNOTS)
+        self._expect(closing_bracket, _KNOTS)
+        return tuple(knots)
 
-    def _factor(self) -> Factor:
-        if self._opens(CATEGORY):
-            return self._category()
-        if self._opens("factor") or self._opens("as.factor"):
-            name, column = self._name()
+    def _read_factor(self) -> Factor:
+        if self._skip_call(CATEGORY):
+            return self._read_category()
+        if self._skip_call("factor") or self._skip_call("as.factor"):
+            name, column = self._read_name()
             self._expect(")", f"factor takes one column; {_REFERENCE}")
             return Factor(f"factor({name})", column, CATEGORY)
-        if self._opens("I"):
-            return self._power()
+        if self._skip_call("I"):
+            return self._read_power()
         function = self._next.text
         transform = function.removeprefix("np.")
-        if transform in _FUNCTIONS and self._opens(function):
-            name, column = self._name()
+        if transform in _FUNCTIONS and self._skip_call(function):
+            name, column = self._read_name()
             self._expect(")", f"{function} takes one column; {_DERIVE}")
             return Factor(f"{function}({name})", column, transform)
-        return Factor(*self._name())
+        return Factor(*self._read_name())
 
-    def _category(self) -> Factor:
-        name, column = self._name()
+    def _read_category(self) -> Factor:
+        name, column = self._read_name()
         if not self._skip(","):
             self._expect(")", f"C takes one column, as in C(arm); {_QUOTE}")
             return Factor(f"C({name})", column, CATEGORY)
-        if not self._opens("Treatment"):
-            self._unexpected(_REFERENCE)
-        keyword = "reference=" if self._skip("reference") else ""
-        if keyword:
+        if not self._skip_call("Treatment"):
+            self._refuse_token(_REFERENCE)
+        keyword = ""
+        if self._skip("reference"):
             self._expect("=", _REFERENCE)
+            keyword = "reference="
         spelled = self._next.text
         is_bare = self._next.kind == "number" or spelled in ("True", "False")
-        level = self._take() if is_bare else self._quoted(_REFERENCE)
+        level = self._take() if is_bare else self._read_quoted(_REFERENCE)
         self._expect(")", _REFERENCE)
         self._expect(")", _REFERENCE)
-        return Factor(f"C({name}, Treatment({keyword}{spelled}))", column, CATEGORY, level)
+        return Factor(f"C({name}, Treatment({keyword}{spelled}))", column, CATEGORY, reference=level)
 
-    def _power(self) -> Factor:
+    def _read_power(self) -> Factor:
         remedy = f"I takes only x**2 and x**3; {_DERIVE}"
-        name, column = self._name()
+        name, column = self._read_name()
         if not self._skip("^"):
             self._expect("**", remedy)
         if self._next.text not in _POWERS:
-            self._unexpected(remedy)
+            self._refuse_token(remedy)
         power = self._take()
         self._expect(")", remedy)
         return Factor(f"I({name} ** {power})", column, _POWERS[power])
 
-    def _name(self) -> tuple[str, str]:
+    def _read_name(self) -> tuple[str, str]:
         """Return a name as it is written, and the column that it means."""
-        if self._opens("Q"):
-            spelled, column = self._next.text, self._quoted(_QUOTE)
+        if self._skip_call("Q"):
+            spelled = self._next.text
+            column = self._read_quoted(_QUOTE)
             self._expect(")", _QUOTE)
             return f"Q({spelled})", column
-        if self._next.kind != "word" or self._tokens[self._at + 1].text == "(":
-            self._unexpected(_QUOTE if self._next.kind == "text" else _GRAMMAR, _REMEDIES)
+        if self._next.kind != "word" or self._is_call_next():
+            self._refuse_token(_QUOTE if self._next.kind == "text" else _GRAMMAR, _REMEDIES)
         if not _is_name(self._next.text):
-            self._unexpected(_QUOTE)
+            self._refuse_token(_QUOTE)
         name = self._take()
         return name, name
 
-    def _quoted(self, remedy: str) -> str:
+    def _read_quoted(self, remedy: str) -> str:
         token = self._next
-        if token.kind != "text" or not token.text[1:-1] or visible(token.text) != token.text:
-            self._unexpected(remedy)
-        return self._take()[1:-1]
+        content = token.text[1:-1]
+        if token.kind != "text" or not content or visible(token.text) != token.text:
+            self._refuse_token(remedy)
+        self._take()
+        return content
 
-    def _distinct(self, terms: Iterable[Interaction]) -> list[Interaction]:
+    def _drop_repeats(self, terms: Iterable[Interaction]) -> list[Interaction]:
         """Return each term once. The limit applies at every step, as each * doubles their number."""
-        found: dict[frozenset[Factor], Interaction] = {}
+        term_by_factors: dict[frozenset[Factor], Interaction] = {}
         for term in terms:
-            found.setdefault(frozenset(term), term)
-        if len(found) > MAX_TERMS:
+            term_by_factors.setdefault(frozenset(term), term)
+        if len(term_by_factors) > MAX_TERMS:
             _refuse(self._text, f"has more than {MAX_TERMS} terms", "use fewer columns or interactions")
-        return list(found.values())
+        return list(term_by_factors.values())
 
     @property
     def _next(self) -> _Token:
-        return self._tokens[self._at]
+        return self._tokens[self._position]
 
     def _take(self) -> str:
-        self._at += 1
-        return self._tokens[self._at - 1].text
+        text = self._next.text
+        self._position += 1
+        return text
 
     def _skip(self, text: str) -> bool:
-        return self._next.text == text and bool(self._take())
+        """Skip the next token if it has this text, and return whether it had."""
+        if self._next.text != text:
+            return False
+        self._position += 1
+        return True
 
-    def _opens(self, function: str) -> bool:
+    def _is_call_next(self) -> bool:
+        return self._tokens[self._position + 1].text == "("
+
+    def _skip_call(self, function: str) -> bool:
         """Skip a function's name and its bracket, if they come next; a column may have the same name."""
-        return self._tokens[self._at + 1].text == "(" and self._skip(function) and self._skip("(")
+        return self._is_call_next() and self._skip(function) and self._skip("(")
 
     def _expect(self, text: str, remedy: str) -> None:
         if not self._skip(text):
-            self._unexpected(remedy)
+            self._refuse_token(remedy)
 
-    def _unexpected(self, remedy: str, by_token: dict[str, str] | None = None) -> NoReturn:
-        kind, text, start = self._next
-        found = f"cannot have {without_middle(text, _SHOWN)!r} at character {start + 1}"
-        _refuse(self._text, "ends too early" if kind == "end" else found, (by_token or {}).get(text, remedy))
+    def _refuse_token(self, remedy: str, remedy_by_token: dict[str, str] | None = None) -> NoReturn:
+        token = self._next
+        if remedy_by_token is not None:
+            remedy = remedy_by_token.get(token.text, remedy)
+        if token.kind == "end":
+            _refuse(self._text, "ends too early", remedy)
+        shown = without_middle(token.text, _SHOWN_CHARACTERS)
+        _refuse(self._text, f"cannot have {shown!r} at character {token.start + 1}", remedy)
 
 
 def _is_name(text: str) -> bool:
@@ -307,23 +346,23 @@ def _is_name(text: str) -> bool:
     return text[0] != "." and text.replace(".", "_").isidentifier()
 
 
-def _crossed(terms: list[Interaction], others: list[Interaction]) -> Iterable[Interaction]:
+def _cross_terms(terms: list[Interaction], others: list[Interaction]) -> Iterable[Interaction]:
     return (tuple(dict.fromkeys(term + other)) for other in others for term in terms)
 
 
 def _require_lower_terms(text: str, terms: tuple[Interaction, ...]) -> None:
     present = {frozenset(), *map(frozenset, terms)}
     for term in terms:
-        for at in reversed(range(len(term))):
-            lower = term[:at] + term[at + 1 :]
+        for dropped in reversed(range(len(term))):
+            lower = term[:dropped] + term[dropped + 1 :]
             if frozenset(lower) not in present:
-                problem = f"has {_spelled(term, ':')} without {_spelled(lower, ':')}"
-                _refuse(text, problem, f"write {_spelled(term, '*')}, which has all lower terms")
+                problem = f"has {_spell_term(term, ':')} without {_spell_term(lower, ':')}"
+                _refuse(text, problem, f"write {_spell_term(term, '*')}, which has all lower terms")
 
 
-def _spelled(term: Interaction, sign: str) -> str:
-    return without_middle(sign.join(factor.name for factor in term), _SHOWN)
+def _spell_term(term: Interaction, sign: str) -> str:
+    return without_middle(sign.join(factor.name for factor in term), _SHOWN_CHARACTERS)
 
 
 def _refuse(text: str, problem: str, remedy: str) -> NoReturn:
-    raise InvalidValueError(f"the formula {without_middle(text, _SHOWN)!r} {problem}; {remedy}")
+    raise InvalidValueError(f"the formula {without_middle(text, _SHOWN_CHARACTERS)!r} {problem}; {remedy}")

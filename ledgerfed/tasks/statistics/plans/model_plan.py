@@ -37,7 +37,10 @@ _REMEDY: Final = "keep what `ledgerfed study validate --write FILE` has written"
 def horizon_of(basis: RiskBasis) -> tuple[float, str]:
     """Return the horizon as a number and its unit, in which the follow-up is given too."""
     match = _DURATION.fullmatch(basis.horizon)
-    return (float(match[1]), match[2]) if match else (1.0, "horizons")
+    if match is None:
+        return 1.0, "horizons"
+    number, unit = match.groups()
+    return float(number), unit
 
 
 def model_columns(basis: RiskBasis) -> dict[str, dict[str, Any]]:
@@ -51,14 +54,16 @@ def model_columns(basis: RiskBasis) -> dict[str, dict[str, Any]]:
     }
     if basis.horizon:
         horizon, unit = horizon_of(basis)
-        columns[FOLLOW_UP] = {"range": [0, horizon]} | ({"unit": unit} if unit else {})
+        columns[FOLLOW_UP] = {"range": [0, horizon]}
+        if unit:
+            columns[FOLLOW_UP]["unit"] = unit
         columns[SINCE_ENTRY] = {"range": [0, _MOST_HORIZONS]}
     return columns
 
 
 def model_validation(basis: RiskBasis, chosen: Mapping[str, Any]) -> dict[str, Any]:
     """Return the `[[analysis]]` of a model with further keys; one that is None is left out."""
-    entry = {"name": "validation", "kind": VALIDATE, **_fixed_keys(basis), **chosen}
+    entry = {"name": "validation", "kind": VALIDATE, **_list_fixed_keys(basis), **chosen}
     return {key: value for key, value in entry.items() if value is not None}
 
 
@@ -81,7 +86,7 @@ def require_true_to_model(plan: AnalysisPlan) -> None:
         raise InvalidValueError(f"with a risk_model, cluster_col is {CLUSTER!r}; {_REMEDY}")
     for validation in plan.validations:
         keys = written_validation(validation)
-        needed = _fixed_keys(basis) if plan.validates_model(validation) else {"trained": IN_TRAINING}
+        needed = _list_fixed_keys(basis) if plan.validates_model(validation) else {"trained": IN_TRAINING}
         for key, value in needed.items():
             if keys.get(key) != value:
                 raise InvalidValueError(f"{validation.name!r} must have {key} = {value!r}; {_REMEDY}")
@@ -92,8 +97,9 @@ def require_true_to_model(plan: AnalysisPlan) -> None:
             )
 
 
-def _fixed_keys(basis: RiskBasis) -> dict[str, Any]:
+def _list_fixed_keys(basis: RiskBasis) -> dict[str, Any]:
     keys = {"outcome": basis.outcome, "risk": MODEL_RISK, "trained": IN_TRAINING}
     if not basis.horizon:
         return {**keys, "time": None}
-    return {**keys, "time": FOLLOW_UP, "horizon": horizon_of(basis)[0], "since_entry": SINCE_ENTRY}
+    horizon, _ = horizon_of(basis)
+    return {**keys, "time": FOLLOW_UP, "horizon": horizon, "since_entry": SINCE_ENTRY}

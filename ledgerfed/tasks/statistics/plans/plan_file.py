@@ -70,7 +70,11 @@ _EXAMPLES: Final = """\
 class WrittenPlan(Controls):
     """The values of the `KEYS`, not yet checked.
 
-    `offered` are the founder's columns for a template, each with the key that its entry is likely to need.
+    Attributes:
+        columns: the codebook's entry for each column.
+        analysis: the tables `[[analysis]]`.
+        risk_model: the certified model that the plan validates, if it does.
+        offered: for a template, the founder's columns, each with the key that its entry is likely to need.
     """
 
     columns: Mapping[str, Any] = field(default_factory=dict)
@@ -91,6 +95,7 @@ class WrittenPlan(Controls):
             )
         if not isinstance(written.analysis, list | tuple):
             raise InvalidValueError("each analysis begins with the line [[analysis]], in double brackets")
+        # TOML puts a key into the table above it, so a control at the end of the file would be lost there.
         for table in (written.columns, *written.analysis):
             for key in CONTROLS:
                 if isinstance(table, Mapping) and isinstance(table.get(key), int):
@@ -106,23 +111,24 @@ class WrittenPlan(Controls):
 
     def lines(self) -> Lines:
         """Return the plan's lines of a new `federation.toml`; without analyses, a template."""
-        return Lines(model="", least=self._settings(), tables="".join(self._tables()))
+        return Lines(model="", least=self._write_controls(), tables="".join(self._write_tables()))
 
     def text(self) -> str:
         """Return the plan as a file of its own."""
-        return self._settings() + "".join(self._tables())
+        return self._write_controls() + "".join(self._write_tables())
 
-    def _settings(self) -> str:
+    def _write_controls(self) -> str:
         return declared_lines(self, *(key for key in CONTROLS if getattr(self, key) != ()))
 
-    def _tables(self) -> Iterator[str]:
+    def _write_tables(self) -> Iterator[str]:
         yield _CODEBOOK
         yield from (f"{toml_key(name)} = {spelled(entry)}\n" for name, entry in self.columns.items())
         if self.offered:
             yield _TO_FILL
             yield from (f"# {toml_key(name)} = {{{key} = []}}\n" for name, key in self.offered.items())
         yield _ANALYSES
-        yield "\n".join(f"[[analysis]]\n{setting_lines(one)}" for one in self.analysis) or _EXAMPLES
+        analyses = [f"[[analysis]]\n{setting_lines(analysis)}" for analysis in self.analysis]
+        yield "\n".join(analyses) if analyses else _EXAMPLES
         if self.risk_model is not None:
             yield _MODEL + setting_lines(self.risk_model.document())
 

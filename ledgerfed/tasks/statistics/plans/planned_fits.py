@@ -35,8 +35,16 @@ from ledgerfed.protocol.statistics.fit_methods import (
 from ledgerfed.protocol.versions import plan_rules
 from ledgerfed.tasks.statistics.guards import Guard
 from ledgerfed.tasks.statistics.plans.design import Model, model_of
-from ledgerfed.tasks.statistics.plans.formula import CATEGORY, SPLINE, parse, parse_factor, spelled_column
-from ledgerfed.tasks.statistics.plans.terms import is_category, numeric_term, reference_level
+from ledgerfed.tasks.statistics.plans.formula import (
+    CATEGORY,
+    SPLINE,
+    Factor,
+    Formula,
+    parse,
+    parse_factor,
+    spelled_column,
+)
+from ledgerfed.tasks.statistics.plans.terms import DesignColumn, is_category, numeric_term, reference_level
 from ledgerfed.tasks.statistics.plans.variables import (
     Codebook,
     find,
@@ -47,8 +55,8 @@ from ledgerfed.tasks.statistics.plans.variables import (
 )
 from ledgerfed.tasks.statistics.subsets import narrowed
 
-_SHARED: Final = ("offset", "cov_type", "site_effects", "heterogeneity", "propensity", "estimand")
-GLM_KEYS: Final = ("formula", "family", "exposure", "freq_weights", "var_weights", *_SHARED)
+_SHARED_KEYS: Final = ("offset", "cov_type", "site_effects", "heterogeneity", "propensity", "estimand")
+GLM_KEYS: Final = ("formula", "family", "exposure", "freq_weights", "var_weights", *_SHARED_KEYS)
 COX_KEYS: Final = (
     "formula",
     "event",
@@ -58,7 +66,7 @@ COX_KEYS: Final = (
     "baseline",
     "ph_test",
     "competing",
-    *_SHARED,
+    *_SHARED_KEYS,
 )
 WEIGHTS: Final = ("freq_weights", "var_weights", "weights_col")
 _EXAMPLES: Final = {
@@ -67,8 +75,11 @@ _EXAMPLES: Final = {
     "time": "days",
     "event": "dead",
     "formula": "y ~ age + C(arm)",
+    "propensity": "treated ~ age",
 }
 _LARGEST_OFFSET: Final = 1_000 * MILLION
+"""Outside a gaussian model an offset is a logarithm, so a larger one has surely not been logged."""
+_EDGE_DIGITS: Final = 3
 Entry = Mapping[str, Any]
 
 
@@ -83,41 +94,59 @@ def regression_of(
     by_patient: bool = False,
 ) -> Regression:
     """Return a regression on the rows that pass the filters; InvalidValueError: the entry has a mistake."""
-    is_cox, narrower = entry["kind"] == COX, narrowed(codebook, subset, rules)
-    family, event = (COX, text_of(entry, "event")) if is_cox else (entry.get("family", GAUSSIAN), None)
-    if not is_cox and not (isinstance(family, str) and family in (GAUSSIAN, BINOMIAL, POISSON)):
-        raise InvalidValueError(f'family is "{GAUSSIAN}", "{BINOMIAL}" or "{POISSON}", got {family!r:.80}')
+    # 1. The model of the formula, without the levels that the filters exclude.
+    narrower = narrowed(codebook, subset, rules)
+    event: str | None = None
+    if entry["kind"] == COX:
+        family = COX
+        event = text_of(entry, "event")
+    else:
+        family = entry.get("family", GAUSSIAN)
+        if not (isinstance(family, str) and family in (GAUSSIAN, BINOMIAL, POISSON)):
+            raise InvalidValueError(
+                f'family is "{GAUSSIAN}", "{BINOMIAL}" or "{POISSON}", got {family!r:.80}'
+            )
     formula = text_of(entry, "formula")
     model = model_of(formula, family, event, codebook=narrower, described=described, rules=rules)
-    methods, offset = _methods(entry, codebook, by_patient=by_patient), _offset(entry, family, narrower)
-    columns = model.columns[methods.site_effects == FIXED :]
+
+    # 2. What the methods and the offset change in it.
+    methods = _read_methods(entry, codebook, by_patient=by_patient)
+    offset = _read_offset(entry, family, narrower)
+    fitted = model
+    if methods.site_effects == FIXED:  # each site's own intercept replaces the shared one
+        fitted = replace(model, columns=model.columns[1:])
     outcome = model.outcome.term
-    if offset is not None and family == GAUSSIAN:
+    if offset is not None and family == GAUSSIAN:  # such a model fits the outcome less the offset
         outcome = replace(outcome, low=outcome.low - offset.high, high=outcome.high - offset.low)
-    compared = _compared(entry.get("heterogeneity", False), replace(model, columns=columns))
+    compared_terms = _select_compared_terms(entry.get("heterogeneity", False), fitted)
+    edges: tuple[int, ...] = ()
+    if methods.needs_life_table:
+        edges = tuple(sorted({0, *time_edges(outcome.high), outcome.high}))
+
     return replace(
-        _plain(name, formula, event, model),
+        _make_plain_regression(name, formula, event, model),
         outcome=outcome,
-        terms=tuple(column.term for column in columns),
-        **_structure(formula, replace(model, columns=columns), narrower, rules),
+        terms=tuple(column.term for column in fitted.columns),
+        **_describe_structure(formula, fitted, narrower, rules),
         subset=subset,
-        methods=replace(methods, heterogeneity=compared),
+        methods=replace(methods, heterogeneity=compared_terms),
         offset=offset,
         weights=weights_of(entry, codebook),
         propensity=propensity_of(entry, narrower, rules),
-        edges=tuple(sorted({0, *time_edges(outcome.high), outcome.high})) if methods.needs_life_table else (),
+        edges=edges,
     )
 
 
 def time_edges(high: int) -> list[int]:
     """Return the inner edges of a life table; in a long range they are whole numbers, as most times are."""
     unit = MILLION if high >= TIME_BINS * MILLION else 1
-    return [whole for edge in default_edges(high) if (whole := -(-edge // unit) * unit) < high]
+    rounded_up = [(edge + unit - 1) // unit * unit for edge in default_edges(high)]
+    return [edge for edge in rounded_up if edge < high]
 
 
 def default_edges(high: int) -> list[int]:
     """Return inner edges of three digits that are closest at the start, where most are at risk."""
-    rounding = Context(prec=3)
+    rounding = Context(prec=_EDGE_DIGITS)
     edges = (int(rounding.divide(high * step**2, TIME_BINS**2)) for step in range(1, TIME_BINS))
     return [edge for edge in edges if edge < high]
 
@@ -126,13 +155,13 @@ def text_of(entry: Entry, key: str) -> str:
     """Return the text of a key; InvalidValueError: it has none."""
     text = entry.get(key)
     if not isinstance(text, str) or not text:
-        found = "is missing" if text is None else f"is {text!r:.80}"
-        example = {"propensity": "treated ~ age"}.get(key) or _EXAMPLES.get(key, "COLUMN")
-        raise InvalidValueError(f'{key} {found}; write one text, such as {key} = "{example}"')
+        problem = "is missing" if text is None else f"is {text!r:.80}"
+        example = _EXAMPLES.get(key, "COLUMN")
+        raise InvalidValueError(f'{key} {problem}; write one text, such as {key} = "{example}"')
     return text
 
 
-def _plain(name: str, formula: str, event: str | None, model: Model) -> Regression:
+def _make_plain_regression(name: str, formula: str, event: str | None, model: Model) -> Regression:
     return Regression(
         name=name,
         family=model.family,
@@ -145,38 +174,69 @@ def _plain(name: str, formula: str, event: str | None, model: Model) -> Regressi
     )
 
 
-def _structure(text: str, model: Model, codebook: Codebook, rules: int | None) -> dict[str, Any]:
-    """Return what a plan of these rules says of a formula besides its terms and guards."""
-    formula, columns = parse(text), model.columns
-    categories, splines = list[Category](), list[Spline]()
+def _describe_structure(text: str, model: Model, codebook: Codebook, rules: int | None) -> dict[str, Any]:
+    """Return the fields of a `Regression` that say which of its terms and guards belong together."""
+    formula = parse(text)
+    rule_set = plan_rules(rules)
+    categories: list[Category] = []
+    splines: list[Spline] = []
     for factor in formula.factors:
-        name, levels = factor.column, codebook[factor.column].levels
-        if plan_rules(rules).drops_terms and is_category(factor, codebook):
-            reference = reference_level(factor, levels)
-            order = [reference, *(level for level in range(len(levels)) if level != reference)]
-            guards = (model.guards.index(Guard("", frozenset({(name, level)}))) for level in order)
-            terms = (
-                tuple(at for at, one in enumerate(columns) if (name, level) in one.levels)
-                for level in order[1:]
-            )
-            categories.append(Category(name, tuple(levels[at] for at in order), tuple(guards), tuple(terms)))
-        if factor.piece == 1:
-            own = {one for one in formula.factors if one.column == name and one.transform in ("", SPLINE)}
-            used = {at: one for at, one in enumerate(columns) if own & {*one.numbers}}
-            alone = tuple(at for at, one in used.items() if len((*one.numbers, *one.levels)) == 1)
-            splines.append(Spline(name, factor.knots, alone, interacts=len(alone) < len(used)))
-    shapes = (
-        Shape(model.guards.index(guard), tuple(sorted({*map(columns.index, resting)})))
-        for guard, resting in model.shapes.items()
-    )
+        if rule_set.drops_terms and is_category(factor, codebook):
+            categories.append(_describe_category(factor, model, codebook))
+        if factor.piece == 1:  # each spline has exactly one first piece
+            splines.append(_describe_spline(factor, formula, model))
+
+    shapes: list[Shape] = []
+    for guard, resting_columns in model.shapes.items():
+        positions = {model.columns.index(column) for column in resting_columns}
+        shapes.append(Shape(guard=model.guards.index(guard), terms=tuple(sorted(positions))))
+
     has_powers = any(factor.transform in (SPLINE, "square", "cube") for factor in formula.factors)
-    has_products = any(len(column.numbers) > 1 for column in columns)
+    has_products = any(len(column.numbers) > 1 for column in model.columns)
     return {
         "categories": tuple(categories),
         "splines": tuple(splines),
         "shapes": tuple(shapes),
-        "narrows_ranges": plan_rules(rules).narrows_ranges and (has_powers or has_products),
+        "narrows_ranges": rule_set.narrows_ranges and (has_powers or has_products),
     }
+
+
+def _describe_category(factor: Factor, model: Model, codebook: Codebook) -> Category:
+    name = factor.column
+    levels = codebook[name].levels
+    reference = reference_level(factor, levels)
+    contrasts = [index for index in range(len(levels)) if index != reference]
+    reference_first = [reference, *contrasts]
+    # Guards that differ only in their names are equal, so one without a name finds that of a level.
+    guards = [Guard(name="", levels=frozenset({(name, index)})) for index in reference_first]
+    terms = [
+        tuple(position for position, column in enumerate(model.columns) if (name, index) in column.levels)
+        for index in contrasts
+    ]
+    return Category(
+        column=name,
+        levels=tuple(levels[index] for index in reference_first),
+        guards=tuple(map(model.guards.index, guards)),
+        terms=tuple(terms),
+    )
+
+
+def _describe_spline(first_piece: Factor, formula: Formula, model: Model) -> Spline:
+    name = first_piece.column
+    # The bare column is the spline's linear part.
+    parts = {
+        factor for factor in formula.factors if factor.column == name and factor.transform in ("", SPLINE)
+    }
+    main_effects: list[int] = []
+    interacts = False
+    for position, column in enumerate(model.columns):
+        if parts.isdisjoint(column.numbers):
+            continue
+        if len(column.numbers) + len(column.levels) == 1:
+            main_effects.append(position)
+        else:
+            interacts = True
+    return Spline(column=name, knots=first_piece.knots, terms=tuple(main_effects), interacts=interacts)
 
 
 def grouping_of(entry: Entry, codebook: Codebook) -> str | None:
@@ -210,34 +270,47 @@ def require_estimand_used(entry: Entry) -> None:
         )
 
 
-def _methods(entry: Entry, codebook: Codebook, *, by_patient: bool) -> Methods:
+def _read_methods(entry: Entry, codebook: Codebook, *, by_patient: bool) -> Methods:
+    # The model's own errors assume independent rows without estimated weights.
     is_robust = by_patient or "propensity" in entry or "competing" in entry
     chosen: dict[str, Any] = {"cov_type": HC0 if is_robust else NONROBUST}
     chosen |= {key: entry[key] for key in CHOICES if key in entry}
     if isinstance(chosen.get("ph_test"), bool):
         chosen["ph_test"] = KM if chosen["ph_test"] else None
-    effects = chosen.pop("site_effects", None) if entry["kind"] == COX else None
-    if effects and (effects != FIXED or entry.get("baseline", BY_MEMBER) != BY_MEMBER):
-        raise InvalidValueError(
-            f"a Cox model has no intercept, so site_effects = {effects!r:.80} has no use; by default each "
-            'member has its own baseline, and with baseline = "common", cov_type = "cluster" allows for sites'
-        )
+    if entry["kind"] == COX:
+        effects = chosen.pop("site_effects", None)
+        # A baseline for each member already is a fixed effect of the site.
+        is_implied = effects == FIXED and entry.get("baseline", BY_MEMBER) == BY_MEMBER
+        if effects and not is_implied:
+            raise InvalidValueError(
+                f"a Cox model has no intercept, so site_effects = {effects!r:.80} has no use; by default "
+                'each member has its own baseline, and with baseline = "common", cov_type = "cluster" allows '
+                "for sites"
+            )
     require_estimand_used(entry)
+
     strata = texts_of(entry["strata"], "strata", '["sex"]') if "strata" in entry else ()
     for column in strata:
         require_levels(find(codebook, column), "strata")
-    start = text_of(entry, "entry") if "entry" in entry else None
-    if start is not None:
-        range_from_zero(find(codebook, start), "an entry")
+    entry_column = None
+    if "entry" in entry:
+        entry_column = text_of(entry, "entry")
+        range_from_zero(find(codebook, entry_column), "an entry")  # raises if it can be negative
     if by_patient and "freq_weights" in entry:
         raise InvalidValueError(
             "with a cluster_col, a row is of one patient; use var_weights, or leave it out"
         )
-    chosen |= {"competing": competing_of(entry, codebook), "by_patient": by_patient}
-    return Methods(**chosen, strata=strata, entry=start, frequencies="freq_weights" in entry)
+    return Methods(
+        **chosen,
+        competing=competing_of(entry, codebook),
+        by_patient=by_patient,
+        strata=strata,
+        entry=entry_column,
+        frequencies="freq_weights" in entry,
+    )
 
 
-def _offset(entry: Entry, family: str, codebook: Codebook) -> Term | None:
+def _read_offset(entry: Entry, family: str, codebook: Codebook) -> Term | None:
     if "exposure" in entry and (family != POISSON or "offset" in entry):
         raise InvalidValueError("exposure is the logarithmic offset of a Poisson model; give offset alone")
     if "exposure" in entry:
@@ -263,10 +336,11 @@ def weights_of(entry: Entry, codebook: Codebook) -> Term | None:
     named = [key for key in (*WEIGHTS, "propensity") if key in entry]
     if len(named) > 1:
         raise InvalidValueError(f"{named[0]} and {named[1]} both weight the rows; keep one")
-    for key in {*named} & {*WEIGHTS}:
-        name = text_of(entry, key)
-        return Term(name, 0, range_from_zero(find(codebook, name), "a weight")[1], is_indicator=False)
-    return None
+    if not named or named[0] not in WEIGHTS:
+        return None
+    name = text_of(entry, named[0])
+    _, high = range_from_zero(find(codebook, name), "a weight")
+    return Term(name, 0, high, is_indicator=False)
 
 
 def propensity_of(entry: Entry, codebook: Codebook, rules: int | None) -> Regression | None:
@@ -275,34 +349,35 @@ def propensity_of(entry: Entry, codebook: Codebook, rules: int | None) -> Regres
         return None
     formula = text_of(entry, "propensity")
     model = model_of(formula, BINOMIAL, None, codebook=codebook, described=None, rules=rules)
-    fit = replace(_plain("propensity", formula, None, model), **_structure(formula, model, codebook, rules))
+    fit = _make_plain_regression("propensity", formula, None, model)
+    fit = replace(fit, **_describe_structure(formula, model, codebook, rules))
+    # The outcome's name says who counts as treated: as for any event, that is the second level, or 1.
     levels = codebook[parse(formula).outcome.column].levels
-    return replace(
-        fit, outcome=replace(fit.outcome, name=f"{fit.outcome.name} = {levels[1] if levels else 1}")
-    )
+    treated = levels[1] if levels else "1"
+    return replace(fit, outcome=replace(fit.outcome, name=f"{fit.outcome.name} = {treated}"))
 
 
-def _compared(given: object, model: Model) -> tuple[int, ...]:
-    """Return the positions of the terms that are named, or that are of a named column alone."""
-    uses = {
-        at: (
-            column.term.name,
-            {*(one.column for one in column.numbers), *(name for name, _ in column.levels)},
-        )
-        for at, column in enumerate(model.columns)
-        if column.numbers or column.levels
-    }
-    if isinstance(given, bool):
-        return tuple(uses) if given else ()
-    found: set[int] = set()
-    for wanted in texts_of(given, "heterogeneity", '["arm"]'):
-        own = {
-            at for at, (name, columns) in uses.items() if {wanted} == columns or name.startswith(f"{wanted}[")
-        }
-        if not (own := {at for at, (name, _) in uses.items() if name == wanted} or own):
-            names = listed([name for name, _ in uses.values()])
+def _select_compared_terms(heterogeneity: object, model: Model) -> tuple[int, ...]:
+    """Return the positions of the terms on which the sites are compared; `True` stands for all slopes."""
+    slopes = {position: column for position, column in enumerate(model.columns) if not column.is_intercept}
+    if isinstance(heterogeneity, bool):
+        return tuple(slopes) if heterogeneity else ()
+    selected: set[int] = set()
+    for wanted in texts_of(heterogeneity, "heterogeneity", '["arm"]'):
+        # A term's exact name wins, so "age" means the linear term even beside its square.
+        positions = {position for position, column in slopes.items() if column.term.name == wanted}
+        if not positions:
+            positions = {position for position, column in slopes.items() if _belongs_to(column, wanted)}
+        if not positions:
+            names = listed([column.term.name for column in slopes.values()])
             raise InvalidValueError(
                 f"heterogeneity names {wanted!r:.80}, which is no term; choose among {names}"
             )
-        found |= own
-    return tuple(sorted(found))
+        selected |= positions
+    return tuple(sorted(selected))
+
+
+def _belongs_to(column: DesignColumn, name: str) -> bool:
+    """Return whether a term is of this column of the table alone, or begins with this factor's level."""
+    sources = {factor.column for factor in column.numbers} | {source for source, _ in column.levels}
+    return sources == {name} or column.term.name.startswith(f"{name}[")

@@ -27,7 +27,8 @@ from ledgerfed.tasks.statistics.plans.variables import (
 COLUMN_KEYS: Final = ("outcome", "risk", "against", "by", "trained", "time", "competing", "since_entry")
 VALIDATION_KEYS: Final = (*COLUMN_KEYS, "horizon", "thresholds")
 DEFAULT_THRESHOLDS: Final = (0.01, 0.02, 0.05, 0.1, 0.2, 0.3, 0.5, 0.7, 0.9)
-_BINARY: Final = {
+_REQUIRED_KEYS: Final = ("outcome", "risk")
+_BINARY_ROLES: Final = {
     "outcome": "an outcome",
     "trained": "the mark of training patients",
     "competing": "a competing event",
@@ -36,13 +37,14 @@ _BINARY: Final = {
 
 def validation_of(name: str, entry: Entry, subset: tuple[str, ...], codebook: Codebook) -> Validation:
     """Return the validation of an `[[analysis]]`; InvalidValueError: it has a mistake."""
-    columns = {key: text_of(entry, key) for key in COLUMN_KEYS if key in entry or key in ("outcome", "risk")}
-    roles: dict[str, str] = {}
+    columns = {key: text_of(entry, key) for key in COLUMN_KEYS if key in entry or key in _REQUIRED_KEYS}
+    first_key_by_column: dict[str, str] = {}
     for key, column in columns.items():
         _require_role(key, find(codebook, column))
-        other = roles.setdefault(column, key)
-        if other != key and (other, key) != ("against", "by"):
-            raise InvalidValueError(f"{column!r} is given for both {other} and {key}; name two columns")
+        first_key = first_key_by_column.setdefault(column, key)
+        # A column has one role, except that the score to compare against may also make the groups.
+        if first_key != key and (first_key, key) != ("against", "by"):
+            raise InvalidValueError(f"{column!r} is given for both {first_key} and {key}; name two columns")
     horizon = round(millionths(entry["horizon"], "horizon")) if "horizon" in entry else None
     if horizon is not None and "time" in columns:
         _, longest = range_from_zero(codebook[columns["time"]], "a time")
@@ -51,7 +53,7 @@ def validation_of(name: str, entry: Entry, subset: tuple[str, ...], codebook: Co
                 f"horizon is {written(horizon)}, and {columns['time']!r} runs from 0 to {written(longest)}; "
                 "give a horizon above 0 in that range, in the column's unit"
             )
-    thresholds = _thresholds(entry.get("thresholds", DEFAULT_THRESHOLDS))
+    thresholds = _read_thresholds(entry.get("thresholds", DEFAULT_THRESHOLDS))
     return Validation(name=name, thresholds=thresholds, horizon=horizon, subset=subset, **columns)
 
 
@@ -64,8 +66,8 @@ def written_validation(validation: Validation) -> dict[str, Any]:
 
 
 def _require_role(key: str, variable: Variable) -> None:
-    if key in _BINARY:
-        require_binary(variable, _BINARY[key])
+    if key in _BINARY_ROLES:
+        require_binary(variable, _BINARY_ROLES[key])
     elif key == "by":
         require_levels(variable, key)
     elif not variable.is_numeric:
@@ -77,7 +79,7 @@ def _require_role(key: str, variable: Variable) -> None:
         )
 
 
-def _thresholds(given: object) -> tuple[int, ...]:
+def _read_thresholds(given: object) -> tuple[int, ...]:
     risks = [given] if isinstance(given, Real) else items_of(given, "thresholds", "[0.05, 0.1, 0.2]")
     thresholds = sorted({round(millionths(risk, "thresholds")) for risk in risks})
     for threshold in thresholds:

@@ -32,9 +32,7 @@ from ledgerfed.tasks.statistics.plans.derived_columns import codebook_of, with_s
 from ledgerfed.tasks.statistics.plans.entries import written_analysis
 from ledgerfed.tasks.statistics.plans.expressions import columns_in, condition, conditions_in, evaluated
 from ledgerfed.tasks.statistics.plans.model_plan import require_true_to_model
-from ledgerfed.tasks.statistics.plans.planned_fits import (
-    Entry,
-)
+from ledgerfed.tasks.statistics.plans.planned_fits import Entry
 from ledgerfed.tasks.statistics.plans.precedence import unambiguous
 from ledgerfed.tasks.statistics.plans.variables import (
     items_of,
@@ -65,7 +63,7 @@ def make_plan(
         InvalidValueError: anything in them is wrong; the line names the analysis or column, and the remedy.
     """
     controls = Controls(**chosen)
-    entries = _named(analyses)
+    entries = _name_analyses(analyses)
 
     # 1. The rules. A plan with flags names none.
     if rules == NEEDED_RULES:
@@ -89,7 +87,7 @@ def make_plan(
             by_patient=controls.cluster_col is not None,
             described=None if rule_set.opens_all_cells else by_field["describe"],
         )
-        with _about(name):
+        with _name_in_errors(name):
             analysis = _make_analysis(name, entry, controls.subset, context)
         by_field[KINDS[type(analysis)].field] += (analysis,)
         for text in analysis.subset:
@@ -100,10 +98,14 @@ def make_plan(
     used = with_sources(needed_columns, {name: variable.expression for name, variable in codebook.items()})
     plan = AnalysisPlan(
         variables=tuple(variable for name, variable in codebook.items() if name in used),
-        min_cell=_whole("min_cell", controls.min_cell, MAX_MIN_CELL),
-        rows_per_column=_whole("rows_per_column", controls.rows_per_column, _MOST_ROWS_PER_COLUMN),
-        round_to=None if has_flags else _whole("round_to", controls.round_to, MAX_MIN_CELL, least=1),
-        min_sites=_whole("min_sites", controls.min_sites, MAX_MIN_CELL, least=2),
+        min_cell=_read_whole_number("min_cell", controls.min_cell, MAX_MIN_CELL),
+        rows_per_column=_read_whole_number(
+            "rows_per_column", controls.rows_per_column, _MOST_ROWS_PER_COLUMN
+        ),
+        round_to=None
+        if has_flags
+        else _read_whole_number("round_to", controls.round_to, MAX_MIN_CELL, least=1),
+        min_sites=_read_whole_number("min_sites", controls.min_sites, MAX_MIN_CELL, least=2),
         id_col=controls.id_col,
         cluster_col=controls.cluster_col,
         visit_col=controls.visit_col,
@@ -131,14 +133,15 @@ def require_derivable(plan: AnalysisPlan) -> None:
     require_within_limits(plan)
     _require_rounding(plan)
     require_true_to_model(plan)
+    # A derived column may use only the table's columns and those that are derived before it.
     earlier = {variable.name: variable for variable in plan.variables if variable.expression is None}
     for variable in plan.variables:
         require_consistent(variable)
         if variable.expression is not None:
-            evaluated(variable.expression, {}, earlier)
+            evaluated(variable.expression, {}, earlier)  # raises if it does not fit them
             earlier[variable.name] = variable
     for analysis in plan.analyses:
-        with _about(analysis.name):
+        with _name_in_errors(analysis.name):
             _require_same(plan, analysis)
 
 
@@ -176,40 +179,52 @@ def _make_analysis(name: str, entry: Entry, of_all: Sequence[str], context: Plan
 
 def filters_of(of_all: Sequence[str], entry: Entry, rules: int | None = RULES.version) -> tuple[str, ...]:
     """Return an analysis's filters after those of the plan, each condition once."""
-    texts = [
-        unambiguous(text) if plan_rules(rules).evaluates_like_pandas else text
-        for given in (of_all, entry.get("subset", ()))
-        if not (isinstance(given, list | tuple) and not given)
-        for text in texts_of(given, "subset", '["age >= 18"]')
-    ]
-    found = [part for text in texts for part in conditions_in(text)]
-    if found != (again := [part for text in found for part in conditions_in(text)]):
-        return filters_of(again, {}, rules)
-    for text in (text for text in found if not columns_in(text)):
-        raise InvalidValueError(f'the filter {text!r:.80} uses no column; write one as "age >= 18"')
-    return tuple(dict.fromkeys(found))
+    texts: list[str] = []
+    for given in (of_all, entry.get("subset", ())):
+        is_empty_list = isinstance(given, list | tuple) and not given
+        if is_empty_list:
+            continue
+        as_given = texts_of(given, "subset", '["age >= 18"]')
+        if plan_rules(rules).evaluates_like_pandas:
+            texts += map(unambiguous, as_given)
+        else:
+            texts += as_given
+
+    # A site derives the filters again from the plan's own, so splitting them must change nothing more.
+    conditions = [part for text in texts for part in conditions_in(text)]
+    split_again = [part for text in conditions for part in conditions_in(text)]
+    if split_again != conditions:
+        return filters_of(split_again, {}, rules)
+
+    for text in conditions:
+        if not columns_in(text):
+            raise InvalidValueError(f'the filter {text!r:.80} uses no column; write one as "age >= 18"')
+    return tuple(dict.fromkeys(conditions))
 
 
 def _require_rounding(plan: AnalysisPlan) -> None:
-    if plan.round_to is not None and plan.round_to < (least := min(plan.min_cell, ROUND_TO)):
+    least = min(plan.min_cell, ROUND_TO)
+    if plan.round_to is not None and plan.round_to < least:
         raise InvalidValueError(
             f"with round_to = {plan.round_to}, a group's size less its other cells gives a redacted count "
             f"back; set it to {least} or more, or set min_cell = 0 to release exact counts"
         )
 
 
-def _named(analyses: object) -> dict[str, Entry]:
+def _name_analyses(analyses: object) -> dict[str, Entry]:
     """Return the analyses by name, each with a known kind and only its keys; None counts as left out."""
     named: dict[str, Entry] = {}
     kinds = kinds_by_name()
     if not analyses:
         raise InvalidValueError('the plan has no analysis; add one under [[analysis]], as kind = "describe"')
     for number, given in enumerate(items_of(analyses, "analysis", "the tables [[analysis]]"), 1):
-        entry = {k: v for k, v in given.items() if v is not None} if isinstance(given, Mapping) else {}
+        entry: Entry = {}  # what is no table has no kind
+        if isinstance(given, Mapping):
+            entry = {key: value for key, value in given.items() if value is not None}
         kind = entry.get("kind")
         if not isinstance(kind, str) or kind not in kinds:
-            found = "no kind" if kind is None else f"the kind {kind!r:.80}"
-            raise InvalidValueError(f"analysis {number} has {found}; set kind to one of {', '.join(kinds)}")
+            problem = "no kind" if kind is None else f"the kind {kind!r:.80}"
+            raise InvalidValueError(f"analysis {number} has {problem}; set kind to one of {', '.join(kinds)}")
         name = entry.get("name", kind)
         if not isinstance(name, str) or not name.strip():
             raise InvalidValueError(f'analysis {number} has the name {name!r:.80}; write one as "table1"')
@@ -221,14 +236,14 @@ def _named(analyses: object) -> dict[str, Entry]:
 
 
 @contextmanager
-def _about(name: str) -> Iterator[None]:
+def _name_in_errors(name: str) -> Iterator[None]:
     try:
         yield
     except InvalidValueError as error:
         raise InvalidValueError(f"analysis {name!r:.80}: {error}") from error
 
 
-def _whole(name: str, value: object, most: int, least: int = 0) -> int:
+def _read_whole_number(name: str, value: object, most: int, least: int = 0) -> int:
     if isinstance(value, float) and value.is_integer():  # as R writes every number
         value = int(value)
     if isinstance(value, bool) or not isinstance(value, Integral) or not least <= int(value) <= most:

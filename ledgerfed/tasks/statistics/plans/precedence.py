@@ -21,13 +21,19 @@ _WORDS: Final = {"&": " and ", "|": " or "}
 
 def unambiguous(text: str) -> str:
     """Return an expression with words for & and | if Python would group these otherwise, else as it is."""
-    if len(text) > LONGEST:
+    if len(text) > LONGEST:  # `expressions` refuses it
         return text
-    worded = _TEXT_OR_SIGN.sub(lambda found: _WORDS.get(found["sign"], found[0]), text)
-    return text if worded == text or _grouping(worded) in (None, _grouping(text)) else worded
+    # The pattern matches quoted texts too, so that a sign within one stays as it is.
+    worded = _TEXT_OR_SIGN.sub(lambda match: _WORDS.get(match["sign"], match[0]), text)
+    if worded == text:
+        return text
+    grouping = _dump_grouping(worded)
+    if grouping is None or grouping == _dump_grouping(text):
+        return text
+    return worded
 
 
-def _grouping(text: str) -> str | None:
+def _dump_grouping(text: str) -> str | None:
     """Return what all spellings of one grouping share; None for a text that `expressions` will refuse."""
     try:
         return ast.dump(_WithSigns().visit(ast.parse(text.strip(), mode="eval")))
@@ -36,6 +42,8 @@ def _grouping(text: str) -> str | None:
 
 
 class _WithSigns(ast.NodeTransformer):
+    """Replaces `and` and `or` by & and | in a parsed expression, and keeps its grouping."""
+
     def visit_BoolOp(self, node: ast.BoolOp) -> ast.expr:
         sign = ast.BitAnd() if isinstance(node.op, ast.And) else ast.BitOr()
         parts: list[ast.expr] = [*map(self.visit, node.values)]

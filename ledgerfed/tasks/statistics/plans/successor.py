@@ -40,13 +40,15 @@ def with_changes(earlier: WrittenPlan, document: dict[str, Any]) -> WrittenPlan:
     """
     controls = {key: document[key] for key in CONTROLS if key in document}
     changes = WrittenPlan.taken_from(document)
-    analyses, added = {one["name"]: one for one in earlier.analysis}, []
-    for one in changes.analysis:
-        name = one.get("name", one.get("kind")) if isinstance(one, dict) else None
+    analyses = {analysis["name"]: analysis for analysis in earlier.analysis}
+    added = []
+    for analysis in changes.analysis:
+        # An analysis without a name is called by its kind. `make_plan` refuses a malformed one.
+        name = analysis.get("name", analysis.get("kind")) if isinstance(analysis, dict) else None
         if isinstance(name, str) and name in analyses:
-            analyses[name] = one
+            analyses[name] = analysis
         else:
-            added.append(one)
+            added.append(analysis)
     controls["risk_model"] = changes.risk_model or earlier.risk_model
     columns = {**earlier.columns, **changes.columns}
     return replace(earlier, columns=columns, analysis=[*analyses.values(), *added], **controls)

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from decimal import Context, Decimal
 from fractions import Fraction
 from itertools import product
-from math import ceil, floor, prod
+from math import ceil, floor, nan, prod
 from typing import Final
 
 from ledgerfed.data.modalities.labels import listed
@@ -27,45 +27,62 @@ from ledgerfed.tasks.statistics.plans.formula import CATEGORY, Factor, Formula, 
 from ledgerfed.tasks.statistics.plans.variables import Codebook, find, range_of, require_levels, written
 
 _DIGITS: Final = 60
+"""The precision of logarithms and roots. The ranges of a plan's terms depend on it."""
+_DOMAINS: Final = {"log": (1, "above 0"), "log1p": (1 - MILLION, "above -1"), "sqrt": (0, "from 0 on")}
+"""For each function, the least argument in millionths, and how a message says that."""
 _Interval = tuple[Fraction, Fraction]
 
 
 @dataclass(frozen=True, slots=True)
 class DesignColumn:
-    """The product of `numbers`, in the rows that have all `levels` (column and index); 0 in the others."""
+    """A column of a design matrix: a product of numbers in the rows with some levels, and 0 in the others.
+
+    Attributes:
+        term: its name and its range.
+        numbers: the numeric factors; without any, the product is 1.
+        levels: each level that a row must have, as the name of a column and the level's index.
+    """
 
     term: Term
     numbers: tuple[Factor, ...] = ()
     levels: tuple[tuple[str, int], ...] = ()
 
+    @property
+    def is_intercept(self) -> bool:
+        """Whether it is 1 in every row."""
+        return not self.numbers and not self.levels
+
 
 def design_columns(formula: Formula, codebook: Codebook, *, intercept: bool) -> tuple[DesignColumn, ...]:
     """Return the columns; InvalidValueError: a factor does not fit its variable, or they are too many."""
     categories = [factor.column for factor in formula.factors if is_category(factor, codebook)]
-    if twice := [column for column in categories if categories.count(column) > 1]:
-        raise InvalidValueError(f"the formula spells the category {twice[0]!r} in two ways; keep one of them")
-    terms = _ordered(formula, codebook)
-    choices = [[_contrasts(factor, codebook) for factor in term] for term in terms]
-    count = intercept + sum(prod(map(len, levels)) for levels in choices)
+    for name in categories:
+        if categories.count(name) > 1:
+            raise InvalidValueError(f"the formula spells the category {name!r} in two ways; keep one of them")
+    terms = _order_terms(formula, codebook)
+    contrasts_by_term = [[_list_contrasts(factor, codebook) for factor in term] for term in terms]
+    columns = [DesignColumn(indicator(INTERCEPT))] if intercept else []
+
+    # The columns are counted before they are made, since an interaction of categories can have millions.
+    count = len(columns) + sum(prod(map(len, contrasts)) for contrasts in contrasts_by_term)
     if count > MAX_TERMS:
         raise InvalidValueError(
             f"the formula makes {count:,} terms, and the limit is {MAX_TERMS}; use fewer columns, levels or "
             "interactions"
         )
-    columns = [
-        _column(term, chosen[::-1], codebook)
-        for term, levels in zip(terms, choices, strict=True)
-        for chosen in product(*levels[::-1])
-    ]
-    if intercept:
-        columns.insert(0, DesignColumn(indicator(INTERCEPT)))
+    for term, contrasts in zip(terms, contrasts_by_term, strict=True):
+        # `product` changes its last argument fastest, and statsmodels the first factor.
+        combinations = [backwards[::-1] for backwards in product(*reversed(contrasts))]
+        columns += [_make_column(term, levels, codebook) for levels in combinations]
     return tuple(columns)
 
 
 def is_category(factor: Factor, codebook: Codebook) -> bool:
     """Return whether a factor stands for levels: it has `C()`, or is a bare column without a range."""
     variable = find(codebook, factor.column)
-    return factor.transform == CATEGORY or not (factor.transform or variable.is_numeric)
+    if factor.transform:
+        return factor.transform == CATEGORY
+    return not variable.is_numeric
 
 
 def indicator(name: str) -> Term:
@@ -75,9 +92,11 @@ def indicator(name: str) -> Term:
 
 def numeric_term(name: str, factors: Interaction, codebook: Codebook, *, or_zero: bool = False) -> Term:
     """Return the term that is the product of numeric factors; with `or_zero`, it is 0 in some rows."""
+    # The least and the largest product of two intervals are among the four products of their ends.
     ends = [Fraction(1)]
     for factor in factors:
-        ends = [end * other for end in (min(ends), max(ends)) for other in _interval(factor, codebook)]
+        factor_ends = _bound_factor(factor, codebook)
+        ends = [end * factor_end for end in (min(ends), max(ends)) for factor_end in factor_ends]
     if or_zero:
         ends.append(Fraction(0))
     low, high = floor(min(ends) * MILLION), ceil(max(ends) * MILLION)
@@ -88,7 +107,7 @@ def numeric_term(name: str, factors: Interaction, codebook: Codebook, *, or_zero
     return Term(name, low, high, is_indicator=False)
 
 
-def _ordered(formula: Formula, codebook: Codebook) -> list[Interaction]:
+def _order_terms(formula: Formula, codebook: Codebook) -> list[Interaction]:
     groups: dict[frozenset[Factor], list[Interaction]] = {frozenset(): []}
     for term in formula.terms:
         numbers = frozenset(factor for factor in term if not is_category(factor, codebook))
@@ -96,7 +115,7 @@ def _ordered(formula: Formula, codebook: Codebook) -> list[Interaction]:
     return [term for group in groups.values() for term in sorted(group, key=len)]
 
 
-def _contrasts(factor: Factor, codebook: Codebook) -> list[int | None]:
+def _list_contrasts(factor: Factor, codebook: Codebook) -> list[int | None]:
     """Return the indices of a category's levels but the reference; for a number, one None."""
     if not is_category(factor, codebook):
         return [None]
@@ -115,27 +134,35 @@ def reference_level(factor: Factor, levels: tuple[str, ...]) -> int:
     chosen = factor.reference
     if chosen is None:
         return 0
-    found = level_of(chosen, levels, number_of(chosen), meanings([chosen]).get(chosen, float("nan")))
-    if found is None:
+    index = level_of(chosen, levels, number=number_of(chosen), answer=meanings([chosen]).get(chosen, nan))
+    if index is None:
         raise InvalidValueError(
             f"{factor.column!r} has no level {chosen!r}; choose the reference among {listed(levels)}"
         )
-    return found
+    return index
 
 
-def _column(term: Interaction, chosen: tuple[int | None, ...], codebook: Codebook) -> DesignColumn:
-    pairs = list(zip(term, chosen, strict=True))
-    name = ":".join(
-        factor.name if level is None else f"{factor.name}[T.{codebook[factor.column].levels[level]}]"
-        for factor, level in pairs
-    )
-    numbers = tuple(factor for factor, level in pairs if level is None)
-    levels = tuple((factor.column, level) for factor, level in pairs if level is not None)
-    found = numeric_term(name, numbers, codebook, or_zero=bool(levels)) if numbers else indicator(name)
-    return DesignColumn(found, numbers, levels)
+def _make_column(term: Interaction, indices: tuple[int | None, ...], codebook: Codebook) -> DesignColumn:
+    """Return a term's column, given the index of a level for each category and None for each number."""
+    names: list[str] = []
+    numbers: list[Factor] = []
+    levels: list[tuple[str, int]] = []
+    for factor, index in zip(term, indices, strict=True):
+        if index is None:
+            names.append(factor.name)
+            numbers.append(factor)
+        else:
+            names.append(f"{factor.name}[T.{codebook[factor.column].levels[index]}]")
+            levels.append((factor.column, index))
+    name = ":".join(names)
+    if not numbers:
+        return DesignColumn(indicator(name), levels=tuple(levels))
+    product_term = numeric_term(name, tuple(numbers), codebook, or_zero=bool(levels))
+    return DesignColumn(product_term, numbers=tuple(numbers), levels=tuple(levels))
 
 
-def _interval(factor: Factor, codebook: Codebook) -> _Interval:
+def _bound_factor(factor: Factor, codebook: Codebook) -> _Interval:
+    """Return a numeric factor's least and largest value; InvalidValueError: its range does not suit it."""
     low, high = range_of(find(codebook, factor.column), factor.name)
     start, end = Fraction(low, MILLION), Fraction(high, MILLION)
     match factor.transform:
@@ -152,21 +179,22 @@ def _interval(factor: Factor, codebook: Codebook) -> _Interval:
         case "cube":
             return start**3, end**3
         case "square":
-            return Fraction(0) if start < 0 < end else min(start**2, end**2), max(start**2, end**2)
-    least, domain = {"log": (1, "above 0"), "log1p": (1 - MILLION, "above -1"), "sqrt": (0, "from 0 on")}[
-        factor.transform
-    ]
+            least_square = Fraction(0) if start < 0 < end else min(start**2, end**2)
+            return least_square, max(start**2, end**2)
+    least, domain = _DOMAINS[factor.transform]
     if low < least:
         other = ", or use np.log1p" if factor.transform == "log" and low == 0 else ""
         raise InvalidValueError(
             f"{factor.name} needs values {domain}, and the range of {factor.column!r} begins at "
             f"{written(low)}; raise that{other}"
         )
-    return _function(factor.transform, low), _function(factor.transform, high)
+    return _compute_log_or_root(factor.transform, low), _compute_log_or_root(factor.transform, high)
 
 
-def _function(transform: str, millionths: int) -> Fraction:
+def _compute_log_or_root(transform: str, millionths: int) -> Fraction:
     """Return a logarithm or root; those of `decimal` are correctly rounded, and so equal everywhere."""
-    value = Decimal(f"{millionths + MILLION * (transform == 'log1p')}e-6")
+    if transform == "log1p":
+        millionths += MILLION
+    value = Decimal(f"{millionths}e-6")
     context = Context(prec=_DIGITS)
     return Fraction(context.sqrt(value) if transform == "sqrt" else context.ln(value))

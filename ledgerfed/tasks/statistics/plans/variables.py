@@ -20,8 +20,8 @@ from ledgerfed.tasks.statistics.levels import no_and_yes, number_of
 
 Codebook = Mapping[str, Variable]
 _KEYS: Final = ("range", "levels", "skewed", "date", "expression", "visit", "label", "unit")
-_WORDS: Final = {"label": "label", "unit": "measured_in"}
-_DATES: Final = (-25_567, 84_006)
+MILLISECONDS_A_DAY: Final = 86_400_000
+_DEFAULT_DATE_RANGE: Final = (-25_567, 84_006)
 """The years 1900 to 2199, in days since 1970."""
 _ENTRIES: Final = '{range = [LOW, HIGH]} or {levels = ["FIRST", "SECOND"]}'
 
@@ -31,10 +31,10 @@ def find(codebook: Codebook, name: str) -> Variable:
     if name in codebook:
         return codebook[name]
     similar = similar_name(name, codebook)
-    other = "" if similar is None else f"write {similar!r} if that is meant, or "
-    raise InvalidValueError(
-        f"the column {name!r} has no range or levels; {other}add under [columns]: {_key(name)} = {_ENTRIES}"
-    )
+    remedy = f"add under [columns]: {_spell_key(name)} = {_ENTRIES}"
+    if similar is not None:
+        remedy = f"write {similar!r} if that is meant, or {remedy}"
+    raise InvalidValueError(f"the column {name!r} has no range or levels; {remedy}")
 
 
 def require_consistent(variable: Variable) -> None:
@@ -54,7 +54,7 @@ def require_levels(variable: Variable, role: str) -> None:
     if not variable.levels:
         raise InvalidValueError(
             f"{role} needs the levels of {variable.name!r}, which has only a range; list them under "
-            f'[columns]: {_key(variable.name)} = {{levels = ["FIRST", "SECOND"]}}'
+            f'[columns]: {_spell_key(variable.name)} = {{levels = ["FIRST", "SECOND"]}}'
         )
 
 
@@ -63,9 +63,14 @@ def range_of(variable: Variable, role: str) -> tuple[int, int]:
     if variable.low is None or variable.high is None:
         raise InvalidValueError(
             f"{role} needs numbers, and {variable.name!r} has the levels {listed(variable.levels)}; choose "
-            f"another column, or give it a range: {_key(variable.name)} = {{range = [LOW, HIGH]}}"
+            f"another column, or give it a range: {_spell_key(variable.name)} = {{range = [LOW, HIGH]}}"
         )
     return variable.low, variable.high
+
+
+def range_as_floats(variable: Variable) -> tuple[float, float]:
+    """Return a variable's range in its own unit; (0, 0) if it has none."""
+    return (variable.low or 0) / MILLION, (variable.high or 0) / MILLION
 
 
 def range_from_zero(variable: Variable, role: str) -> tuple[int, int]:
@@ -84,19 +89,21 @@ def require_binary(variable: Variable, role: str) -> None:
 
     That takes two levels, of which the second is the event, or a range with 0 and 1.
     """
-    key, levels = _key(variable.name), variable.levels
+    levels = variable.levels
     if no_and_yes(levels) == (1, 0):
         raise InvalidValueError(
             f"the second level is the event, and {variable.name!r} has the levels {listed(levels)}; "
             f"put {levels[1]!r} first"
         )
-    has_both = (variable.low or 0) <= 0 and (variable.high or 0) >= MILLION
-    if len(levels) == 2 or (has_both and not levels):
+    if len(levels) == 2:
         return
-    found = f"the levels {listed(levels)}" if levels else f"the range {written_range(variable)}"
+    includes_zero_and_one = (variable.low or 0) <= 0 and (variable.high or 0) >= MILLION
+    if includes_zero_and_one and not levels:
+        return
+    values = f"the levels {listed(levels)}" if levels else f"the range {written_range(variable)}"
     raise InvalidValueError(
-        f"{role} has two values, and {variable.name!r} has {found}; code it as 0 and 1, or name the two with "
-        f'the event second: {key} = {{levels = ["NO_EVENT", "EVENT"]}}'
+        f"{role} has two values, and {variable.name!r} has {values}; code it as 0 and 1, or name the two "
+        f'with the event second: {_spell_key(variable.name)} = {{levels = ["NO_EVENT", "EVENT"]}}'
     )
 
 
@@ -112,8 +119,9 @@ def millionths(number: object, what: str) -> Fraction:
 
 def written(number: int | None) -> str:
     """Return millionths as a decimal number, such as -2.5."""
-    whole, rest = divmod(abs(number or 0), MILLION)
-    sign = "-" if (number or 0) < 0 else ""
+    number = number or 0
+    whole, rest = divmod(abs(number), MILLION)
+    sign = "-" if number < 0 else ""
     return f"{sign}{whole}.{rest:06}".rstrip("0").rstrip(".")
 
 
@@ -124,8 +132,10 @@ def written_range(variable: Variable) -> str:
 
 def items_of(given: object, what: str, example: str) -> list[Any]:
     """Return the items of a list, tuple or array; InvalidValueError: `what` is none, or is empty."""
-    is_list = isinstance(given, Iterable) and not isinstance(given, str | bytes | Mapping | set | frozenset)
-    items = list(given) if is_list and isinstance(given, Iterable) else []
+    items: list[Any] = []
+    # A set is refused since it has no order, and the order of levels decides the reference and the event.
+    if isinstance(given, Iterable) and not isinstance(given, str | bytes | Mapping | set | frozenset):
+        items = list(given)
     if not items:
         raise InvalidValueError(f"{what} is a list such as {example}, got {given!r:.80}")
     return items
@@ -152,19 +162,19 @@ def require_known(keys: Iterable[object], known: Collection[str], what: str) -> 
             raise InvalidValueError(f"{what} has no setting {key!r:.80}; it takes {', '.join(known)}")
 
 
-def _key(name: str) -> str:
+def _spell_key(name: str) -> str:
     return visible(toml_key(name))
 
 
 def variable_of(name: str, entry: object) -> Variable:
     """Return the variable of an entry, its range rounded outwards; InvalidValueError: it is malformed."""
     if isinstance(entry, Mapping) and entry.get("date") is True:
-        entry = {"range": _DATES, **entry}
+        entry = {"range": _DEFAULT_DATE_RANGE, **entry}
     if not isinstance(entry, Mapping) or not entry.keys() & {"range", "levels"}:
         raise InvalidValueError(f"the column {name!r} takes {_ENTRIES}, got {entry!r:.80}")
     require_known(entry, _KEYS, f"the column {name!r}")
-    levels = _levels(name, entry["levels"]) if "levels" in entry else ()
-    low, high = _range(name, entry["range"]) if "range" in entry else (None, None)
+    levels = _read_levels(name, entry["levels"]) if "levels" in entry else ()
+    low, high = _read_range(name, entry["range"]) if "range" in entry else (None, None)
     skewed = entry.get("skewed", False)
     if not isinstance(skewed, bool) or (skewed and low is None):
         raise InvalidValueError(
@@ -175,15 +185,23 @@ def variable_of(name: str, entry: object) -> Variable:
         raise InvalidValueError(
             f"the column {name!r} has {entry!r:.80}; date is true or false, and a derived column has no visit"
         )
-    words = {field: str(entry[key]) for key, field in _WORDS.items() if key in entry}
     variable = Variable(
-        name, low, high, levels, skewed, entry.get("expression"), entry.get("date") is True, visit, **words
+        name=name,
+        low=low,
+        high=high,
+        levels=levels,
+        skewed=skewed,
+        expression=entry.get("expression"),
+        is_date=entry.get("date") is True,
+        visit=visit,
+        label=str(entry["label"]) if "label" in entry else None,
+        measured_in=str(entry["unit"]) if "unit" in entry else None,
     )
     require_consistent(variable)
     return variable
 
 
-def _range(name: str, given: object) -> tuple[int, int]:
+def _read_range(name: str, given: object) -> tuple[int, int]:
     what = f"the range of {name!r}"
     ends = [millionths(end, what) for end in items_of(given, what, "[18, 110]")]
     if len(ends) != 2 or ends[0] >= ends[1]:
@@ -193,8 +211,8 @@ def _range(name: str, given: object) -> tuple[int, int]:
     return floor(ends[0]), ceil(ends[1])
 
 
-def _levels(name: str, given: object) -> tuple[str, ...]:
-    seen: dict[str, str] = {}
+def _read_levels(name: str, given: object) -> tuple[str, ...]:
+    spelling_by_label: dict[str, str] = {}
     for level in items_of(given, f"the setting levels of {name!r}", '["control", "treated"]'):
         is_value = isinstance(level, str | Real | np.bool_) and level == level  # NaN is not itself
         if not is_value or not label(level):
@@ -202,12 +220,14 @@ def _levels(name: str, given: object) -> tuple[str, ...]:
                 f"{name!r} has the level {level!r:.80}; a level is a text or a number, and a missing value "
                 "needs none"
             )
-        if label(level) in seen:
+        # Cells are matched by their labels, so 1 and 1.0 could not be told apart.
+        earlier = spelling_by_label.get(label(level))
+        if earlier is not None:
             raise InvalidValueError(
-                f"the levels {seen[label(level)]!r} and {str(level)!r} of {name!r} are the same; keep one"
+                f"the levels {earlier!r} and {str(level)!r} of {name!r} are the same; keep one"
             )
-        seen[label(level)] = str(level)
-    return tuple(seen.values())
+        spelling_by_label[label(level)] = str(level)
+    return tuple(spelling_by_label.values())
 
 
 def as_number(millionths: int) -> int | float:
