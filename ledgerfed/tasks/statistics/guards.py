@@ -32,10 +32,16 @@ from ledgerfed.tasks.statistics.plans.variables import Codebook, written
 
 @dataclass(frozen=True, slots=True)
 class Guard:
-    """The complete rows that have all `levels`, and in which a column is `above` its low or `below` its high.
+    """The complete rows that meet all of some conditions.
 
-    `name` reads after "too few". Each column of `spans` lies from a first value up to below a second. The
-    column of `uncommon` has none of so many commonest values among the site's rows that pass all else.
+    Attributes:
+        name: what a message says after "too few". Guards that differ only in their names are equal.
+        levels: each level that a row has, as the name of a column and the level's index.
+        above: a column that is above the low end of its range.
+        below: a column that is below the high end of its range.
+        spans: each a column's name, a start and an end, with start <= value < end.
+        uncommon: a column's name and a number n. The value is none of the n commonest among the site's rows
+            that meet all other conditions.
     """
 
     name: str = field(compare=False)
@@ -56,16 +62,29 @@ def guards_of(
     described: Sequence[Describe],
 ) -> tuple[Guard, ...]:
     """Return a model's guards, each once; the `response` is its outcome, or a Cox model's event."""
-    guards = [*_of_response(family, response)]
+    # 1. The response.
+    guards = [*_make_response_guards(family, response)]
+
+    # 2. The levels of categories, and then the cells of their interactions.
     for term in sorted(formula.terms, key=len):
         if all(is_category(factor, codebook) for factor in term):
             guards += level_cells([codebook[factor.column] for factor in term])
-    guards += [guard for column in columns if column.numbers for guard in _off_ends(column)]
-    used = {*formula.columns, *(name for name, _ in response.levels), *(f.column for f in response.numbers)}
+
+    # 3. The numeric terms.
+    for column in columns:
+        if column.numbers:
+            guards += _make_end_guards(column)
+
+    # 4. The cross tables of each Table 1. A Cox model's event is in the model, but not in its formula.
+    in_model = {*formula.columns}
+    in_model |= {name for name, _ in response.levels}
+    in_model |= {factor.column for factor in response.numbers}
     for table in described:
+        if table.by is None or table.by not in in_model:
+            continue
         for name in table.columns:
-            if table.by is not None and table.by != name and {table.by, name} <= used:
-                guards += _cross_table(codebook[name], codebook[table.by])
+            if name != table.by and name in in_model:
+                guards += _make_described_cells(codebook[name], codebook[table.by])
     return tuple(dict.fromkeys(guards))
 
 
@@ -76,36 +95,42 @@ def cross_table_of(
     has_numbers = not all(is_category(factor, codebook) for term in formula.terms for factor in term)
     if family == COX or has_numbers or not _is_binary(family, response):
         return ()
-    return tuple(
-        Guard(f"{fate.name} among the {cell.name}", cell.levels, fate.above, fate.below)
-        for term in sorted(formula.terms, key=len)
-        for cell in level_cells([codebook[factor.column] for factor in term])
-        for fate in _of_response(family, response)
-    )
+    cells: list[Guard] = []
+    for term in sorted(formula.terms, key=len):
+        for cell in level_cells([codebook[factor.column] for factor in term]):
+            for outcome in _make_response_guards(family, response):
+                name = f"{outcome.name} among the {cell.name}"
+                cells.append(Guard(name, levels=cell.levels, above=outcome.above, below=outcome.below))
+    return tuple(cells)
 
 
 def _is_binary(family: str, response: DesignColumn) -> bool:
     return family in (BINOMIAL, COX) or (response.term.low, response.term.high) == (0, MILLION)
 
 
-def _of_response(family: str, response: DesignColumn) -> Iterator[Guard]:
-    if not _is_binary(family, response):
-        above, below = _off_ends(response)
-        yield from (above, below) if family == GAUSSIAN else (above,)
-        return
-    yield Guard("events", above=response)
-    if family != COX:
-        yield Guard("rows without an event", below=response)
+def _make_response_guards(family: str, response: DesignColumn) -> Iterator[Guard]:
+    """Yield the first guards of a model; `Regression.outcome_guards` must give their number."""
+    if _is_binary(family, response):
+        yield Guard("events", above=response)
+        if family != COX:
+            yield Guard("rows without an event", below=response)
+    else:
+        above_low, below_high = _make_end_guards(response)
+        yield above_low
+        if family == GAUSSIAN:
+            yield below_high
 
 
 def level_cells(variables: Sequence[Variable]) -> Iterator[Guard]:
-    for chosen in product(*(range(len(variable.levels)) for variable in variables)):
-        pairs = list(zip(variables, chosen, strict=True))
-        name = " and ".join(f"{variable.name} = {variable.levels[level]}" for variable, level in pairs)
-        yield Guard(f"rows with {name}", frozenset((variable.name, level) for variable, level in pairs))
+    """Yield a guard for each combination of the variables' levels; without variables, one of all rows."""
+    for indices in product(*(range(len(variable.levels)) for variable in variables)):
+        pairs = list(zip(variables, indices, strict=True))
+        name = " and ".join(f"{variable.name} = {variable.levels[index]}" for variable, index in pairs)
+        levels = frozenset((variable.name, index) for variable, index in pairs)
+        yield Guard(f"rows with {name}", levels=levels)
 
 
-def _off_ends(column: DesignColumn) -> tuple[Guard, Guard]:
+def _make_end_guards(column: DesignColumn) -> tuple[Guard, Guard]:
     term = column.term
     return (
         Guard(f"rows with {term.name} above {written(term.low)}", above=column),
@@ -113,13 +138,13 @@ def _off_ends(column: DesignColumn) -> tuple[Guard, Guard]:
     )
 
 
-def _cross_table(variable: Variable, by: Variable) -> Iterator[Guard]:
+def _make_described_cells(variable: Variable, by: Variable) -> Iterator[Guard]:
     """Yield the cells of a described column in each group; numbers from 0 to 1 may be two levels."""
     if variable.levels:
         yield from level_cells([variable, by])
     elif (variable.low, variable.high) == (0, MILLION):
         term = Term(variable.name, 0, MILLION, is_indicator=False)
-        ends = _off_ends(DesignColumn(term, (Factor(variable.name, variable.name),)))
+        ends = _make_end_guards(DesignColumn(term, (Factor(variable.name, variable.name),)))
         for end, group in product(ends, level_cells([by])):
             name = f"{end.name} and {group.name.removeprefix('rows with ')}"
-            yield Guard(name, group.levels, end.above, end.below)
+            yield Guard(name, levels=group.levels, above=end.above, below=end.below)

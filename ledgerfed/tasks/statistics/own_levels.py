@@ -17,7 +17,7 @@ def single_level_notes(plan: AnalysisPlan, rows: Rows) -> Iterator[str]:
     for variable in plan.variables:
         if plan.risk_model is not None and variable.name in (RISK_KIND, PREDICTORS):
             continue  # the consent text says what these show
-        held = _levels_in(rows, variable)
+        held = _list_held_levels(rows, variable)
         if len(held) == 1 and len(variable.levels) > 1:
             yield (
                 f"all your rows have {variable.name!r} = {held[0]!r}; if no other member has that level, the "
@@ -28,19 +28,22 @@ def single_level_notes(plan: AnalysisPlan, rows: Rows) -> Iterator[str]:
 def lone_level_notes(plan: AnalysisPlan, sites: Mapping[str, Rows]) -> Iterator[str]:
     """Yield a note for each column with levels that only one member has."""
     for variable in plan.variables:
-        held = [level for rows in sites.values() for level in _levels_in(rows, variable)]
-        if lone := [level for level in variable.levels if held.count(level) == 1]:
-            note = (
-                f"only one member has {variable.name!r} = {some_of(lone)}, so a total by such a level is "
-                "that member's own figure, also under secure aggregation"
-            )
-            if len(lone) > 1 and len(lone) == len(sites):
-                note += '; to adjust for site, use site_effects="fixed"'
-            yield note
+        held = [level for rows in sites.values() for level in _list_held_levels(rows, variable)]
+        lone_levels = [level for level in variable.levels if held.count(level) == 1]
+        if not lone_levels:
+            continue
+        note = (
+            f"only one member has {variable.name!r} = {some_of(lone_levels)}, so a total by such a level is "
+            "that member's own figure, also under secure aggregation"
+        )
+        seems_to_name_sites = len(lone_levels) > 1 and len(lone_levels) == len(sites)
+        if seems_to_name_sites:
+            note += '; to adjust for site, use site_effects="fixed"'
+        yield note
 
 
-def _levels_in(rows: Rows, variable: Variable) -> list[str]:
+def _list_held_levels(rows: Rows, variable: Variable) -> list[str]:
     if variable.is_numeric or variable.name not in rows.values:
         return []
-    places = rows.values[variable.name]
-    return [variable.levels[int(place)] for place in np.unique(places[~np.isnan(places)])]
+    indices = rows.values[variable.name]
+    return [variable.levels[int(index)] for index in np.unique(indices[~np.isnan(indices)])]

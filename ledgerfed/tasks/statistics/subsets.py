@@ -10,6 +10,7 @@ import numpy as np
 
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan
 from ledgerfed.protocol.versions import plan_rules
+from ledgerfed.tasks.statistics.levels import look_up
 from ledgerfed.tasks.statistics.plans.expressions import columns_in, condition, least_positive
 from ledgerfed.tasks.statistics.plans.variables import Codebook, find
 from ledgerfed.tasks.statistics.rows import Rows
@@ -32,30 +33,40 @@ def narrowed(codebook: Codebook, subset: Sequence[str], rules: int | None) -> Co
     A filter that keeps only positive numbers also raises a range above 0, so that it has a logarithm.
     """
     fewest_levels = 2 if plan_rules(rules).drops_terms else 1
-    found = dict(codebook)
+    narrower = dict(codebook)
     for text in subset:
-        match columns_in(text):
-            case [name] if levels := find(codebook, name).levels:
-                each_level = {name: np.arange(len(levels), dtype=np.float64)}
-                passes = condition(text, each_level, codebook, rules) == 1
-                kept = tuple(level for level in found[name].levels if passes[levels.index(level)])
-                found[name] = replace(
-                    found[name], levels=kept if len(kept) >= fewest_levels else found[name].levels
-                )
-            case [name] if (least := least_positive(text)) is not None:
-                low, variable = floor(least * MILLION), found[name]
-                if (variable.low or 0) <= 0 < low < (variable.high or 0):
-                    found[name] = replace(variable, low=low)
-    return found
+        names = columns_in(text)
+        if len(names) != 1:
+            continue
+        name = names[0]
+        all_levels = find(codebook, name).levels
+        variable = narrower[name]  # as the filters before this one have left it
+
+        if all_levels:
+            row_of_each_level = {name: np.arange(len(all_levels), dtype=np.float64)}
+            passes = condition(text, row_of_each_level, codebook, rules) == 1
+            kept = tuple(level for level in variable.levels if passes[all_levels.index(level)])
+            if len(kept) >= fewest_levels:
+                narrower[name] = replace(variable, levels=kept)
+            continue
+
+        least = least_positive(text)
+        if least is None:
+            continue
+        low = floor(least * MILLION)
+        has_no_logarithm = (variable.low or 0) <= 0
+        if has_no_logarithm and 0 < low < (variable.high or 0):
+            narrower[name] = replace(variable, low=low)
+    return narrower
 
 
 def in_levels_of(rows: Rows, codebook: Codebook, narrower: Codebook) -> Rows:
     """Return rows that have passed the filters, with the indices of their levels in the narrower codebook."""
     values = dict(rows.values)
-    for name in (
-        name for name in values.keys() & codebook.keys() if narrower[name].levels != codebook[name].levels
-    ):
+    for name in values.keys() & codebook.keys():
         kept = narrower[name].levels
-        places = [kept.index(level) if level in kept else np.nan for level in codebook[name].levels]
-        values[name] = np.array([*places, np.nan])[np.nan_to_num(values[name], nan=-1).astype(np.intp)]
+        if kept == codebook[name].levels:
+            continue
+        new_indices = [kept.index(level) if level in kept else np.nan for level in codebook[name].levels]
+        values[name] = look_up(new_indices, values[name])
     return Rows(values)
