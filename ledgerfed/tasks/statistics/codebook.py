@@ -40,17 +40,19 @@ from ledgerfed.protocol.statistics.analysis_plan import (
 )
 from ledgerfed.tasks.statistics.levels import no_and_yes
 from ledgerfed.tasks.statistics.plans.expressions import columns_in
-from ledgerfed.tasks.statistics.plans.formula import CATEGORY, parse, parse_factor
+from ledgerfed.tasks.statistics.plans.formula import CATEGORY, Factor, parse, parse_factor
 from ledgerfed.tasks.statistics.plans.planned_fits import WEIGHTS
 from ledgerfed.tasks.statistics.plans.planning import filters_of
 from ledgerfed.tasks.statistics.plans.variables import millionths, texts_of, times_of
 
-_FINEST: Final = -6
+_FINEST_EXPONENT: Final = -6
 """The exponent of the finest step of a range: a plan has it in millionths."""
-_NAMED: Final = 4
+_SHORTEST_EXPONENT: Final = _FINEST_EXPONENT + 2
+"""The exponent of the shortest range, which so has at least a hundred steps."""
+_QUOTED_VALUES: Final = 4
 FEW: Final = 5
 """Table 1 counts the values of a column with at most so many different numbers."""
-_SKEWED: Final = 1 / 6
+_SKEWED_SHARE: Final = 1 / 6
 """A column is skewed if its median lies within this first share of its range."""
 
 
@@ -60,7 +62,9 @@ class Use(Enum):
     READ = auto()
     """An expression names it."""
     DESCRIBED = auto()
+    """Table 1 has it."""
     AS_IT_IS = auto()
+    """A formula has it bare, so it is a number if it holds numbers, and else a category."""
     CATEGORY = auto()
     EVENT = auto()
     NUMBER = auto()
@@ -71,30 +75,32 @@ class Use(Enum):
     ABOVE_MINUS_ONE = auto()
 
 
-_BY_TRANSFORM: Final = {
+_USE_BY_TRANSFORM: Final = {
     "": Use.AS_IT_IS,
     CATEGORY: Use.CATEGORY,
     "log": Use.POSITIVE,
     "log1p": Use.ABOVE_MINUS_ONE,
 }
-_BY_FAMILY: Final = {BINOMIAL: Use.EVENT, POISSON: Use.FROM_ZERO, COX: Use.FROM_ZERO}
-_BY_KEY: Final = {
+_OUTCOME_USE_BY_FAMILY: Final = {BINOMIAL: Use.EVENT, POISSON: Use.FROM_ZERO, COX: Use.FROM_ZERO}
+_USE_BY_KEY: Final = {
     **dict.fromkeys(("time", "entry", "since_entry", *WEIGHTS), Use.FROM_ZERO),
     **dict.fromkeys(("by", "strata", "categorical"), Use.CATEGORY),
     **dict.fromkeys(("event", "competing", "outcome", "trained"), Use.EVENT),
     **dict.fromkeys(("risk", "against"), Use.SCORE),
     "exposure": Use.POSITIVE,
 }
-_LISTS: Final = ("strata", "categorical")
-_OF_NUMBERS: Final = {Use.NUMBER, Use.SCORE, Use.FROM_ZERO, Use.POSITIVE, Use.ABOVE_MINUS_ONE}
+_LIST_KEYS: Final = ("strata", "categorical")
+_NUMERIC_USES: Final = {Use.NUMBER, Use.SCORE, Use.FROM_ZERO, Use.POSITIVE, Use.ABOVE_MINUS_ONE}
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Column:
     """A column of the pooled frame.
 
-    `cells` are float64 with NaN if it holds numbers, and else its own values with None; `values` are the
-    different ones that are not missing, in the order of its levels.
+    Attributes:
+        name: its heading.
+        cells: float64 with NaN if it holds numbers, and else its own values with None.
+        values: the different cells that are not missing, in the order of its levels.
     """
 
     name: str
@@ -119,70 +125,111 @@ def column_of(series: nw.Series[Any]) -> Column:
             f"the column {series.name!r} holds {series.dtype}; give numbers or text, such as the days since "
             "entry"
         )
-    if series.implementation.is_pandas() and (numbers := series.to_numpy()).dtype.kind in "iuf":
-        is_plain = series.dtype.is_numeric() and isinstance(series.to_native().dtype, np.dtype)
-        if is_plain and (different := np.unique(numbers[~np.isnan(numbers)])).size:
-            return Column(
-                series.name, numbers.astype(np.float64, copy=False), _in_order(series, different.tolist())
-            )
-    codes, found = distinct(series)
-    own = [None if is_missing(value) else value for value in found]
-    values = _in_order(series, [value for value in own if value is not None])
+
+    # NumPy's own numbers need no look at each different value.
+    if series.implementation.is_pandas():
+        numbers = series.to_numpy()
+        holds_numbers = numbers.dtype.kind in "iuf" and series.dtype.is_numeric()
+        if holds_numbers and isinstance(series.to_native().dtype, np.dtype):
+            different = np.unique(numbers[~np.isnan(numbers)])
+            if different.size:
+                cells = numbers.astype(np.float64, copy=False)
+                return Column(series.name, cells, _sort_values(series, different.tolist()))
+
+    codes, distinct_values = distinct(series)
+    value_by_code = [None if is_missing(value) else value for value in distinct_values]
+    values = _sort_values(series, [value for value in value_by_code if value is not None])
     if not values:
         raise InvalidValueError(f"the column {series.name!r} is empty in every row; leave it out")
     is_category = series.dtype in (nw.Categorical, nw.Enum)
     if is_category or not all(map(_is_number, values)):
-        return Column(series.name, np.fromiter(own, object, len(own))[codes], values)
-    return Column(series.name, np.array(own, np.float64)[codes], values)
+        return Column(series.name, np.fromiter(value_by_code, object, len(value_by_code))[codes], values)
+    return Column(series.name, np.array(value_by_code, np.float64)[codes], values)
 
 
 def uses_in(analysis: Mapping[str, Any], of_all: Sequence[str] = ()) -> dict[str, set[Use]]:
     """Return what an analysis, as `planning` takes it, uses its columns for; `of_all` are further filters."""
     uses = defaultdict(set)
     for name in analysis.get("columns", ()):
-        uses[_name("each of columns", name)].add(Use.DESCRIBED)
-    for key in (key for key in ("formula", "propensity") if key in analysis):
+        uses[_read_column_name("each of columns", name)].add(Use.DESCRIBED)
+
+    family = str(analysis.get("family", COX))  # the entry of a Cox model has no family
+    outcome_use_by_key = {
+        "formula": _OUTCOME_USE_BY_FAMILY.get(family, Use.NUMBER),
+        "propensity": Use.AS_IT_IS,
+    }
+    for key, outcome_use in outcome_use_by_key.items():
+        if key not in analysis:
+            continue
         formula = parse(analysis[key])
-        usual = (
-            _BY_FAMILY.get(str(analysis.get("family", COX)), Use.NUMBER) if key == "formula" else Use.AS_IT_IS
-        )
-        outcome = formula.outcome
-        uses[outcome.column].add(_BY_TRANSFORM.get(outcome.transform, usual) if outcome.transform else usual)
+        uses[formula.outcome.column].add(_find_use(formula.outcome, default=outcome_use))
         for factor in formula.factors:
-            uses[factor.column].add(_BY_TRANSFORM.get(factor.transform, Use.NUMBER))
+            uses[factor.column].add(_USE_BY_TRANSFORM.get(factor.transform, Use.NUMBER))
     if "offset" in analysis:
-        factor = parse_factor(_name("offset", analysis["offset"]))
-        uses[factor.column].add(_BY_TRANSFORM.get(factor.transform or "number", Use.NUMBER))
-    for key, use in _BY_KEY.items():
-        for name in texts_of(analysis[key], key, '["sex"]') if key in _LISTS and key in analysis else ():
-            uses[name].add(use)
-        if key in analysis and key not in _LISTS:
-            uses[_name(key, analysis[key])].add(use)
-    for name in (name for text in filters_of(of_all, analysis) for name in columns_in(text)):
-        uses[name].add(Use.READ)
+        factor = parse_factor(_read_column_name("offset", analysis["offset"]))
+        uses[factor.column].add(_find_use(factor, default=Use.NUMBER))
+
+    for key, use in _USE_BY_KEY.items():
+        if key not in analysis:
+            continue
+        if key in _LIST_KEYS:
+            for name in texts_of(analysis[key], key, '["sex"]'):
+                uses[name].add(use)
+        else:
+            uses[_read_column_name(key, analysis[key])].add(use)
+
+    for text in filters_of(of_all, analysis):
+        for name in columns_in(text):
+            uses[name].add(Use.READ)
     return dict(uses)
+
+
+def _find_use(factor: Factor, *, default: Use) -> Use:
+    """Return the use of an outcome or an offset: the `default`, unless its transform demands another."""
+    if not factor.transform:
+        return default
+    return _USE_BY_TRANSFORM.get(factor.transform, default)
 
 
 def entry_of(column: Column, uses: Collection[Use]) -> dict[str, Any]:
     """Return a column's entry in the codebook; InvalidValueError: its values do not suit these uses."""
     if Use.EVENT in uses:
-        if [getattr(value, "code", None) for value in column.values] == [0, 1]:  # value labels
-            return _levels(column)
-        _require_events(column)
-        is_counted = not {Use.CATEGORY, Use.DESCRIBED}.isdisjoint(uses) and _are_no_and_yes(column)
-        levels = _levels(column) if is_counted else {}
-        return levels if levels and not column.holds_numbers else {"range": [0, 1]} | levels
-    needs_numbers = not _OF_NUMBERS.isdisjoint(uses)
+        return _guess_event_entry(column, uses)
+
+    needs_numbers = not _NUMERIC_USES.isdisjoint(uses)
     if not column.holds_numbers:
-        if needs_numbers and not column.is_binary:
-            raise InvalidValueError(
-                f"the column {column.name!r} holds {_some(column.values)}, where the analysis needs numbers; "
-                "convert it, or choose another column"
-            )
-        return {"range": [0, 1]} if needs_numbers else _levels(column)
+        if not needs_numbers:
+            return _guess_levels(column)
+        if column.is_binary:
+            return {"range": [0, 1]}
+        raise InvalidValueError(
+            f"the column {column.name!r} holds {_quote_some(column.values)}, where the analysis needs "
+            "numbers; convert it, or choose another column"
+        )
+
+    # Numbers get both a range and levels if one analysis computes with them, and another counts them.
     has_levels = Use.CATEGORY in uses or (Use.DESCRIBED in uses and len(column.values) <= FEW)
     has_range = needs_numbers or Use.AS_IT_IS in uses or not has_levels
-    return (_range(column, uses) if has_range else {}) | (_levels(column) if has_levels else {})
+    entry: dict[str, Any] = {}
+    if has_range:
+        entry |= _guess_range(column, uses)
+    if has_levels:
+        entry |= _guess_levels(column)
+    return entry
+
+
+def _guess_event_entry(column: Column, uses: Collection[Use]) -> dict[str, Any]:
+    # The codes of value labels say which label is the event, whatever its words are.
+    codes = [getattr(value, "code", None) for value in column.values]
+    if codes == [0, 1]:
+        return _guess_levels(column)
+    _require_events(column)
+    is_counted = Use.CATEGORY in uses or Use.DESCRIBED in uses
+    if not (is_counted and _are_no_and_yes(column)):
+        return {"range": [0, 1]}
+    if column.holds_numbers:
+        return {"range": [0, 1]} | _guess_levels(column)
+    return _guess_levels(column)
 
 
 def reaching(entry: Mapping[str, Any], times: object) -> dict[str, Any]:
@@ -192,28 +239,32 @@ def reaching(entry: Mapping[str, Any], times: object) -> dict[str, Any]:
     return {"range": [low, max(high, float(max(ends)))]}
 
 
-def _name(what: str, name: object) -> str:
+def _read_column_name(what: str, name: object) -> str:
     if not isinstance(name, str):
         raise InvalidValueError(f'{what} is the name of one column, such as "age"; got {name!r:.80}')
     return name
 
 
-def _levels(column: Column) -> dict[str, Any]:
+def _guess_levels(column: Column) -> dict[str, Any]:
     if len(column.values) > MAX_LEVELS:
         raise InvalidValueError(
             f"the column {column.name!r} has {len(column.values)} different values, such as "
-            f"{_some(column.values)}, and a category has at most {MAX_LEVELS}; merge them, or if they "
+            f"{_quote_some(column.values)}, and a category has at most {MAX_LEVELS}; merge them, or if they "
             "are numbers, use them as such"
         )
-    spellings = {label(value): str(value) for value in reversed(column.values)}  # as a node reads them
-    return {"levels": [*dict.fromkeys(spellings[label(value)] for value in column.values)]}
+    # A node reads values with the same label as one level, which is spelled as the first of them.
+    spelling_by_label: dict[str, str] = {}
+    for value in column.values:
+        spelling_by_label.setdefault(label(value), str(value))
+    return {"levels": [*dict.fromkeys(spelling_by_label.values())]}
 
 
-def _range(column: Column, uses: Collection[Use]) -> dict[str, Any]:
+def _guess_range(column: Column, uses: Collection[Use]) -> dict[str, Any]:
     """Return the range of the finite values; reading the rows refuses the others."""
     finite: Floats = column.cells[np.isfinite(column.cells)]
     ends = (finite.min(), finite.max()) if finite.size else (0, 1)
     least, most = (Decimal(repr(float(end))) for end in ends)
+    # A probability keeps its natural range, unless its logarithm is taken.
     if Use.SCORE in uses and Use.POSITIVE not in uses and 0 <= least <= most <= 1:
         return {"range": [0, 1]}
     if Use.FROM_ZERO in uses:
@@ -223,47 +274,58 @@ def _range(column: Column, uses: Collection[Use]) -> dict[str, Any]:
                 "correct the value, or empty the cell"
             )
         least = Decimal(0)
-    length = most - least or abs(most) or Decimal(1)
-    if length.adjusted() < _FINEST + 2:
+
+    length = most - least
+    if not length:  # a constant column needs a range too
+        length = abs(most) or Decimal(1)
+    if length.adjusted() < _SHORTEST_EXPONENT:
         raise InvalidValueError(
             f"the values of {column.name!r} span only {length:.3g}, and a range is kept in millionths; "
             "give the column in a smaller unit"
         )
-    low, high = _rounded(least, length, ROUND_FLOOR), _rounded(most, length, ROUND_CEILING)
-    for use, edge in ((Use.ABOVE_MINUS_ONE, -1), (Use.POSITIVE, 0)):
-        if use in uses and low <= edge < least:
-            low = edge + _rounded(least - edge, least - edge, ROUND_FLOOR)
-    high = high if high > low else low + length
+
+    low = _round_to_digit(least, length, ROUND_FLOOR)
+    high = _round_to_digit(most, length, ROUND_CEILING)
+    # Rounding must not move the range out of a logarithm's domain, so it is done on the distance from there.
+    for use, domain_edge in ((Use.ABOVE_MINUS_ONE, -1), (Use.POSITIVE, 0)):
+        if use in uses and low <= domain_edge < least:
+            distance = least - domain_edge
+            low = domain_edge + _round_to_digit(distance, distance, ROUND_FLOOR)
+    if high <= low:
+        high = low + length
     if Use.FROM_ZERO in uses and most > 0 and (finite == finite.max()).sum() > 1:
         high = most  # where follow-up ends for many, the last bin must end too
-    if Use.DESCRIBED in uses and finite.size:
-        return _for_histogram(finite, low, high)
-    return {"range": [_plain(low), _plain(high)]}
+
+    entry: dict[str, Any] = {"range": [_convert_decimal(low), _convert_decimal(high)]}
+    if Use.DESCRIBED in uses and finite.size and _needs_skewed_bins(finite, low, high):
+        entry["skewed"] = True
+    return entry
 
 
-def _for_histogram(values: Floats, low: Decimal, high: Decimal) -> dict[str, Any]:
-    """Return the entry whose bins give the closest quartiles."""
+def _needs_skewed_bins(values: Floats, low: Decimal, high: Decimal) -> bool:
+    """Return whether bins that are finer at the range's start give closer quartiles."""
     is_score = (values == np.rint(values)).all() and values.max() - float(low) < HISTOGRAM_BINS
-    is_skewed = np.median(values) < float(low) + _SKEWED * float(high - low)
-    return {"range": [_plain(low), _plain(high)]} | ({"skewed": True} if is_skewed and not is_score else {})
+    is_skewed = np.median(values) < float(low) + _SKEWED_SHARE * float(high - low)
+    return bool(is_skewed and not is_score)
 
 
 def _are_no_and_yes(column: Column) -> bool:
     return no_and_yes([*map(str, column.values)]) == (0, 1)
 
 
-def _rounded(value: Decimal, like: Decimal, rounding: str) -> Decimal:
+def _round_to_digit(value: Decimal, like: Decimal, rounding: str) -> Decimal:
     """Return a multiple of the power of ten that the first digit of `like` counts."""
-    exponent = max(like.adjusted(), _FINEST)
+    exponent = max(like.adjusted(), _FINEST_EXPONENT)
     return value.scaleb(-exponent).to_integral_value(rounding).scaleb(exponent)
 
 
-def _plain(value: Decimal) -> int | float:
+def _convert_decimal(value: Decimal) -> int | float:
     return int(value) if value == value.to_integral_value() else float(value)
 
 
 def _require_events(column: Column) -> None:
-    texts = {str(one).strip() for one in column.values if one not in (0, 1, "0", "1")}
+    """Raise InvalidValueError unless each value is 0 or 1, or says no, yes or unknown."""
+    texts = {str(value).strip() for value in column.values if value not in (0, 1, "0", "1")}
     if len(answers_of(texts)) == len(texts):
         return
     if len(column.values) == 2:
@@ -272,12 +334,12 @@ def _require_events(column: Column) -> None:
     else:
         remedy = "make a column that is 1 for the event and else 0"
     raise InvalidValueError(
-        f"the column {column.name!r} holds {_some(column.values)}, which does not say what the event is; "
-        f"{remedy}"
+        f"the column {column.name!r} holds {_quote_some(column.values)}, which does not say what the event "
+        f"is; {remedy}"
     )
 
 
-def _in_order(series: nw.Series[Any], values: list[Any]) -> list[Any]:
+def _sort_values(series: nw.Series[Any], values: list[Any]) -> list[Any]:
     native = series.to_native()
     if isinstance(native, pd.Series) and isinstance(native.dtype, pd.CategoricalDtype):
         return sorted(values, key=native.cat.categories.get_loc)
@@ -295,6 +357,6 @@ def _is_number(value: Any) -> bool:
     return isinstance(value, int | float | Decimal | np.number) and not isinstance(value, bool)
 
 
-def _some(values: list[Any]) -> str:
-    more = ", …" if len(values) > _NAMED else ""
-    return ", ".join(f"{value!r:.40}" for value in values[:_NAMED]) + more
+def _quote_some(values: list[Any]) -> str:
+    more = ", …" if len(values) > _QUOTED_VALUES else ""
+    return ", ".join(f"{value!r:.40}" for value in values[:_QUOTED_VALUES]) + more

@@ -36,16 +36,16 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, Variable
 from ledgerfed.protocol.versions import RULES, plan_rules
 from ledgerfed.tasks.statistics.levels import are_numbers, level_of, meanings, no_and_yes, number_of
-from ledgerfed.tasks.statistics.plans.variables import written_range
+from ledgerfed.tasks.statistics.plans.variables import range_as_floats, written_range
 
 if TYPE_CHECKING:
     import pandas as pd
 
 ROW: Final = "row of the table"
 """The name of an index that has each cell's position in its table, where that is not its own."""
-_SHOWN: Final = 60
-_GLANCE: Final = 100
-_EXAMPLES: Final = 4
+_SHOWN_CHARACTERS: Final = 60
+_SAMPLED_TEXTS: Final = 100
+_SHOWN_READINGS: Final = 4
 _LAST_DAY: Final = 3_000_000
 """Beyond the year 9999, in days since 1970."""
 _CORRECT: Final = "correct it, empty the cell, or"
@@ -58,7 +58,16 @@ _IN_UTC: Final = (
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SiteColumn:
-    """A table's `cells` for a `variable`. `place` names both in messages; `doubt` is that of its numbers."""
+    """A column of a site's table, with all that decides how it is read.
+
+    Attributes:
+        place: what messages call the table and the column.
+        cells: the column as the table has it.
+        variable: its entry in the codebook.
+        is_event: whether it says if there was an event, so that its numbers must be 0 or 1.
+        doubt: why its numbers cannot be trusted, if the file's reader has found a reason.
+        rules: the version of the plan's rules.
+    """
 
     place: str
     cells: pd.Series
@@ -80,12 +89,17 @@ def read_column(column: SiteColumn) -> tuple[Floats, list[str]]:
     Raises:
         InvalidValueError: a cell is outside the codebook; the line has column, row, value and remedy.
     """
-    read = _dates if column.variable.is_date else _levels if column.variable.levels else _numbers
-    values, said = read(column)
-    if (missing := np.isnan(values)).any():
-        first = _row(column.cells, int(missing.argmax()))
-        said.append(f"missing in {_rows(missing)} of {len(values):,}, first in row {first}")
-    notes: list[str] = [Note(f"{column.place}: {one}", about=column.variable.name) for one in said]
+    if column.variable.is_date:
+        values, remarks = _read_dates(column)
+    elif column.variable.levels:
+        values, remarks = _read_levels(column)
+    else:
+        values, remarks = _read_numbers(column)
+    missing = np.isnan(values)
+    if missing.any():
+        first = _find_row_number(column.cells, int(missing.argmax()))
+        remarks.append(f"missing in {_pluralize_rows(missing)} of {len(values):,}, first in row {first}")
+    notes: list[str] = [Note(f"{column.place}: {remark}", about=column.variable.name) for remark in remarks]
     return values + 0.0, notes  # the sum turns -0.0 into 0.0
 
 
@@ -99,24 +113,28 @@ def without_missing_words(
     read = read_cells(cells)
     if read.codes is None or read.texts is None or read.marks is None:
         return cells, []
-    missing = read.missing_words(is_known=is_known) | (read.marks & is_known)
-    return _emptied(cells, read.codes, [*read.texts], missing, place)
+    missing = read.missing_words(is_known=is_known)
+    if is_known:
+        missing = missing | read.marks
+    return _empty_missing_cells(cells, read.codes, [*read.texts], missing, place)
 
 
 def numbers_as_read(cells: Cells, place: str) -> tuple[Floats, list[str]]:
     """Return the numbers of a column without other words, and notes; InvalidValueError: they are in doubt."""
     if cells.doubt:
         raise InvalidValueError(f"{place}, {cells.doubt}")
-    return cells.numbers, [f"{place}: {one}" for one in _on_numbers(cells, cells.numbers)]
+    return cells.numbers, [f"{place}: {note}" for note in _note_number_readings(cells, cells.numbers)]
 
 
 def holds_dates(cells: pd.Series) -> bool:
     """Return whether a column has the type of dates, or most of its first different texts spell one."""
-    if cells.dtype.kind != "O":
+    if cells.dtype.kind != "O":  # "O": text, or other objects; "M": dates
         return bool(cells.dtype.kind == "M")
-    texts = [*map(label, cells.dropna().unique()[:_GLANCE])]
-    spelled = [text for text in texts if any(map(str.isdigit, text))]
-    return 2 * sum(map(is_time, spelled)) > len(spelled) and 2 * len(spelled) >= min(len(texts), 2)
+    texts = [*map(label, cells.dropna().unique()[:_SAMPLED_TEXTS])]
+    # Words such as "unknown" say nothing about the column, so only texts with a digit count.
+    with_digits = [text for text in texts if any(map(str.isdigit, text))]
+    date_count = sum(map(is_time, with_digits))
+    return 2 * date_count > len(with_digits)
 
 
 def read_days(cells: pd.Series, place: str, rules: int | None = RULES.version) -> tuple[pd.Series, list[str]]:
@@ -127,146 +145,198 @@ def read_days(cells: pd.Series, place: str, rules: int | None = RULES.version) -
     """
     import pandas as pd
 
-    said = list[str]()
+    notes: list[str] = []
     if cells.dtype.kind != "M":
         codes, texts = coded(cells)
         is_empty = np.array([text.lower() in NOT_AVAILABLE for text in texts])
-        dated, counts = np.array([*map(is_time, texts)]), np.bincount(codes, minlength=len(texts))
-        words = rare_words(texts, counts, words=~dated & ~is_empty, values=dated, is_known=True)
-        if (wrong := (~dated & ~is_empty & ~words)[codes]).any():
-            at = int(wrong.argmax())
+        is_date = np.array([*map(is_time, texts)])
+        is_word = ~is_date & ~is_empty
+        counts = np.bincount(codes, minlength=len(texts))
+        means_missing = rare_words(texts, counts, words=is_word, values=is_date, is_known=True)
+        wrong_rows = (is_word & ~means_missing)[codes]
+        if wrong_rows.any():
+            position = int(wrong_rows.argmax())
+            shown = without_middle(texts[codes[position]], _SHOWN_CHARACTERS)
             raise InvalidValueError(
-                f"{place}, row {_row(cells, at)}: {without_middle(texts[codes[at]], _SHOWN)!r} is no date; "
+                f"{place}, row {_find_row_number(cells, position)}: {shown!r} is no date; "
                 "write such as 2026-01-31, or empty the cell"
             )
-        cells, said = _emptied(pd.Series(texts[codes], cells.index), codes, [*texts], ~dated, place)
+        cells = pd.Series(texts[codes], cells.index)
+        cells, notes = _empty_missing_cells(cells, codes, [*texts], missing=~is_date, place=place)
     if cells.isna().all():
-        return pd.Series(nan, cells.index), said
+        return pd.Series(nan, cells.index), notes
     is_local = plan_rules(rules).reads_local_time
     times = read_clock(cells, place, local=is_local)
     if times.clock is not Clock.DATES:
         raise InvalidValueError(f"{place} mixes ways to write a date; write all such as 2026-01-31")
     if times.zoned:
-        said.append(f"{place}: {_LOCAL if is_local else _IN_UTC}")
-    return pd.Series(times.values / DAY, cells.index), [*said, *times.notes]
+        notes.append(f"{place}: {_LOCAL if is_local else _IN_UTC}")
+    return pd.Series(times.values / DAY, cells.index), [*notes, *times.notes]
 
 
-def _emptied(
+def _empty_missing_cells(
     cells: pd.Series, codes: Codes, texts: list[str], missing: Booleans, place: str
 ) -> tuple[pd.Series, list[str]]:
-    said = [f"{place}: {one}" for one in _as_missing(codes, texts, missing)]
-    return cells.mask(missing[codes]) if missing[codes].any() else cells, said
+    """Return a column without the `texts` that are `missing`, and a note on them."""
+    notes = [f"{place}: {note}" for note in _note_missing(codes, texts, missing)]
+    missing_rows = missing[codes]
+    if missing_rows.any():
+        return cells.mask(missing_rows), notes
+    return cells, notes
 
 
-def _dates(column: SiteColumn) -> tuple[Floats, list[str]]:
-    cells, variable = column.cells, column.variable
-    days, notes = (cells, []) if cells.dtype.kind in "iuf" else read_days(cells, column.place, column.rules)
+def _read_dates(column: SiteColumn) -> tuple[Floats, list[str]]:
+    notes: list[str] = []
+    if column.cells.dtype.kind in "iuf":  # numbers are days already
+        days = column.cells
+    else:
+        days, notes = read_days(column.cells, column.place, column.rules)
     values = days.to_numpy(dtype=np.float64, na_value=nan)
-    low, high = (variable.low or 0) / MILLION, (variable.high or 0) / MILLION
-    if (outside := (values < low) | (values > high)).any():
-        at = int(outside.argmax())
+
+    low, high = range_as_floats(column.variable)
+    outside = (values < low) | (values > high)
+    if outside.any():
+        position = int(outside.argmax())
         raise InvalidValueError(
-            f"{column.place}, row {_row(cells, at)}: {_date(values[at])} is not from {_date(low)} to "
-            f"{_date(high)}; correct it, or if it stands for a missing date, empty the cell"
+            f"{column.place}, row {_find_row_number(column.cells, position)}: "
+            f"{_spell_date(values[position])} is not from {_spell_date(low)} to {_spell_date(high)}; "
+            "correct it, or if it stands for a missing date, empty the cell"
         )
+    # `read_column` puts the place before each note.
     return values, [note.removeprefix(f"{column.place}: ") for note in notes]
 
 
-def _date(days: float) -> str:
+def _spell_date(days: float) -> str:
     return str(np.datetime64(int(days // 1), "D")) if abs(days) < _LAST_DAY else label(days)
 
 
-def _numbers(column: SiteColumn) -> tuple[Floats, list[str]]:
-    cells, variable = read_cells(column.cells, column.doubt), column.variable
-    values, said = _spelled_numbers(column, cells)
+def _read_numbers(column: SiteColumn) -> tuple[Floats, list[str]]:
+    cells = read_cells(column.cells, column.doubt)
+    values, notes = _read_spelled_numbers(column, cells)
     if cells.doubt:
         raise InvalidValueError(f"{column.place}, {cells.doubt}")
-    if column.is_event and (other := ~np.isnan(values) & (values != 0) & (values != 1)).any():
-        remedy = "write 1 for an event and 0 for none, or give the column two levels with the event second"
-        _refuse(column, other, "is neither 0 nor 1", remedy)
-    low, high = (variable.low or 0) / MILLION, (variable.high or 0) / MILLION
-    if (outside := (values < low) | (values > high)).any():
-        seems_code = is_code(CODES, values[outside.argmax()]).any() and np.isfinite(values[outside.argmax()])
-        remedy = "if it stands for a missing value, empty the cell; else correct it, or"
-        remedy = f"{remedy if seems_code else _CORRECT} make the plan with a wider range"
-        _refuse(column, outside, f"is outside the range {written_range(variable)}", remedy)
-    said += [
-        f"{label(code)} is used as a value in {_rows(is_code(values, code))}; if it stands for a missing "
-        "one, empty these cells"
+
+    if column.is_event:
+        not_binary = ~np.isnan(values) & (values != 0) & (values != 1)
+        if not_binary.any():
+            remedy = (
+                "write 1 for an event and 0 for none, or give the column two levels with the event second"
+            )
+            _refuse(column, not_binary, "is neither 0 nor 1", remedy)
+
+    low, high = range_as_floats(column.variable)
+    outside = (values < low) | (values > high)
+    if outside.any():
+        first_outside = values[outside.argmax()]
+        remedy = _CORRECT
+        if is_code(CODES, first_outside).any() and np.isfinite(first_outside):
+            remedy = "if it stands for a missing value, empty the cell; else correct it, or"
+        problem = f"is outside the range {written_range(column.variable)}"
+        _refuse(column, outside, problem, f"{remedy} make the plan with a wider range")
+
+    # Within the range, a code such as 999 may be a true value, so it only gets a note.
+    notes += [
+        f"{label(code)} is used as a value in {_pluralize_rows(is_code(values, code))}; if it stands for a "
+        "missing one, empty these cells"
         for code in codes_among(values)
     ]
-    return values, said
+    return values, notes
 
 
-def _spelled_numbers(column: SiteColumn, cells: Cells) -> tuple[Floats, list[str]]:
+def _read_spelled_numbers(column: SiteColumn, cells: Cells) -> tuple[Floats, list[str]]:
     """Return the numbers that a column's texts mean, and how they were read."""
-    codes, texts, variable = cells.codes, cells.texts, column.variable
+    variable = column.variable
+    codes, texts = cells.codes, cells.texts
     if codes is None or texts is None or cells.words is None or cells.marks is None or cells.limits is None:
         return cells.numbers, []
     if cells.labelled:
-        return cells.numbers, [f"read the codes of its labels in {_rows(~np.isnan(cells.numbers))}"]
-    numbers = _by_text(cells.numbers, codes, len(texts))
-    is_word = ~np.isnan(numbers) & np.array([text.isalpha() for text in texts])  # such as true
-    words = (cells.words & ~cells.marks & ~cells.limits) | is_word
+        return cells.numbers, [f"read the codes of its labels in {_pluralize_rows(~np.isnan(cells.numbers))}"]
+
+    # `read_cells` gives a number to words such as true, but here they must pass the same test as yes and no.
+    number_by_text = _pick_value_by_text(cells.numbers, codes, len(texts))
+    is_word_with_number = ~np.isnan(number_by_text) & np.array([text.isalpha() for text in texts])
+    is_word = cells.unread() | is_word_with_number
+
     takes_answers = column.is_event or (variable.low, variable.high) == (0, MILLION)
-    answers = _answers(column, [*texts[words]]) if takes_answers else {}
-    if (unread := words & np.array([text not in answers for text in texts])).any():
+    answers = _find_answers(column, [*texts[is_word]]) if takes_answers else {}
+    is_unreadable = is_word & np.array([text not in answers for text in texts])
+    if is_unreadable.any():
+        wrong_rows = is_unreadable[codes]
+        first_word = texts[codes[wrong_rows.argmax()]]
         remedy = f"{_CORRECT} give the column levels"
         if column.is_event:
             remedy += ", with the event second"
-        word = texts[codes[unread[codes].argmax()]]
-        _refuse(column, unread[codes], "is no number", remedy + as_missing(variable.name, word))
-    numbers[words] = [answers[text] for text in texts[words]]
-    readings = [label(number) for number in numbers]
-    said = [*_read_as(codes, [*texts], readings, words & ~np.isnan(numbers))]
-    return numbers[codes], [*said, *_on_numbers(cells, numbers[codes])]
+        _refuse(column, wrong_rows, "is no number", remedy + as_missing(variable.name, first_word))
+    number_by_text[is_word] = [answers[text] for text in texts[is_word]]
+
+    values = number_by_text[codes]
+    readings = [label(number) for number in number_by_text]
+    says_no_or_yes = is_word & ~np.isnan(number_by_text)
+    notes = [*_note_readings(codes, [*texts], readings, says_no_or_yes)]
+    notes += _note_number_readings(cells, values)
+    return values, notes
 
 
-def _on_numbers(cells: Cells, values: Floats) -> Iterator[str]:
+def _note_number_readings(cells: Cells, values: Floats) -> Iterator[str]:
     """Yield which texts were read as limits, as missing, or without a unit."""
     codes, texts = cells.codes, cells.texts
     if codes is None or texts is None or cells.limits is None:
         return
-    numbers = _by_text(values, codes, len(texts))
+    numbers = _pick_value_by_text(values, codes, len(texts))
     readings = [label(number) for number in numbers]
-    yield from _read_as(
+    yield from _note_readings(
         codes, [*texts], readings, cells.limits, ": a limit stands in for the value beyond it"
     )
-    yield from _as_missing(codes, [*texts], np.isnan(numbers))
+    yield from _note_missing(codes, [*texts], np.isnan(numbers))
     if cells.note:
         has_unit = ~np.isnan(numbers) & ~cells.unread() & ~cells.limits & ~np.array([*map(is_number, texts)])
-        yield f"in {_rows(has_unit[codes])}, {cells.note}" if has_unit.any() else cells.note
+        if has_unit.any():
+            yield f"in {_pluralize_rows(has_unit[codes])}, {cells.note}"
+        else:
+            yield cells.note
 
 
-def _levels(column: SiteColumn) -> tuple[Floats, list[str]]:
-    levels, cells = column.variable.levels, read_cells(column.cells)
+def _read_levels(column: SiteColumn) -> tuple[Floats, list[str]]:
+    # 1. Find what else each different text can mean: a number, or no and yes.
+    levels = column.variable.levels
+    cells = read_cells(column.cells)
     codes, labels = coded(column.cells)
     texts: list[str] = labels.tolist()
-    numbers = _by_text(cells.numbers, codes, len(texts))
-    if cells.limits is not None:
-        numbers[cells.limits] = nan
-    answers = _answers(column, texts) if no_and_yes(levels) else {}
-    places = np.full(len(texts), nan)
-    for at in np.argsort(_by_text(np.arange(len(codes), dtype=np.float64), codes, len(texts))):
-        text = texts[at]
-        number = nan if text.isalpha() and not cells.labelled else numbers[at]
-        level_index = level_of(text, levels, number, answers.get(text, nan)) if text else None
-        if level_index is not None:
-            places[at] = level_index
-        elif not _is_missing(text, levels) and not isnan(answers.get(text, 0.0)):
+    number_by_text = _pick_value_by_text(cells.numbers, codes, len(texts))
+    if cells.limits is not None:  # >3 is not the level 3
+        number_by_text[cells.limits] = nan
+    answers = _find_answers(column, texts) if no_and_yes(levels) else {}
+
+    # 2. Match the texts in the order of their first rows, so that an error names the first wrong row.
+    first_row_by_text = _pick_value_by_text(np.arange(len(codes), dtype=np.float64), codes, len(texts))
+    index_by_text = np.full(len(texts), nan)
+    for code in np.argsort(first_row_by_text):
+        text = texts[code]
+        # A word such as true matches only as an answer; a value label also matches by its code.
+        is_plain_word = text.isalpha() and not cells.labelled
+        number = nan if is_plain_word else number_by_text[code]
+        index = level_of(text, levels, number=number, answer=answers.get(text, nan)) if text else None
+        if index is not None:
+            index_by_text[code] = index
+            continue
+        says_unknown = text in answers and isnan(answers[text])
+        if not _is_missing(text, levels) and not says_unknown:
             remedy = f"{_CORRECT} make the plan with this level"
-            _refuse(column, codes == at, f"is none of the levels {listed(levels)}", remedy)
-    readings = ["" if isnan(place) else levels[int(place)] for place in places]
+            _refuse(column, codes == code, f"is none of the levels {listed(levels)}", remedy)
+
+    # 3. Note the texts that were not read as they stand, and the levels without a row.
+    readings = ["" if isnan(index) else levels[int(index)] for index in index_by_text]
     differs = [bool(level) and label(level) != text for text, level in zip(texts, readings, strict=True)]
-    said = [*_read_as(codes, texts, [*map(repr, readings)], np.array(differs))]
-    said += _as_missing(codes, texts, np.isnan(places))
-    if lacking := [level for at, level in enumerate(levels) if at not in places]:
+    notes = [*_note_readings(codes, texts, [*map(repr, readings)], np.array(differs))]
+    notes += _note_missing(codes, texts, np.isnan(index_by_text))
+    lacking = [level for index, level in enumerate(levels) if index not in index_by_text]
+    if lacking:
         noun = "levels" if len(lacking) > 1 else "level"
-        said.append(f"no row here has the {noun} {listed(lacking)}")
-    return places[codes], said
+        notes.append(f"no row here has the {noun} {listed(lacking)}")
+    return index_by_text[codes], notes
 
 
-def _answers(column: SiteColumn, texts: list[str]) -> dict[str, float]:
+def _find_answers(column: SiteColumn, texts: list[str]) -> dict[str, float]:
     """Return the texts that say no, yes or unknown. Outside an event, an F without a T may be a sex."""
     answers = meanings(texts)
     if column.is_event or "t" in map(str.lower, texts):
@@ -275,47 +345,56 @@ def _answers(column: SiteColumn, texts: list[str]) -> dict[str, float]:
 
 
 def _is_missing(text: str, levels: tuple[str, ...]) -> bool:
-    return text.lower() in (MISSING if are_numbers(levels) else NO_LEVEL) or text.lower() in MARKS
+    missing_words = MISSING if are_numbers(levels) else NO_LEVEL
+    return text.lower() in missing_words or text.lower() in MARKS
 
 
-def _by_text(values: Floats, codes: Codes, texts: int) -> Floats:
-    """Return the value of the first row with each text."""
-    found = np.full(texts, nan)
-    used, first = np.unique(codes, return_index=True)
-    found[used] = values[first]
-    return found
+def _pick_value_by_text(values: Floats, codes: Codes, text_count: int) -> Floats:
+    """Return the value of the first row with each text; NaN for a text that no row has."""
+    value_by_text = np.full(text_count, nan)
+    used_codes, first_rows = np.unique(codes, return_index=True)
+    value_by_text[used_codes] = values[first_rows]
+    return value_by_text
 
 
-def _read_as(
-    codes: Codes, texts: list[str], readings: list[str], chosen: Booleans, why: str = ""
+def _note_readings(
+    codes: Codes, texts: list[str], readings: list[str], is_noted: Booleans, why: str = ""
 ) -> Iterator[str]:
-    if chosen[codes].any():
-        pairs = [f"{texts[at]!r} as {readings[at]}" for at in np.flatnonzero(chosen)]
-        shown = ", ".join(pairs[:_EXAMPLES])
-        if len(pairs) > _EXAMPLES:
-            shown += ", …"
-        yield f"read {shown} in {_rows(chosen[codes])}{why}"
+    """Yield one note on how the texts with `is_noted` were read, if any row has one of them."""
+    noted_rows = is_noted[codes]
+    if not noted_rows.any():
+        return
+    pairs = [f"{texts[code]!r} as {readings[code]}" for code in np.flatnonzero(is_noted)]
+    shown = ", ".join(pairs[:_SHOWN_READINGS])
+    if len(pairs) > _SHOWN_READINGS:
+        shown += ", …"
+    yield f"read {shown} in {_pluralize_rows(noted_rows)}{why}"
 
 
-def _as_missing(codes: Codes, texts: list[str], missing: Booleans) -> Iterator[str]:
+def _note_missing(codes: Codes, texts: list[str], missing: Booleans) -> Iterator[str]:
     spelled = missing & np.array([bool(text) for text in texts])
-    return _read_as(codes, texts, ["missing"] * len(texts), spelled)
+    return _note_readings(codes, texts, ["missing"] * len(texts), spelled)
 
 
-def _rows(chosen: Booleans) -> str:
+def _pluralize_rows(chosen: Booleans) -> str:
     return counted(int(chosen.sum()), "row")
 
 
-def _row(cells: pd.Series, at: int) -> int:
+def _find_row_number(cells: pd.Series, position: int) -> int:
     """Return the number of a cell's row in its table, from 1."""
-    return 1 + int(cells.index[at] if cells.index.name == ROW else at)
+    if cells.index.name == ROW:
+        return 1 + int(cells.index[position])
+    return 1 + position
 
 
-def _refuse(column: SiteColumn, wrong: Booleans, problem: str, remedy: str) -> NoReturn:
-    at, others = int(wrong.argmax()), int(wrong.sum()) - 1
-    value = without_middle(label(column.cells.iloc[at]), _SHOWN)
-    shown = repr(value) if isnan(number_of(value)) else value
-    more = f" (and {counted(others, 'more row')})" if others else ""
-    error = OutsideError(f"{column.place}, row {_row(column.cells, at)}{more}: {shown} {problem}; {remedy}")
-    error.rows = wrong
+def _refuse(column: SiteColumn, wrong_rows: Booleans, problem: str, remedy: str) -> NoReturn:
+    """Raise OutsideError for these rows; its message shows the first of them."""
+    position = int(wrong_rows.argmax())
+    row = _find_row_number(column.cells, position)
+    value = without_middle(label(column.cells.iloc[position]), _SHOWN_CHARACTERS)
+    shown = repr(value) if isnan(number_of(value)) else value  # only a text is quoted
+    other_rows = int(wrong_rows.sum()) - 1
+    more = f" (and {counted(other_rows, 'more row')})" if other_rows else ""
+    error = OutsideError(f"{column.place}, row {row}{more}: {shown} {problem}; {remedy}")
+    error.rows = wrong_rows
     raise error

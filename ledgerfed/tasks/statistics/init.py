@@ -40,27 +40,36 @@ def propose(request: Request, earlier: StatisticsSettings | None = None) -> Prop
     Raises:
         LedgerFedError: an option has no use, the plan has a mistake, or the table does not fit it.
     """
+    # 1. The options and the table.
     options = dict(request.client.options)
     require_known(options, (PLAN, *SummingTask.OPTIONS, NAMED), "option of a study")
-    named = options.pop(PLAN, None)
+    plan_file = options.pop(PLAN, None)
     request = replace(request, client=replace(request.client, options=options))
-    if not request.source.place or (named is None and earlier is None):
+    needs_template = plan_file is None and earlier is None
+    # Whether further tables have a use depends on the plan, so with a plan step 4 checks them.
+    if needs_template or not request.source.place:
         require_only_table(request.source, request.modalities, request.client)
     if not request.source.place:
         raise ConfigurationError("name your table, as in `ledgerfed init patients.csv --task statistics`")
     settings = earlier or StatisticsSettings(
         name=request.name or "study", members=request.members, privacy=request.privacy
     )
-    if named is None and earlier is None:
-        template = WrittenPlan(offered=_columns_of(request.source), **request.options)
-        choices = tuple(_about_template(settings, request.file))
+
+    # 2. Without a plan, the founder gets a template to fill in.
+    if needs_template:
+        template = WrittenPlan(offered=_list_offered_columns(request.source), **request.options)
+        choices = tuple(_explain_template(settings, request.file))
         return Proposal(request.founder(settings, subject=_SUBJECT, plan=template), choices=choices)
+
+    # 3. The plan: the earlier one, that of the file, or the earlier one with the file's changes.
     before = None if earlier is None else as_written(earlier.require_plan())
-    if named is None and before is not None:
+    if plan_file is None and before is not None:
         written = replace(before, **request.options)
         plan = written.finished()
     else:
-        written, plan = _read_plan(Path(str(named)), before, request.options)
+        written, plan = _read_plan(Path(str(plan_file)), before, request.options)
+
+    # 4. The founder's own data must fit it.
     require_only_table(request.source, request.modalities, request.client, plan)
     settings = replace(settings, plan=plan)
     modalities = {name: ModalitySettings(place) for name, place in request.modalities.items()}
@@ -80,7 +89,7 @@ def _read_plan(
 ) -> tuple[WrittenPlan, AnalysisPlan]:
     document = read_toml(path, f"correct --option {PLAN}=FILE, or leave it out to get a template")
     try:
-        return _plan_of(document, before, chosen)
+        return _make_plan(document, before, chosen)
     except InvalidValueError as error:
         raise ConfigurationError(f"{path}: {error}") from error
 
@@ -91,21 +100,24 @@ def drafted_plan(text: str, earlier: StatisticsSettings | None, chosen: Mapping[
         document = tomllib.loads(text)
     except (tomllib.TOMLDecodeError, RecursionError) as error:
         raise InvalidValueError(f"the plan is no TOML: {error}; correct it") from error
-    return _plan_of(document, None if earlier is None else as_written(earlier.require_plan()), chosen)[1]
+    before = None if earlier is None else as_written(earlier.require_plan())
+    _, plan = _make_plan(document, before, chosen)
+    return plan
 
 
-def _plan_of(
+def _make_plan(
     document: dict[str, Any], before: WrittenPlan | None, chosen: Mapping[str, Any]
 ) -> tuple[WrittenPlan, AnalysisPlan]:
-    if (task := document.pop("task", STATISTICS)) != STATISTICS:
+    task = document.pop("task", STATISTICS)
+    if task != STATISTICS:
         raise InvalidValueError(f'the plan has task = {task!r:.80}; write "{STATISTICS}", or leave it out')
     written = WrittenPlan.taken_from(document) if before is None else with_changes(before, document)
-    require_known(document, KEYS, "part of a plan")
+    require_known(document, KEYS, "part of a plan")  # the line above has removed the keys that it knows
     written = replace(written, **chosen)
     return written, written.finished()
 
 
-def _columns_of(source: Source) -> dict[str, str]:
+def _list_offered_columns(source: Source) -> dict[str, str]:
     """Return the columns of numbers and texts, each with the key that its entry is likely to need."""
     table = read_table(source.place, source.query, sheet=source.sheet, timed=False)
     keys = dict.fromkeys(table.of(Kind.NUMBER), "range") | dict.fromkeys(table.of(Kind.TEXT), "levels")
@@ -114,7 +126,7 @@ def _columns_of(source: Source) -> dict[str, str]:
     return {name: keys[name] for name in listed or table.columns if name in keys}
 
 
-def _about_template(settings: StatisticsSettings, file: Path) -> Iterator[str]:
+def _explain_template(settings: StatisticsSettings, file: Path) -> Iterator[str]:
     yield (
         f"the plan is yours to write: fill in the two places marked FILL IN at the end of {file}, and check "
         "it with `ledgerfed config show`"

@@ -21,17 +21,25 @@ from ledgerfed.tasks.statistics.plans.derived_columns import (
 )
 from ledgerfed.tasks.statistics.plans.expressions import columns_in, evaluated
 from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
-from ledgerfed.tasks.statistics.plans.variables import texts_of
+from ledgerfed.tasks.statistics.plans.variables import MILLISECONDS_A_DAY, texts_of
 from ledgerfed.tasks.statistics.pooled_table import PooledTable
 from ledgerfed.tasks.statistics.rows import Rows, rows_of, values_of
 
-_NAMED: Final = 12
-_OF_VALUES: Final = {"range", "levels", "date"}
+_LISTED_COLUMNS: Final = 12
+_VALUE_KEYS: Final = {"range", "levels", "date"}
+"""An entry with one of these keys says which values its column has, so nothing is guessed for it."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class PooledPlan:
-    """A plan as it is `written`, and all `rows`; the entries of the `guessed` columns come from those."""
+    """A simulation's plan with its rows.
+
+    Attributes:
+        written: the plan as a person would write it, with the completed codebook.
+        plan: the finished plan.
+        rows: those of all members.
+        guessed: the columns whose range or levels come from these rows.
+    """
 
     written: WrittenPlan
     plan: AnalysisPlan
@@ -41,93 +49,120 @@ class PooledPlan:
 
 def pooled_plan(table: PooledTable, given: WrittenPlan) -> PooledPlan:
     """Return a plan whose codebook is completed; InvalidValueError: it does not fit the table."""
+    # 1. Find what each column is used for, by an analysis or by a derived column that one needs.
     entries = {name: as_entry(entry) for name, entry in given.columns.items()}
     expressions = expressions_of(entries)
     uses = defaultdict[str, set[Use]](set)
     for analysis in given.analysis:
-        for name, own in uses_in(analysis, given.subset).items():
-            uses[name] |= own
+        for name, uses_in_analysis in uses_in(analysis, given.subset).items():
+            uses[name] |= uses_in_analysis
     for name in with_sources(uses, expressions) & expressions.keys():
         for source in columns_in(expressions[name]):
             uses[source].add(Use.READ)
     require_columns_of(table, uses.keys() - expressions.keys())
+
+    # 2. Read those that are not derived, with a row for each patient.
     read = {name: entries.get(name, {}) for name in uses if name not in expressions}
+    derived = [name for name in expressions if name in uses]
     patients = table.patients(
         {name: entry.get("visit") if isinstance(entry, Mapping) else None for name, entry in read.items()},
         visit=given.visit,
         may_be_dates=[name for name in read if uses[name] == {Use.READ}],
-        categories=[name for name in read if Use.CATEGORY in uses[name] or _has(read[name], {"levels"})],
+        categories=[
+            name for name in read if Use.CATEGORY in uses[name] or _has_any_key(read[name], {"levels"})
+        ],
     )
-    cells, codebook, guessed = dict[str, Any](), dict[str, Any](), list[str]()
-    for name in (*read, *(name for name in expressions if name in uses)):
-        column = (
-            column_of(patients.frame[name])
-            if name in read
-            else _derived(name, expressions[name], codebook, cells)
-        )
-        if table.is_file and all(isinstance(one, float) and one.is_integer() for one in column.values):
+
+    # 3. Complete each entry. Derived columns come last, since they need the entries of their sources.
+    cells: dict[str, Any] = {}
+    codebook: dict[str, Any] = {}
+    guessed: list[str] = []
+    for name in (*read, *derived):
+        if name in read:
+            column = column_of(patients.frame[name])
+        else:
+            column = _derive_column(name, expressions[name], codebook, cells)
+        # A file's whole numbers were read as floats, but a level is to be spelled 1 and not 1.0.
+        if table.is_file and all(isinstance(value, float) and value.is_integer() for value in column.values):
             column = replace(column, values=[*map(int, column.values)])
-        if name in patients.doubts and not _has(entries.get(name), {"levels"}):
+        entry = entries.get(name, {})
+        # Text among many numbers is taken for a typing error, unless the plan gives the column levels.
+        if name in patients.doubts and not _has_any_key(entry, {"levels"}):
             raise InvalidValueError(patients.doubts[name])
-        cells[name] = column.cells
-        if name in patients.dates:
-            cells[name] = np.datetime64(0, "ms") + np.rint(column.cells * 86_400_000).astype(
-                "timedelta64[ms]"
-            )
-        codebook[name] = entries.get(name, {})
-        if isinstance(codebook[name], Mapping) and not _has(codebook[name], _OF_VALUES):
-            found = {"date": True} if name in patients.dates else _entry(column, uses[name], given.analysis)
-            codebook[name] = {**codebook[name], **found}
+
+        is_date = name in patients.dates
+        if is_date:
+            milliseconds = np.rint(column.cells * MILLISECONDS_A_DAY).astype("timedelta64[ms]")
+            cells[name] = np.datetime64(0, "ms") + milliseconds
+        else:
+            cells[name] = column.cells
+        if isinstance(entry, Mapping) and not _has_any_key(entry, _VALUE_KEYS):
+            guess = {"date": True} if is_date else _guess_entry(column, uses[name], given.analysis)
+            entry = {**entry, **guess}
             guessed.append(name)
-    written = replace(
-        given, columns=codebook, analysis=[_as_described(one, entries, codebook) for one in given.analysis]
-    )
+        codebook[name] = entry
+
+    # 4. Finish the plan, and read the cells by it as a site would.
+    analyses = [_mark_categorical(analysis, entries, codebook) for analysis in given.analysis]
+    written = replace(given, columns=codebook, analysis=analyses)
     plan = written.finished()
     rows = rows_of({name: cells[name] for name in read}, plan, place="the table")
     if plan.cluster_col is not None:
         rows = rows.of_patients(table.ids(plan.cluster_col), "the table")
-    return PooledPlan(written, plan, replace(rows, notes=(*patients.notes, *rows.notes)), tuple(guessed))
+    rows = replace(rows, notes=(*patients.notes, *rows.notes))
+    return PooledPlan(written=written, plan=plan, rows=rows, guessed=tuple(guessed))
 
 
 def expressions_of(entries: Mapping[str, Any]) -> dict[str, str]:
     """Return the expression of each derived column; InvalidValueError: one uses itself or a later one."""
-    found = {name: entry["expression"] for name, entry in entries.items() if _has(entry, {"expression"})}
-    for at, (name, expression) in enumerate(found.items()):
-        require_earlier(name, expression, [*found][at:])
-    return found
+    names = [name for name, entry in entries.items() if _has_any_key(entry, {"expression"})]
+    expressions = {name: entries[name]["expression"] for name in names}
+    for position, name in enumerate(names):
+        require_earlier(name, expressions[name], later=names[position:])
+    return expressions
 
 
 def require_columns_of(table: PooledTable, names: Iterable[str]) -> None:
     """Raise InvalidValueError for the first name that the table has no column for."""
     known: Sequence[str] = table.columns
-    for name in sorted((name for name in names if name not in known), key=str):
-        folded = {column.casefold(): column for column in known}
-        close = get_close_matches(str(name).casefold(), folded, n=1)
-        listed = ", ".join(known[:_NAMED])
-        if len(known) > _NAMED:
-            listed += ", …"
-        remedy = f"did you mean {folded[close[0]]!r}?" if close else f"choose among {listed}"
-        raise InvalidValueError(f"the table has no column {name!r:.80}; {remedy}")
+    lacking = [name for name in names if name not in known]
+    if not lacking:
+        return
+    name = min(lacking, key=str)
+    column_by_folded = {column.casefold(): column for column in known}
+    close = get_close_matches(str(name).casefold(), column_by_folded, n=1)
+    listed = ", ".join(known[:_LISTED_COLUMNS])
+    if len(known) > _LISTED_COLUMNS:
+        listed += ", …"
+    remedy = f"did you mean {column_by_folded[close[0]]!r}?" if close else f"choose among {listed}"
+    raise InvalidValueError(f"the table has no column {name!r:.80}; {remedy}")
 
 
-def _has(entry: object, keys: set[str]) -> bool:
+def _has_any_key(entry: object, keys: set[str]) -> bool:
     return isinstance(entry, Mapping) and not keys.isdisjoint(entry)
 
 
-def _derived(name: str, expression: str, entries: Mapping[str, Any], cells: Mapping[str, Any]) -> Column:
+def _derive_column(
+    name: str, expression: str, entries: Mapping[str, Any], cells: Mapping[str, Any]
+) -> Column:
+    """Return a derived column, from the completed `entries` and the `cells` of the columns before it."""
     codebook = codebook_of(entries)
-    sources = with_sources(columns_in(expression), {one.name: one.expression for one in codebook.values()})
-    values, _ = values_of(cells, [one for one in codebook.values() if one.name in sources], place="the table")
-    found = evaluated(expression, values, codebook)
-    if np.isnan(found.numbers).all():
+    expressions = {variable.name: variable.expression for variable in codebook.values()}
+    source_names = with_sources(columns_in(expression), expressions)
+    sources = [variable for variable in codebook.values() if variable.name in source_names]
+    source_values, _ = values_of(cells, sources, place="the table")
+
+    result = evaluated(expression, source_values, codebook)
+    if np.isnan(result.numbers).all():
         raise InvalidValueError(f"the column {name!r} = {expression} is empty in every row; correct it")
-    if found.levels:
-        return Column(name, np.array(found.levels, object), [*found.levels])
-    distinct = np.unique(found.numbers[~np.isnan(found.numbers)]).tolist()
-    return Column(name, found.numbers, [int(one) if one.is_integer() else one for one in distinct])
+    if result.levels:
+        return Column(name, cells=np.array(result.levels, object), values=[*result.levels])
+    distinct = np.unique(result.numbers[~np.isnan(result.numbers)]).tolist()
+    values = [int(number) if number.is_integer() else number for number in distinct]
+    return Column(name, cells=result.numbers, values=values)
 
 
-def _entry(column: Column, uses: set[Use], analyses: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
+def _guess_entry(column: Column, uses: set[Use], analyses: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
     entry = entry_of(column, uses)
     for analysis in analyses:
         if analysis.get("time") == column.name and "times" in analysis:
@@ -135,16 +170,17 @@ def _entry(column: Column, uses: set[Use], analyses: Iterable[Mapping[str, Any]]
     return entry
 
 
-def _as_described(
+def _mark_categorical(
     analysis: Mapping[str, Any], given: Mapping[str, Any], codebook: Mapping[str, Any]
 ) -> Mapping[str, Any]:
     """Return a Table 1 that counts the few values of a column, though another analysis gives that a range."""
-    both = [
-        name
-        for name in analysis.get("columns", ())
-        if {"range", "levels"} <= {*codebook[name]}
-        and not _has(given.get(name), _OF_VALUES)
-        and len(codebook[name]["levels"]) <= FEW
-    ]
+    counted = []
+    for name in analysis.get("columns", ()):
+        has_range_and_levels = {"range", "levels"} <= {*codebook[name]}
+        is_guessed = not _has_any_key(given.get(name), _VALUE_KEYS)
+        if has_range_and_levels and is_guessed and len(codebook[name]["levels"]) <= FEW:
+            counted.append(name)
     named = texts_of(analysis["categorical"], "categorical", "") if "categorical" in analysis else ()
-    return {**analysis, "categorical": [*dict.fromkeys((*named, *both))]} if both else analysis
+    if not counted:
+        return analysis
+    return {**analysis, "categorical": [*dict.fromkeys((*named, *counted))]}

@@ -43,16 +43,20 @@ Reader = Callable[[frozenset[str]], Source]
 """Opens a table with some columns as categories."""
 _SEED: Final = 0
 _FRAME: Final = "the table"
-_IN_A_DATABASE: Final = "patients"
-_CLASSES: Final = 10
+_DATABASE_TABLE: Final = "patients"
+_MOST_CLASSES: Final = 10
 """With so few different numbers, a cell such as >3 is rather a class than a limit."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Patients:
-    """A `frame` with a row for each patient, whose `dates` are days since 1970, and `notes` on reading it.
+    """Some columns of the pooled table.
 
-    `doubts` say of the columns that stay text among many numbers which cell is in the way, with its row.
+    Attributes:
+        frame: a row for each patient.
+        dates: the columns that held dates, and now hold days since 1970.
+        notes: how the cells were read.
+        doubts: for each column that stays text among many numbers, which cell is in the way, with its row.
     """
 
     frame: nw.DataFrame[Any]
@@ -91,7 +95,7 @@ class PooledTable:
 
     def ids(self, name: str) -> pd.Series:
         """Return the column of the patients' ids in a table whose rows stay apart."""
-        return _in_pandas(self._table, _own_name(self._table, "cluster_col", name)).rename(name)
+        return _convert_to_pandas(self._table, _find_heading(self._table, "cluster_col", name)).rename(name)
 
     def patients(
         self,
@@ -108,35 +112,53 @@ class PooledTable:
             InvalidValueError: a patient's rows differ and no visit decides; a visit or a column is not there;
                 or a date or a file's number can mean two things.
         """
+        rows = self._rows
         source = None if self._read is None else self._read(frozenset(categories) & {*wanted})
-        table, rows = self._table if source is None else opened(source.frame), self._rows
+        table = self._table if source is None else opened(source.frame)
         for name in wanted:
             require_columns(table, columns=name)
-        keys = (self._member_col, rows.id_col, rows.visit_col)
-        notes = [*(() if source is None else self._settings.notes_on(source, (*wanted, *keys))), *rows.notes]
-        changed, dates, doubts = dict[str, pd.Series](), set[str](), dict[str, str]()
-        is_joined = rows.repeats or any(own is not None for own in wanted.values())
-        for name, own_visit in wanted.items():
-            kind = table[name].dtype  # narwhals knows neither Arrow's date64 nor pandas' periods
-            if not (is_joined or holds_text(table, name) or kind.is_temporal() or kind == nw.Unknown):
+        notes: list[str] = []
+        if source is not None:
+            keys = (self._member_col, rows.id_col, rows.visit_col)
+            notes += self._settings.notes_on(source, (*wanted, *keys))
+        notes += rows.notes
+
+        changed: dict[str, pd.Series] = {}
+        dates: set[str] = set()
+        doubts: dict[str, str] = {}
+        is_joined = rows.repeats or any(column_visit is not None for column_visit in wanted.values())
+        for name, column_visit in wanted.items():
+            kind = table[name].dtype
+            # narwhals knows neither Arrow's date64 nor pandas' periods.
+            may_be_temporal = kind.is_temporal() or kind == nw.Unknown
+            if not (is_joined or holds_text(table, name) or may_be_temporal):
                 continue
-            cells = given = _in_pandas(table, name)
+
+            given = _convert_to_pandas(table, name)
             place = f"{rows.origin}, {name!r}"
-            if name in may_be_dates and holds_dates(cells):
-                cells, said = read_days(cells, place)
+            if name in may_be_dates and holds_dates(given):
+                cells, cell_notes = read_days(given, place)
                 dates.add(name)
             elif name in categories:
-                cells, said = _by_code(cells), []
+                cells = _order_by_code(given)
+                cell_notes = []
             else:
-                cells, said = _as_numbers(cells, place, source, name)
-                doubts |= {name: doubt} if cells is given and (doubt := _typing_error(cells, place)) else {}
-                cells = _by_code(cells)
-            chosen, on_visits = rows.rows_for(name, cells, own_visit=own_visit, visit=visit)
-            notes += [*said, *on_visits]
+                cells, cell_notes = _read_as_numbers(given, place, source, name)
+                doubt = _find_typing_error(cells, place) if cells is given else None
+                if doubt:
+                    doubts[name] = doubt
+                cells = _order_by_code(cells)
+
+            chosen_rows, visit_notes = rows.rows_for(name, cells, own_visit=column_visit, visit=visit)
+            notes += [*cell_notes, *visit_notes]
             if is_joined or cells is not given:
-                changed[name] = rows.cells_at(cells, chosen).reset_index(drop=True)
-        frame = opened(pd.DataFrame(changed)) if is_joined else _with_columns(table.select(*wanted), changed)
-        return Patients(frame, frozenset(dates), tuple(notes), doubts)
+                changed[name] = rows.cells_at(cells, chosen_rows).reset_index(drop=True)
+
+        if is_joined:  # then every wanted column is among the changed ones
+            frame = opened(pd.DataFrame(changed))
+        else:
+            frame = _replace_columns(table.select(*wanted), changed)
+        return Patients(frame=frame, dates=frozenset(dates), notes=tuple(notes), doubts=doubts)
 
 
 def open_pooled(
@@ -159,50 +181,64 @@ def open_pooled(
     for option, name in (("id_col", id_col), ("visit_col", visit_col)):
         if not isinstance(name, str | None):
             raise InvalidValueError(f'{option} is the name of one column, such as "record"; got {name!r:.80}')
-    settings, source = SiteSettings({}), None
+
+    # 1. Choose how to read the table. One frame that has its members needs no reader.
+    settings = SiteSettings({})
     read: Reader | None = None
     keys = (member_col, id_col, visit_col, *ID_HEADINGS)
-    if (tables := tables_by_site(data)) is not None:
-        readers = {site: _site_reader(site, table, keys) for site, table in tables.items()}
-        read = partial(_stacked, readers, member_col if n_members is None else None)
+    tables = tables_by_site(data)
+    if tables is not None:
+        readers = {site: _make_site_reader(site, table, keys) for site, table in tables.items()}
+        read = partial(_read_all_sites, readers, member_col if n_members is None else None)
     elif isinstance(data, str | os.PathLike):
         settings = SiteSettings.beside(os.fspath(data))
-        read = _reader(os.fspath(data), settings, settings.own(*keys))
+        read = _make_file_reader(os.fspath(data), settings, settings.own(*keys))
     if n_members is not None:
-        whole = read or _site_reader(_FRAME, data, keys)
-        read = partial(_with_random_members, whole, n_members, member_col, cluster_col or id_col)
+        whole = read or _make_site_reader(_FRAME, data, keys)
+        read = partial(_assign_random_members, whole, n_members, member_col, cluster_col or id_col)
+
+    # 2. Read it, as yet without categories.
+    source = None
     if read is not None:
         read = lru_cache(maxsize=2)(read)
         source = read(frozenset())
     table = opened(data if source is None else source.frame)
-    member_col = _own_name(table, "member_col", member_col)
-    id_col = id_col and _own_name(table, "id_col", id_col)
-    visit_col = visit_col and _own_name(table, "visit_col", visit_col)
+
+    # 3. Find the rows of each patient. An `id_col` of "" must stay so: it keeps all rows.
+    member_col = _find_heading(table, "member_col", member_col)
+    if id_col:
+        id_col = _find_heading(table, "id_col", id_col)
+    if visit_col:
+        visit_col = _find_heading(table, "visit_col", visit_col)
     if id_col is None and source is not None:
         id_col = settings.id_column(source)
-    rows = _patient_rows(_FRAME if source is None else source.origin, table, member_col, id_col, visit_col)
+    origin = _FRAME if source is None else source.origin
+    rows = _group_rows_by_patient(origin, table, member_col=member_col, id_col=id_col, visit_col=visit_col)
     return PooledTable(table, rows, member_col, settings, read)
 
 
-def _own_name(table: nw.DataFrame[Any], option: str, name: str) -> str:
-    found = find_name(table.columns, str(name)) or name
-    require_columns(table, **{option: found})
-    return found
+def _find_heading(table: nw.DataFrame[Any], option: str, name: str) -> str:
+    """Return a column's name as the table spells it; InvalidValueError: the `option` names no column."""
+    heading = find_name(table.columns, str(name)) or name
+    require_columns(table, **{option: heading})
+    return heading
 
 
-def _site_reader(site: str, table: Any, keys: Sequence[str | None]) -> Reader:
+def _make_site_reader(site: str, table: Any, keys: Sequence[str | None]) -> Reader:
     if not isinstance(table, str | os.PathLike):
         source = Source(site, as_pandas(site, table).reset_index(drop=True))
         return lambda _: source
     settings = SiteSettings.beside(os.fspath(table))
-    return _reader(os.fspath(table), settings, settings.own(*keys))
+    return _make_file_reader(os.fspath(table), settings, settings.own(*keys))
 
 
-def _stacked(readers: Mapping[str, Reader], member_col: str | None, categories: frozenset[str]) -> Source:
+def _read_all_sites(
+    readers: Mapping[str, Reader], member_col: str | None, categories: frozenset[str]
+) -> Source:
     return stack_sites({site: read(categories) for site, read in readers.items()}, member_col)
 
 
-def _with_random_members(
+def _assign_random_members(
     read: Reader, count: int, member_col: str, id_col: str | None, categories: frozenset[str]
 ) -> Source:
     """Return the table with a column of members, each of which has all rows of its patients."""
@@ -210,61 +246,74 @@ def _with_random_members(
     if source.find(member_col) is not None:
         raise InvalidValueError(f"{source.origin} has a column {member_col!r}; leave n_members out")
     ids = source.find(id_col) or find_ids(source.frame)
-    patient = np.arange(len(source.frame)) if ids is None else patient_codes(source.frame, ids)
-    places = np.random.default_rng(_SEED).permutation(patient.max() + 1) % checked_count("n_members", count)
-    frame = source.frame.assign(**{member_col: [f"member {place + 1}" for place in places[patient]]})
+    patient_by_row = np.arange(len(source.frame)) if ids is None else patient_codes(source.frame, ids)
+    shuffled = np.random.default_rng(_SEED).permutation(patient_by_row.max() + 1)
+    member_by_patient = shuffled % checked_count("n_members", count)
+    member_names = [f"member {member + 1}" for member in member_by_patient[patient_by_row]]
+    frame = source.frame.assign(**{member_col: member_names})
     note = f"{source.origin}: its patients were assigned to {count} members at random"
     return replace(source, frame=frame, notes=(*source.notes, note))
 
 
-def _reader(place: str, settings: SiteSettings, keys: list[str]) -> Reader:
+def _make_file_reader(place: str, settings: SiteSettings, keys: list[str]) -> Reader:
     """Return what opens a file for some categories; only one with value labels is read again for that."""
 
     @lru_cache(maxsize=2)
     def read(categories: frozenset[str]) -> Source:
         kept = [*keys, *settings.own(*categories)]
-        written = partial(
+        open_file = partial(
             open_as_written,
-            _IN_A_DATABASE,
+            _DATABASE_TABLE,
             place,
             time_col="",
             timed=False,
             keeps=lambda column, *_: find_name(kept, column) is not None,
         )
-        source = written(texts=keys)
-        if long := [name for name, cells in source.frame.items() if has_long_numbers(cells.to_numpy())]:
-            source = written(texts=[*keys, *long])
+        source = open_file(texts=keys)
+        # A float loses the last digits of a long number, such as an id, so these are read again as text.
+        long_columns = [name for name, cells in source.frame.items() if has_long_numbers(cells.to_numpy())]
+        if long_columns:
+            source = open_file(texts=[*keys, *long_columns])
         return settings.applied(source)
 
-    return read if has_value_labels(place) else lambda _: read(frozenset())
+    if has_value_labels(place):
+        return read
+    return lambda _: read(frozenset())
 
 
-def _patient_rows(
-    origin: str, table: nw.DataFrame[Any], member_col: str, id_col: str | None, visit_col: str | None
+def _group_rows_by_patient(
+    origin: str, table: nw.DataFrame[Any], *, member_col: str, id_col: str | None, visit_col: str | None
 ) -> PatientRows:
     needed = {*key_columns(table.columns), member_col, id_col, visit_col}
-    keys = pd.DataFrame({name: _in_pandas(table, name) for name in table.columns if name in needed})
-    found = find_ids(keys, member=member_col, visit=visit_col) if id_col is None else id_col or None
+    keys = pd.DataFrame({name: _convert_to_pandas(table, name) for name in table.columns if name in needed})
+    if id_col is None:
+        id_heading = find_ids(keys, member=member_col, visit=visit_col)
+    elif id_col == "":  # the plan keeps all rows
+        id_heading = None
+    else:
+        id_heading = id_col
     rows = patient_rows(
-        origin, keys, id_col=found, visit_col=visit_col or event_column(keys), member=member_col
+        origin, keys, id_col=id_heading, visit_col=visit_col or event_column(keys), member=member_col
     )
     if id_col is not None:
         return rows
-    if found is not None:
-        return rows.unless_stray(_in_pandas(table, name) for name in table.columns)
+    # Nobody has named these ids, so a few that repeat with other values do not join their rows.
+    if id_heading is not None:
+        return rows.unless_stray(_convert_to_pandas(table, name) for name in table.columns)
     return replace(rows, notes=without_ids(origin, keys, member_col, has_visits=bool(visit_col)))
 
 
-def _in_pandas(table: nw.DataFrame[Any], name: str) -> pd.Series:
+def _convert_to_pandas(table: nw.DataFrame[Any], name: str) -> pd.Series:
     """Return a column with its rows numbered from 0, and with its levels in the order that they have."""
-    cells, kind = as_pandas(name, table.select(name).to_native())[name], table[name].dtype
+    cells = as_pandas(name, table.select(name).to_native())[name]
+    kind = table[name].dtype
     if not table.implementation.is_pandas() and kind in (nw.Categorical, nw.Enum):
         levels = kind.categories if isinstance(kind, nw.Enum) else sorted(cells.dropna().unique(), key=str)
         cells = pd.Series(pd.Categorical(cells.astype(object), levels))
     return cells.reset_index(drop=True)
 
 
-def _with_columns(table: nw.DataFrame[Any], changed: Mapping[str, pd.Series]) -> nw.DataFrame[Any]:
+def _replace_columns(table: nw.DataFrame[Any], changed: Mapping[str, pd.Series]) -> nw.DataFrame[Any]:
     """Return a frame with some columns replaced; in any but pandas, these are numbers."""
     if table.implementation.is_pandas():
         frame = table.to_native().reset_index(drop=True)
@@ -275,41 +324,60 @@ def _with_columns(table: nw.DataFrame[Any], changed: Mapping[str, pd.Series]) ->
     )
 
 
-def _by_code(cells: pd.Series) -> pd.Series:
+def _order_by_code(cells: pd.Series) -> pd.Series:
     """Return value labels as a category in the order of their codes, and other cells as they are."""
-    first = cells.first_valid_index() if cells.dtype == object else None
+    if cells.dtype != object:
+        return cells
+    first = cells.first_valid_index()
     if first is None or not isinstance(cells[first], Labelled):
         return cells
     levels = sorted(cells.dropna().unique(), key=lambda cell: getattr(cell, "code", np.inf))
     return pd.Series(pd.Categorical(cells, pd.Index(levels, dtype=object)))
 
 
-def _as_numbers(cells: pd.Series, place: str, file: Source | None, name: str) -> tuple[pd.Series, list[str]]:
+def _read_as_numbers(
+    cells: pd.Series, place: str, file: Source | None, name: str
+) -> tuple[pd.Series, list[str]]:
     """Return text that holds numbers as these, with notes; and any other column as it is."""
-    if cells.dtype.kind != "O" or cells.dtype == "category":
+    if cells.dtype.kind != "O" or cells.dtype == "category":  # "O": text, or other objects
         return cells, []
-    bare, said = without_missing_words(cells, place)
-    read = read_cells(bare, None if file is None else file.doubts.get(name))
+    emptied, missing_notes = without_missing_words(cells, place)
+    read = read_cells(emptied, None if file is None else file.doubts.get(name))
     if read.labelled or read.texts is None or read.limits is None or read.unread().any():
         return cells, []
+
     numbers = [text for text in read.texts if any(map(str.isdigit, text))]
-    others = {*read.texts} - {*numbers, ""}
-    are_names = any(text.isdecimal() and text != label(int(text)) for text in numbers)
-    are_levels = len(numbers) <= _CLASSES and (read.limits.any() or "none" in map(str.lower, others))
-    is_answer = any(text.lower() in ("yes", "no", "true", "false") for text in others)
-    if len(numbers) < 2 or are_names or are_levels or is_answer or not (said or others or file):
+    words = {*read.texts} - {*numbers, ""}
+    # A text such as 007 is a name, which its number would not spell.
+    if any(text.isdecimal() and text != label(int(text)) for text in numbers):
         return cells, []
-    values, on_cells = numbers_as_read(read, place)
-    return pd.Series(values), [*said, *on_cells]
+    if len(numbers) < 2:
+        return cells, []
+    # Among few numbers, >3 and "none" are classes rather than a limit and a missing value.
+    if len(numbers) <= _MOST_CLASSES and (read.limits.any() or "none" in map(str.lower, words)):
+        return cells, []
+    if any(word.lower() in ("yes", "no", "true", "false") for word in words):
+        return cells, []
+    # A frame's column keeps its type unless codes for a missing value explain why it is text.
+    if not (missing_notes or words or file):
+        return cells, []
+
+    values, number_notes = numbers_as_read(read, place)
+    return pd.Series(values), [*missing_notes, *number_notes]
 
 
-def _typing_error(cells: pd.Series, place: str) -> str | None:
+def _find_typing_error(cells: pd.Series, place: str) -> str | None:
     """Return a line on the first cell that keeps a column of mostly numbers from being one."""
     if cells.dtype.kind != "O":
         return None
     read = read_cells(cells)
     unread = read.unread()
-    if read.codes is None or read.texts is None or not 0 < 2 * unread.sum() < len(unread) - _CLASSES:
+    if read.codes is None or read.texts is None:
+        return None
+    # Of the different texts, the readable ones must outnumber the words by more than a category would have.
+    word_count = unread.sum()
+    readable_count = len(unread) - word_count
+    if not word_count or readable_count - word_count <= _MOST_CLASSES:
         return None
     wrong = unread & ~read.missing_words()
     if not wrong.any():

@@ -27,7 +27,10 @@ from ledgerfed.tasks.statistics.kinds.table import kind_of
 from ledgerfed.tasks.statistics.plans.variables import written
 
 _RULES: Final = "rules"
-_OF_ROWS: Final = ("id_col", "visit_col", "visit")
+_JOINING_KEYS: Final = ("id_col", "visit_col", "visit")
+"""The controls that say how a patient's rows are joined."""
+_OR: Final = re.compile(r"(?<![^\W\d])or\b|\|")
+"""The sign |, or the word `or`. Python reads that word directly after a digit too, as in `x<1or y`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -51,11 +54,11 @@ class StatisticsSettings(SumSettings):
 
     @classmethod
     def unknown_keys(cls, document: object) -> list[str]:
-        return super(StatisticsSettings, cls).unknown_keys(_without_rules(document))
+        return super(StatisticsSettings, cls).unknown_keys(_drop_known_rules(document))
 
     @classmethod
     def from_document(cls, document: object) -> Self:
-        return super(StatisticsSettings, cls).from_document(_without_rules(document))
+        return super(StatisticsSettings, cls).from_document(_drop_known_rules(document))
 
     def basis(self) -> bytes:
         return self.require_plan().to_bytes()
@@ -66,26 +69,27 @@ class StatisticsSettings(SumSettings):
 
 def analysis_in_words(analysis: Analysis) -> str:
     """Return an analysis with its name, in one line."""
-    method = _method_in_words(analysis)
+    method = _describe_method(analysis)
     named = compose("{}: {}", analysis.name, method)
     repeats_name = plain_of(method).lower().startswith(f"{analysis.name.lower()} ")
     return Wording(named, method) if repeats_name else named
 
 
-def _method_in_words(analysis: Analysis) -> str:
+def _describe_method(analysis: Analysis) -> str:
     words = kind_of(analysis).in_words(analysis)
     if not analysis.subset:
         return words
-    return compose("{}; only rows with {}", words, " and ".join(map(_bracketed, analysis.subset)))
+    return compose("{}; only rows with {}", words, " and ".join(map(_bracket_alternatives, analysis.subset)))
 
 
-def _bracketed(condition: str) -> str:
-    return f"({condition})" if re.search(r"(?<![^\W\d])or\b|\|", condition) else condition
+def _bracket_alternatives(condition: str) -> str:
+    """Return a filter that keeps its meaning when `and` joins it to others."""
+    return f"({condition})" if _OR.search(condition) else condition
 
 
 def variable_in_words(variable: Variable) -> str:
     """Return a column of the codebook with its range and its levels."""
-    return f"{variable.name} ({'; '.join(_values(variable))})"
+    return f"{variable.name} ({'; '.join(_describe_values(variable))})"
 
 
 def disclosure_in_words(plan: AnalysisPlan) -> Iterator[str]:
@@ -104,13 +108,16 @@ def disclosure_in_words(plan: AnalysisPlan) -> Iterator[str]:
         yield f"a patient's rows stay apart, and errors are clustered by {plan.cluster_col} (cluster_col)"
     elif plan.id_col == "":
         yield "every row counts, also where ids repeat (id_col)"
-    elif named := [f"{key} = {value}" for key in _OF_ROWS if (value := getattr(plan, key)) is not None]:
-        yield f"a patient's rows are joined, with {', '.join(named)}"
+    else:
+        joining = {key: getattr(plan, key) for key in _JOINING_KEYS}
+        named = [f"{key} = {value}" for key, value in joining.items() if value is not None]
+        if named:
+            yield f"a patient's rows are joined, with {', '.join(named)}"
 
 
 def plan_in_words(plan: AnalysisPlan) -> dict[str, str]:
     """Return a plan's analyses, columns and controls by subject."""
-    words = {f"analysis {analysis.name}": _method_in_words(analysis) for analysis in plan.analyses}
+    words = {f"analysis {analysis.name}": _describe_method(analysis) for analysis in plan.analyses}
     words |= {
         f"times of {curves.name}": ", ".join(map(written, curves.times or curves.edges[1:]))
         for curves in plan.curves
@@ -118,7 +125,7 @@ def plan_in_words(plan: AnalysisPlan) -> dict[str, str]:
     if plan.risk_model is not None:
         words["model"] = plan.risk_model.label
     for variable in plan.variables:
-        traits = [*_values(variable)]
+        traits = [*_describe_values(variable)]
         if variable.skewed:
             traits.append("skewed")
         words[compose("column {}", name_column(variable.name))] = "; ".join(traits)
@@ -128,13 +135,13 @@ def plan_in_words(plan: AnalysisPlan) -> dict[str, str]:
     return words | {key: str(value) for key, value in controls.items() if value is not None}
 
 
-def _without_rules(document: object) -> object:
+def _drop_known_rules(document: object) -> object:
     if isinstance(document, dict) and document.get(_RULES) in range(RULES_8.version, RULES.version + 1):
         return {key: value for key, value in document.items() if key != _RULES}
     return document
 
 
-def _values(variable: Variable) -> Iterator[str]:
+def _describe_values(variable: Variable) -> Iterator[str]:
     if variable.expression is not None:
         yield f"derived as {variable.expression}"
     if variable.visit is not None:
