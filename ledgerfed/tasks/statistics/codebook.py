@@ -33,6 +33,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import (
     BINOMIAL,
     COX,
+    GAUSSIAN,
     HISTOGRAM_BINS,
     MAX_LEVELS,
     MILLION,
@@ -153,7 +154,7 @@ def uses_in(analysis: Mapping[str, Any], of_all: Sequence[str] = ()) -> dict[str
     for name in analysis.get("columns", ()):
         uses[_read_column_name("each of columns", name)].add(Use.DESCRIBED)
 
-    family = str(analysis.get("family", COX))  # the entry of a Cox model has no family
+    family = COX if analysis.get("kind") == COX else str(analysis.get("family", GAUSSIAN))
     outcome_use_by_key = {
         "formula": _OUTCOME_USE_BY_FAMILY.get(family, Use.NUMBER),
         "propensity": Use.AS_IT_IS,

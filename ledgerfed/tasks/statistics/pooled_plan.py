@@ -56,9 +56,11 @@ def pooled_plan(table: PooledTable, given: WrittenPlan) -> PooledPlan:
     for analysis in given.analysis:
         for name, uses_in_analysis in uses_in(analysis, given.subset).items():
             uses[name] |= uses_in_analysis
-    for name in with_sources(uses, expressions) & expressions.keys():
-        for source in columns_in(expressions[name]):
-            uses[source].add(Use.READ)
+    needed = with_sources(uses, expressions)
+    for name, expression in expressions.items():  # the order reaches the plan's bytes, so no set may give it
+        if name in needed:
+            for source in columns_in(expression):
+                uses[source].add(Use.READ)
     require_columns_of(table, uses.keys() - expressions.keys())
 
     # 2. Read those that are not derived, with a row for each patient.

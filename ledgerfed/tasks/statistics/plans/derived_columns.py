@@ -49,9 +49,9 @@ def require_earlier(name: str, expression: str, later: Iterable[str]) -> None:
     used = columns_in(expression)
     if not used:
         raise InvalidValueError(f"the derived column {name!r} = {expression!r:.80} uses no column; name one")
-    not_yet_derived = {*used} & {name, *later}
+    not_yet_derived = [column for column in (name, *later) if column in used]
     if not_yet_derived:
-        other = next(iter(not_yet_derived))
+        other = not_yet_derived[0]
         remedy = "give it a new name" if other == name else f"move {other!r} above it"
         raise InvalidValueError(f"the derived column {name!r} uses {other!r}; {remedy}")
 
