@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 
     from ledgerfed.tasks.risk.member import RiskMember
     from ledgerfed.tasks.risk.model.predict import Predictor
-    from ledgerfed.tasks.risk.model.since_entry import OwnLog
+    from ledgerfed.tasks.risk.model.since_entry import TrainingEntries
 
 LEVEL: Final = 95.0
 OF_TABLES: Final = frozenset({"autoregression", "columns", "events", "static", "window"})
@@ -161,13 +161,15 @@ class _Snapshot:
         return Ranking(self.version, self.source(level, [*notes, *found.notes]), risks)
 
     @cached_property
-    def log(self) -> OwnLog | None:
+    def log(self) -> TrainingEntries | None:
         """The entries in the member's event log; None if it cannot be read."""
         from ledgerfed.tasks.risk.cohort_files import risk_data
-        from ledgerfed.tasks.risk.model.since_entry import OwnLog
+        from ledgerfed.tasks.risk.model.since_entry import TrainingEntries
 
         try:
-            return OwnLog.of(self._member.basis, risk_data(self._member.data.source, {}), has_same_ids=True)
+            return TrainingEntries.of(
+                self._member.basis, risk_data(self._member.data.source, {}), has_same_ids=True
+            )
         except LedgerFedError:  # the predictor's note says why
             return None
 
@@ -196,12 +198,12 @@ def _outcome_known(member: RiskMember, cases: pd.DataFrame) -> list[bool]:
     """Return for each case whether an outcome (with a horizon: an event) is recorded from its time on."""
     from ledgerfed.data.modalities.outcomes import read_cases, read_outcomes
     from ledgerfed.tasks.risk.cohort_files import risk_data
-    from ledgerfed.tasks.risk.model.one_table import joined_by
+    from ledgerfed.tasks.risk.model.one_table import split_off_attributes_by_basis
 
     source, basis = member.data.source, member.basis
     data, outcome = risk_data(source, {}), source.target or basis.outcome
     try:
-        data = joined_by(replace(basis, outcome=outcome), data)
+        data = split_off_attributes_by_basis(replace(basis, outcome=outcome), data)
         known = read_outcomes(
             data.outcomes,
             outcome=outcome,

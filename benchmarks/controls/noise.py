@@ -22,7 +22,7 @@ from benchmarks.controls.draws import Mapper, mean_at_most, share_at_most
 from benchmarks.controls.layouts import LAYOUTS, Study
 from benchmarks.limits import Check, head, say
 from ledgerfed.cli.app import run
-from ledgerfed.tasks.risk.model.export import exported
+from ledgerfed.tasks.risk.model.export import export_model
 from ledgerfed.tasks.risk.model.personal import own_comparison
 
 ABOVE_CHANCE: Final = 0.02
@@ -63,7 +63,7 @@ def by_python(study: Study, new: Study, folder: Path) -> dict[str, float]:
     at_nodes = [own_comparison(own, fed.basis, model, 1.0, fit) for own in fed.trained.cohorts.values()]
     figures = {PYTHON: above_chance(on_new), NODE: above_chance(pd.concat(at_nodes, ignore_index=True))}
     if not study.modalities:  # a validation of recurring cases has no AUROC of elapsed time
-        (folder / "model.json").write_text(json.dumps(exported(fed.basis, model, fit, 1)))
+        (folder / "model.json").write_text(json.dumps(export_model(fed.basis, model, fit, 1)))
         validated = lf.validate_model(folder / "model.json", new.outcomes.drop(columns="member"))
         figures[EXPORT] = above_chance(validated.table.head(1))
     return figures

@@ -19,7 +19,7 @@ from benchmarks.risk import risk_data as data
 from benchmarks.risk.risk import Figures, main, trained
 from ledgerfed.data.metrics import auroc, expit
 from ledgerfed.protocol.privacy import SECURE_SUM
-from ledgerfed.tasks.risk.model.own_information import as_member_sees
+from ledgerfed.tasks.risk.model.own_information import with_estimated_precision
 from ledgerfed.tasks.risk.model.own_weight import own_weight
 from ledgerfed.tasks.risk.model.personal import own_comparison
 from ledgerfed.tasks.risk.simulation.comparison import cross_validated
@@ -49,7 +49,9 @@ def coverage(seed: int, each: int, spread: float = 0.0, **options: object) -> Fi
 def widths(federation: RiskFederation) -> Figures:
     """Yield members' standard errors over those that everybody's rows would give them, as medians."""
     basis, rounds = federation.basis, federation.rounds
-    seen = [as_member_sees(basis, rounds.model, rounds.fit, own) for own in federation.cohorts.values()]
+    seen = [
+        with_estimated_precision(basis, rounds.model, rounds.fit, own) for own in federation.cohorts.values()
+    ]
     whole = sum(own.rows.information(own.weights) for own in seen)
     pooled = np.linalg.inv(whole * seen[0].information[-1, -1] / whole[-1, -1] + np.diag(seen[0].penalty))
     cases = [own.rows.by_case(np.ones_like(own.weights)) for own in seen]

@@ -20,7 +20,7 @@ import pandas as pd
 from support.statistics.conformance_cases import CURVES, DATA
 
 import ledgerfed as lf
-from ledgerfed.tasks.statistics.unit_check import Compared
+from ledgerfed.tasks.statistics.unit_check import MeanComparison
 
 FACTORS = (2.2, 10, 1 / 38.67)
 FEWEST_VALUES = 6
@@ -52,8 +52,8 @@ def report(sets: Mapping[str, Callable[[], pd.DataFrame]]) -> None:
         is_own = rows.site == rows.site.mode()[0]
         for column, factor in ((column, factor) for column in columns for factor in FACTORS):
             values = (rows[column] * np.where(is_own, factor, 1)).dropna()
-            compared = Compared(column, values[is_own].to_numpy(), values.mean(), len(values))
-            found[f"found at the factor {factor:.3g}"] += compared.others_if_unlike() is not None
+            compared = MeanComparison(column, values[is_own].to_numpy(), values.mean(), len(values))
+            found[f"found at the factor {factor:.3g}"] += compared.find_discrepant_mean() is not None
         found.update(columns=len(columns))
     sys.stdout.write(f"{dict(found)}\n")
 

@@ -21,13 +21,13 @@ def export_risk_model(directory: Path, path: Path, number: int | None, *, as_jso
         InvalidValueError, ConfigurationError: the file has another ending, or cannot be written.
     """
     from ledgerfed.tasks.risk.member import open_risk
-    from ledgerfed.tasks.risk.model.export import exported
+    from ledgerfed.tasks.risk.model.export import export_model
 
     if path.suffix.lower() != ".json":
         raise InvalidValueError(f"a risk model is written as JSON, and {path} must end in .json")
     member = open_risk(directory)
     certified = member.certified(number)
-    found = exported(member.basis_of(certified), certified.model, certified.fit, certified.round)
+    found = export_model(member.basis_of(certified), certified.model, certified.fit, certified.round)
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         write_whole(path, (json.dumps(found, indent=1) + "\n").encode())

@@ -160,7 +160,7 @@ class SavedDraft:
         if self.task != STATISTICS:
             return ()
         from ledgerfed.tasks.statistics.init import drafted_plan
-        from ledgerfed.tasks.statistics.wanted import column_counts
+        from ledgerfed.tasks.statistics.wanted_columns import column_counts
 
         named = data.keywords(mapping, ())
         plan = drafted_plan(self.plan, self._earlier(data.home), self.options())

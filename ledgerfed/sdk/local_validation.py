@@ -21,8 +21,8 @@ from ledgerfed.tasks.risk.model.cohort import encode_cases
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.own_settings import OwnSettings
 from ledgerfed.tasks.risk.scoring.exported import read_exported
-from ledgerfed.tasks.statistics.one_site import validate_alone
 from ledgerfed.tasks.statistics.results import ValidationResult, result_of
+from ledgerfed.tasks.statistics.single_site_validation import validate_alone
 
 
 @with_keywords

@@ -384,7 +384,7 @@ def _load_if_withdrawing(name: str) -> Task | None:
 
 def _drops_at_the_start(study: SiteStudy) -> bool:
     """Return whether a study has yet to read the rows that it will use."""
-    from ledgerfed.tasks.statistics.own_rows import SNAPSHOT
+    from ledgerfed.tasks.statistics.snapshot import SNAPSHOT
 
     if study.outline.task == STATISTICS:
         return study.folder is not None and not (study.folder / SNAPSHOT).exists()

@@ -19,7 +19,7 @@ import ledgerfed as lf
 from ledgerfed.errors import NotFoundError
 from ledgerfed.node.runtime.storage.member_record import remembered
 from ledgerfed.store import open_store
-from ledgerfed.tasks.risk.model.predict import traced
+from ledgerfed.tasks.risk.model.predict import with_round_and_model
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 DOUBT = "lactate.last 37 is outside the expected -4 to 8 and was cut to 8"
@@ -107,7 +107,7 @@ def test_every_prediction_names_its_round_and_model(node, home, tmp_path):
 
 
 def test_the_cases_own_column_of_such_a_name_stays():
-    found = traced(pd.DataFrame({"model": ["pump A"]}), 3, "0xab")
+    found = with_round_and_model(pd.DataFrame({"model": ["pump A"]}), 3, "0xab")
     assert found.to_dict("records") == [{"model": "pump A", "round": 3, "ledgerfed-model": "0xab"}]
 
 

@@ -24,7 +24,7 @@ from ledgerfed.protocol.risk.descent import DEEPEST, FINEST_SCALE, Descent, Stag
 from ledgerfed.protocol.risk.newton import MAX_DESIGN_EFFECT
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.sums import Sums
-from ledgerfed.tasks.risk.model.descent_task import level_of
+from ledgerfed.tasks.risk.model.descent_task import agreement_level
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 from ledgerfed.tasks.risk.simulation.sums import Hidden
@@ -253,7 +253,7 @@ def share_failing(members, features, liars=0, trials=150):
         sent = (directions * agreement.RADIUS).astype(int)
         total, everybody = tuple(sent.sum(0).tolist()), tuple(range(members))
         descent = Descent(1, EMPTY, members=everybody, curvature=5 * ONE // 4, directions=total)
-        levels = {index: level_of(descent, own) for index, own in enumerate(sent.tolist())}
+        levels = {index: agreement_level(descent, own) for index, own in enumerate(sent.tolist())}
         failed += sum(index >= liars for index in agreement.failing(levels))
     return failed / (trials * (members - liars))
 

@@ -8,7 +8,7 @@ Rules:
 - headings of a history or a score, such as `prior failure` or `mortality score`, never count;
 - ADaM names such columns by its standard, and REDCap by the event at which they are first filled in.
 
-Most of the known headings are English. `risk.model.follow_up` also looks at the values alone.
+Most of the known headings are English. `risk.model.follow_up_leakage` also looks at the values alone.
 
 Internal: it may change in any release.
 """

@@ -34,7 +34,7 @@ from ledgerfed.sdk.codebook.aliases import Alias
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry
 from ledgerfed.sdk.codebook.units import Conversion, find_conversion, unit_in_name
 from ledgerfed.sdk.mappings import MappedColumn, by_column
-from ledgerfed.tasks.statistics.levels import are_numbers, level_of, meanings, number_of
+from ledgerfed.tasks.statistics.levels import are_numbers, level_of, number_of, read_yes_no
 
 _ROUNDED: Final = 0.02
 """A typed factor may differ so much from the exact one, as 30 days do from a month."""
@@ -172,7 +172,7 @@ def _same_levels(entry: Entry, wanted: WantedColumn) -> Mapping[str, str]:
         if place is None or are_numbers(entry.levels):
             return {}
         return {code: str(int(level == entry.levels[place])) for code, level in entry.codes.items()}
-    answers = meanings(entry.levels)
+    answers = read_yes_no(entry.levels)
     if not {0, 1} <= {*answers.values()}:  # a lone F may be a sex
         answers = {}
     places = {

@@ -18,14 +18,14 @@ from ledgerfed.sdk.drafting.answers import number_text, read_number
 from ledgerfed.sdk.drafting.choices import Column, Condition
 from ledgerfed.sdk.drafting.columns import Columns, find_column, require_level
 from ledgerfed.sdk.drafts import FieldError
-from ledgerfed.tasks.statistics.levels import level_of, meanings, number_of
+from ledgerfed.tasks.statistics.levels import level_of, number_of, read_yes_no
 from ledgerfed.tasks.statistics.plans.derived_columns import codebook_of
 from ledgerfed.tasks.statistics.plans.expressions import columns_in
 from ledgerfed.tasks.statistics.plans.formula import spelled_column
 from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.plans.planning import filters_of
 from ledgerfed.tasks.statistics.plans.variables import Codebook
-from ledgerfed.tasks.statistics.subsets import narrowed
+from ledgerfed.tasks.statistics.subsets import narrow_codebook
 
 IN, NOT_IN, PRESENT, MISSING = "in", "not in", "present", "missing"
 _OF_PRESENCE: Final = {PRESENT: "is known", MISSING: "is missing"}
@@ -78,7 +78,7 @@ def quote_level(level: str) -> str:
 def find_level(column: Column, written: object) -> str | None:
     """Return the level that a plan means by a text or a number."""
     text = label(written)
-    place = level_of(text, column.levels, number_of(text), meanings([text]).get(text, nan))
+    place = level_of(text, column.levels, number_of(text), read_yes_no([text]).get(text, nan))
     return None if place is None else column.levels[place]
 
 
@@ -123,7 +123,7 @@ def read_condition(expression: str, columns: Columns) -> Condition:
 
 def narrowed_codebook(plan: WrittenPlan, entry: Mapping[str, Any]) -> Codebook:
     """Return a plan's columns without the levels that the conditions of one of its analyses exclude."""
-    return narrowed(codebook_of(plan.columns), filters_of(plan.subset, entry), RULES.version)
+    return narrow_codebook(codebook_of(plan.columns), filters_of(plan.subset, entry), RULES.version)
 
 
 def expression_in_words(expression: str, columns: Columns) -> str:

@@ -28,7 +28,7 @@ from ledgerfed.sdk.drafts import TASKS, SavedDraft
 from ledgerfed.sdk.own_files import inherited_files
 from ledgerfed.store.site_record import entries
 from ledgerfed.tasks.forecast.settings import Decisions
-from ledgerfed.tasks.risk.model.one_table import own_encoding
+from ledgerfed.tasks.risk.model.one_table import attributes_encoding
 from ledgerfed.tasks.risk.options import ONE_PASS, RiskPlan
 from ledgerfed.tasks.risk.settings import RiskDecisions
 from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
@@ -129,7 +129,7 @@ def _risk_settings(decided: RiskDecisions) -> dict[str, Any]:
     if terms is not None:
         hidden = {"epsilon": terms.epsilon, "delta": terms.delta}
         settings |= {name: value for name, value in hidden.items() if value is not None}
-    if (own := own_encoding(basis.encodings)) is not None:
+    if (own := attributes_encoding(basis.encodings)) is not None:
         settings["predictors"] = [*own.settings["variables"]]
     return {"target": decided.target, **settings}
 

@@ -17,7 +17,7 @@ from ledgerfed.sdk.drafting.plan_reading import read_plan
 from ledgerfed.sdk.drafting.plan_writing import read_document
 from ledgerfed.sdk.drafting.task_settings import read_settings
 from ledgerfed.sdk.drafts import SavedDraft, about_field
-from ledgerfed.tasks.statistics.plans.plan_file import KEYS, require_known
+from ledgerfed.tasks.statistics.plans.plan_file import KEYS, require_known_keys
 
 
 def choices_of_draft(
@@ -65,7 +65,7 @@ def choices_of_upload(text: str, codebook: Codebook | None, earlier: EarlierStud
     """Return the choices of an uploaded plan; FieldError: it has a mistake, said in its file's terms."""
     with about_field("upload"):
         document = read_document(text)
-        require_known(document, KEYS, "part of a plan")
+        require_known_keys(document, KEYS, "part of a plan")
         return read_plan(document, codebook, earlier.plan if earlier else None)
 
 

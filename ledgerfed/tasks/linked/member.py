@@ -238,7 +238,7 @@ class LinkedMember:
         """Return the model's modalities in the files of the proposal; attributes stand beside the users."""
         from ledgerfed.tasks.linked.model.tables import open_table
         from ledgerfed.tasks.linked.model.users import USERS
-        from ledgerfed.tasks.risk.model.one_table import own_encoding
+        from ledgerfed.tasks.risk.model.one_table import attributes_encoding
 
         files = remembered(self.directory)
         if files is None:
@@ -247,7 +247,7 @@ class LinkedMember:
             )
         places = {name: place for name, place in files.modalities.items() if name in model.signals}
         signals = further_tables(files.source, places)
-        attributes = own_encoding(model.basis.encodings)
+        attributes = attributes_encoding(model.basis.encodings)
         if attributes is not None and attributes.name not in signals:
             signals[attributes.name] = open_table(USERS, files.source, model.headings)
         return signals

@@ -51,7 +51,7 @@ from ledgerfed.tasks.linked.model.users import Users, open_users, read_users
 from ledgerfed.tasks.linked.options import DELTA, EPSILON
 from ledgerfed.tasks.linked.service import Service, prepare_service
 from ledgerfed.tasks.linked.settings import LinkedSettings
-from ledgerfed.tasks.risk.model.one_table import own_encoding
+from ledgerfed.tasks.risk.model.one_table import attributes_encoding
 from ledgerfed.tasks.risk.model.own_settings import OUTCOMES
 from ledgerfed.tasks.risk.model.units import decimal
 from ledgerfed.tasks.risk.simulation.sites import Progress, one_thread
@@ -116,7 +116,7 @@ class LinkedSimulation:
         """
         if modalities is None:
             cases, modalities = self._users if cases is None else cases, dict(self._modalities)
-            if (attributes := own_encoding(self.model.basis.encodings)) is not None:
+            if (attributes := attributes_encoding(self.model.basis.encodings)) is not None:
                 modalities.setdefault(attributes.name, self._users)
         predictions = self.model.predictions(cases, modalities)
         _warn_of(predictions.notes)

@@ -24,7 +24,7 @@ from ledgerfed.protocol.versions import RULES_10, Rules
 from ledgerfed.tasks.risk.model.cohort import Cohort, EncodedCases, encode_cases
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.disclosure import shortage
-from ledgerfed.tasks.risk.model.one_table import joined_by, own_encoding
+from ledgerfed.tasks.risk.model.one_table import attributes_encoding, split_off_attributes_by_basis
 from ledgerfed.tasks.risk.model.own_settings import OwnSettings
 
 SETTLED_SECONDS: Final = 3.0
@@ -47,7 +47,7 @@ def own_settings(source: Source) -> OwnSettings:
 
 def own_tables(source: Source, places: Places, basis: RiskBasis) -> RiskData:
     """Return `risk_data` for predictions: attributes without a file of their own are in that of outcomes."""
-    attributes, data = own_encoding(basis.encodings), risk_data(source, places)
+    attributes, data = attributes_encoding(basis.encodings), risk_data(source, places)
     if attributes is None or not has_attributes(source, places, basis):
         return data
     return replace(data, modalities={attributes.name: data.outcomes, **data.modalities})
@@ -55,10 +55,12 @@ def own_tables(source: Source, places: Places, basis: RiskBasis) -> RiskData:
 
 def has_attributes(source: Source, places: Places, basis: RiskBasis) -> bool:
     """Return whether a member may have any of the predictors that the basis reads beside the outcomes."""
-    if (own := own_encoding(basis.encodings)) is None or not places:
+    if (own := attributes_encoding(basis.encodings)) is None or not places:
         return own is not None
     try:
-        found = joined_by(replace(basis, outcome=source.target or basis.outcome), risk_data(source, places))
+        found = split_off_attributes_by_basis(
+            replace(basis, outcome=source.target or basis.outcome), risk_data(source, places)
+        )
     except LedgerFedError:  # raised again where the table is needed; cases may bring their own attributes
         return True
     return own.name in found.modalities
@@ -74,7 +76,7 @@ def own_cohort(
 
 def own_cases(source: Source, places: Places, basis: RiskBasis, work: Work) -> EncodedCases:
     """Return what `own_cohort` is made from."""
-    attributes = own_encoding(basis.encodings)
+    attributes = attributes_encoding(basis.encodings)
     own_settings(source).require_known(
         [one.name for one in basis.encodings if one is not attributes or one.name in places]
     )
@@ -89,7 +91,7 @@ def cohort_in_words(
     """Yield what a member has and lacks, and whether its events are too few for an open update."""
     yield f"{len(cohort)} cases with {cohort.events} events"
     yield from cohort.notes
-    attributes = own_encoding(basis.encodings)
+    attributes = attributes_encoding(basis.encodings)
     for at, name in enumerate(basis.modalities):
         is_in_outcomes = (
             attributes is not None and name == attributes.name and cohort.design.present[:, at].any()

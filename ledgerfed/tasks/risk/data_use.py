@@ -16,7 +16,7 @@ from ledgerfed.protocol.risk.basis import RiskBasis, read_risk_basis
 from ledgerfed.tasks.risk.cohort_files import risk_data
 from ledgerfed.tasks.risk.model.data import labelled, read_tables
 from ledgerfed.tasks.risk.model.fit_patients import MOST_ANSWERS, MOST_FITS
-from ledgerfed.tasks.risk.model.one_table import joined_by, own_encoding
+from ledgerfed.tasks.risk.model.one_table import attributes_encoding, split_off_attributes_by_basis
 from ledgerfed.tasks.risk.model.own_settings import OUTCOMES
 from ledgerfed.tasks.risk.options import unit_key
 from ledgerfed.tasks.table_patients import named_patients, table_patients
@@ -61,7 +61,7 @@ def risk_in_words(basis: RiskBasis) -> str:
 
 def reads(basis: RiskBasis) -> tuple[Read, ...]:
     """Return the columns of the table of outcomes, and the modalities, that a basis names."""
-    own = own_encoding(basis.encodings)
+    own = attributes_encoding(basis.encodings)
     columns = basis.outcome, *(columns_read(own) if own else ())
     source = Wording("a table of outcomes, with any ids and times", "outcomes, ids and times")
     table = Read(source, tuple(map(column_name, columns)))
@@ -70,7 +70,7 @@ def reads(basis: RiskBasis) -> tuple[Read, ...]:
 
 def wanted_columns(basis: RiskBasis) -> tuple[WantedColumn, ...]:
     """Return the outcome, and the columns that the basis names of each table."""
-    own = own_encoding(basis.encodings)
+    own = attributes_encoding(basis.encodings)
     wanted = [WantedColumn(OUTCOMES, basis.outcome, AN_EVENT)]
     for encoding in basis.encodings:
         table = OUTCOMES if encoding is own else encoding.name
@@ -96,7 +96,7 @@ def with_units(
     wanted: Sequence[WantedColumn], units: Mapping[str, str], basis: RiskBasis
 ) -> tuple[WantedColumn, ...]:
     """Return the columns with the units of their numbers, and each table's times if these have one."""
-    own = own_encoding(basis.encodings)
+    own = attributes_encoding(basis.encodings)
     tables = (OUTCOMES, *(encoding.name for encoding in basis.encodings if encoding is not own))
     times = [WantedColumn(table, TIMES, label="Time") for table in tables if unit_key(table, TIMES) in units]
     named = []
@@ -111,7 +111,7 @@ def with_units(
 def patients(site: Site, basis: RiskBasis) -> Patients:
     """Return the patients or machines that have a case and are not withdrawn; nothing is encoded."""
     source, basis = site.source, replace(basis, outcome=site.source.target or basis.outcome)
-    data = joined_by(basis, risk_data(source, site.modalities))
+    data = split_off_attributes_by_basis(basis, risk_data(source, site.modalities))
     if not data.has_ids:
         query = (source.query or OUTCOMES) if "://" in source.place else None
         return table_patients(replace(source, query=query), by_heading=True)

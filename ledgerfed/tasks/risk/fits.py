@@ -29,7 +29,7 @@ from ledgerfed.node.training.sum_task import Summand, SumStart
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.risk.descent import Descent, Stage
 from ledgerfed.tasks.risk.fit_calls import FitCalls
-from ledgerfed.tasks.risk.model.behind import Behind, Case, Present, changes
+from ledgerfed.tasks.risk.model.case_hashes import Behind, Case, PresentCases, diff_cases
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.descent_task import DescentSums
 from ledgerfed.tasks.risk.model.fit_patients import FitPatients
@@ -121,7 +121,7 @@ class NodeFits:
         lacks, last = task.lacks(start), _finished(start)
         if last is None:
             return _Standing(task, lacks)
-        present = frozenset(Present.of(cohort).cases)
+        present = frozenset(PresentCases.of(cohort).cases)
         wish = self._wish(last, present) if lacks is None else None
         call = self._call(start, last, present, may_send=lacks is None)
         return _Standing(task, lacks, wish=wish, call=call)
@@ -131,14 +131,14 @@ class NodeFits:
         if before is None:
             return None
         known = {case.key for case in before}
-        new = sum(case.key not in known for case in changes(present, before)[0])
+        new = sum(case.key not in known for case in diff_cases(present, before)[0])
         return f"{new} of {len(present)} cases are new" if new >= NEW_SHARE * len(before) else None
 
     def _call(
         self, start: SumStart, last: Descent, present: frozenset[Case], *, may_send: bool
     ) -> str | None:
         patients = replace(self._sums.patients(start), fit=last.number)
-        if patients.has_lost_one and start.index not in last.rejected:
+        if patients.has_lost_patient and start.index not in last.rejected:
             return "the last fit has cases that were withdrawn or removed since"
         if start.index in last.members and not patients.answers:
             return "this directory cannot tell which cases the last fit has"
@@ -162,7 +162,7 @@ class NodeFits:
         if not (before := self._kept(last.number)):
             return False
         outcomes = {case.key: case.event for case in present}
-        gone = changes(present, before)[1]
+        gone = diff_cases(present, before)[1]
         if self._sums.basis.horizon:  # other values are a longer follow-up
             gone = [case for case in gone if case.event or outcomes.get(case.key) != case.event]
         return len(gone) >= (1 if has_failed else NEW_SHARE * len(before))

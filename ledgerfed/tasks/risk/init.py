@@ -24,7 +24,7 @@ from ledgerfed.tasks.risk.founding import (
     proposed,
     ranges_in_words,
 )
-from ledgerfed.tasks.risk.model.one_table import own_columns
+from ledgerfed.tasks.risk.model.one_table import attributes_settings
 from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan, refuse_open_limits, require_fit
 from ledgerfed.tasks.risk.partners_modalities import only_needed
 from ledgerfed.tasks.risk.settings import RiskDecisions
@@ -58,7 +58,9 @@ def risk_founder(request: Request) -> Founder:
     options, places = request.options, request.modalities
     target = outcomes_source(request.source).target or "y"
     named = (options.get(name, ()) for name in ("predictors", "ignore", "categories"))
-    modalities = {name: ModalitySettings("", chosen) for name, chosen in own_columns(places, *named).items()}
+    modalities = {
+        name: ModalitySettings("", chosen) for name, chosen in attributes_settings(places, *named).items()
+    }
     modalities |= {name: ModalitySettings(place) for name, place in places.items()}
     plan, privacy = RiskPlan(**given_for(RiskPlan, options)), request.privacy
     if privacy is not None:

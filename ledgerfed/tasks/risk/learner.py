@@ -35,11 +35,11 @@ from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.risk.basis import RiskBasis, read_risk_basis
 from ledgerfed.tasks.risk.due import FitStatus, fit_status
 from ledgerfed.tasks.risk.kept_cohort import KeptCohort
-from ledgerfed.tasks.risk.model.behind import Behind, Present
+from ledgerfed.tasks.risk.model.case_hashes import Behind, PresentCases
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.disclosure import sendable
 from ledgerfed.tasks.risk.model.rare_cases import without_rare
-from ledgerfed.tasks.risk.model.refit import first_refit, last_with
+from ledgerfed.tasks.risk.model.refit import first_refit, last_round_with_case
 from ledgerfed.tasks.risk.model.task import MOST_ROUNDS, RiskTask
 from ledgerfed.tasks.risk.refit_calls import RefitCalls
 
@@ -104,12 +104,12 @@ class _Retractions:
 
     def __call__(self, record: bytes) -> bool:
         if record not in self._found:
-            self._found[record] = self._present.retract(Behind.from_bytes(record), is_log=self._is_log)
+            self._found[record] = self._present.has_retracted(Behind.from_bytes(record), is_log=self._is_log)
         return self._found[record]
 
     @cached_property
-    def _present(self) -> Present:
-        return Present.of(self._cohort)
+    def _present(self) -> PresentCases:
+        return PresentCases.of(self._cohort)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -270,7 +270,7 @@ class NodeRisk(NodeTask):
         def may_have_retracted_cases(number: int) -> bool:
             return not entries(number) or any(map(retracts, entries(number)))
 
-        last = last_with(recent, self._chain.index, may_have_retracted_cases)
+        last = last_round_with_case(recent, self._chain.index, may_have_retracted_cases)
         return last is not None and first_refit(recent, last) is None
 
     def _has_new_cases(self) -> bool:

@@ -208,8 +208,8 @@ class RiskMember(Withdrawing):
     ) -> Predictions:
         """Return what `predict` does with its notes beside it, by the model `last` if one is given."""
         from ledgerfed.tasks.risk.cohort_files import own_settings, own_tables
-        from ledgerfed.tasks.risk.model.predict import Predictions, Predictor, traced
-        from ledgerfed.tasks.risk.model.since_entry import OwnLog
+        from ledgerfed.tasks.risk.model.predict import Predictions, Predictor, with_round_and_model
+        from ledgerfed.tasks.risk.model.since_entry import TrainingEntries
         from ledgerfed.tasks.risk.model.totals import in_units
 
         last = last or self.certified()
@@ -237,9 +237,13 @@ class RiskMember(Withdrawing):
             work=work_in(self.directory, self.tell),
             id_col=tables.id_col,
             time_col=tables.time_col,
-            log=None if cohort is None else OwnLog.of(self.basis, tables, has_same_ids=not modalities),
+            log=None
+            if cohort is None
+            else TrainingEntries.of(self.basis, tables, has_same_ids=not modalities),
         )
-        return Predictions(traced(found.frame, last.round, to_hex(last.model.hash())), (*notes, *found.notes))
+        return Predictions(
+            with_round_and_model(found.frame, last.round, to_hex(last.model.hash())), (*notes, *found.notes)
+        )
 
     def predict(
         self,

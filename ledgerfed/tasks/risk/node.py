@@ -42,7 +42,7 @@ def summands(site: Site, config: FederationConfig) -> Callable[[NodeContext], Su
     from ledgerfed.tasks.risk.fit_calls import FitCalls
     from ledgerfed.tasks.risk.fits import NodeFits
     from ledgerfed.tasks.risk.model.descent_task import DescentSums
-    from ledgerfed.tasks.risk.model.sum_choice import sums_of, units_of
+    from ledgerfed.tasks.risk.model.sum_choice import spent_ids, sums_of
 
     files = told_files(
         site.home,
@@ -59,7 +59,7 @@ def summands(site: Site, config: FederationConfig) -> Callable[[NodeContext], Su
         require_guarantee(config.privacy.noise)
 
     def has_withdrawn(subjects: Sequence[str]) -> bool:
-        return bool(read_record(site.home).withdrawn.among(units_of(config, subjects)).any())
+        return bool(read_record(site.home).withdrawn.among(spent_ids(config, subjects)).any())
 
     def make(node: NodeContext) -> Summands:
         cohort = KeptCohort(node.reporter, DriftWatch(RiskMember(site.home), files, site.tell))

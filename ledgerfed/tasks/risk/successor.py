@@ -21,7 +21,7 @@ from ledgerfed.results.risk.feature_words import column_words
 from ledgerfed.tasks.risk.cohort_files import has_attributes
 from ledgerfed.tasks.risk.init import proposal_of, risk_founder
 from ledgerfed.tasks.risk.model.needed_history import history_in_words
-from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, own_encoding
+from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, attributes_encoding
 from ledgerfed.tasks.risk.model.options import regime_setting
 from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan
 from ledgerfed.tasks.risk.partners_modalities import kept_from
@@ -40,7 +40,7 @@ def succeed(request: Request, earlier: RiskDecisions) -> Proposal:
     basis = earlier.require_basis()
     source = replace(request.source, target=request.source.target or earlier.target)
     asked = risk_founder(replace(request, source=source))
-    own = own_encoding(basis.encodings)
+    own = attributes_encoding(basis.encodings)
     names_columns = any(request.options.get(key) for key in ("predictors", "categories", "ignore"))
     has_own = names_columns or has_attributes(source, request.modalities, basis)
     modalities = {

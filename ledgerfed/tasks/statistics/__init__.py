@@ -14,7 +14,7 @@ Steps 1, 5, 8, 9 and 10 differ by the kind of analysis. They look it up in their
    (`pooled_plan.py`).
 2. Each member states its size when it asks to join, and the founding copies the sizes into the roster
    (`node/runtime/summing.py`, `membership/declared_sizes.py`).
-3. A site's file becomes a row for each patient, and a snapshot of them (`site_file.py`, `own_rows.py`).
+3. A site's file becomes a row for each patient, and a snapshot of them (`site_file.py`, `snapshot.py`).
 4. The certified model gives the next question (`consensus/totals/plan.py`).
 5. The rows answer with counts or the derivatives of a likelihood, as bounded integers
    (`site_sums/answers.py`, `site_sums/site_model.py`, `node/training/answers.py`,

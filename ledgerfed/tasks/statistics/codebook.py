@@ -233,7 +233,7 @@ def _guess_event_entry(column: Column, uses: Collection[Use]) -> dict[str, Any]:
     return _guess_levels(column)
 
 
-def reaching(entry: Mapping[str, Any], times: object) -> dict[str, Any]:
+def extend_range_to_times(entry: Mapping[str, Any], times: object) -> dict[str, Any]:
     """Return a time's entry with a range that holds all `times`; InvalidValueError: they are no numbers."""
     ends = (millionths(end, "times") / MILLION for end in times_of(times))
     low, high = entry["range"]

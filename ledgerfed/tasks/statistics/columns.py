@@ -35,7 +35,7 @@ from ledgerfed.display.text import without_middle
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, Variable
 from ledgerfed.protocol.versions import RULES, plan_rules
-from ledgerfed.tasks.statistics.levels import are_numbers, level_of, meanings, no_and_yes, number_of
+from ledgerfed.tasks.statistics.levels import are_numbers, level_of, no_and_yes, number_of, read_yes_no
 from ledgerfed.tasks.statistics.plans.variables import range_as_floats, written_range
 
 if TYPE_CHECKING:
@@ -338,7 +338,7 @@ def _read_levels(column: SiteColumn) -> tuple[Floats, list[str]]:
 
 def _find_answers(column: SiteColumn, texts: list[str]) -> dict[str, float]:
     """Return the texts that say no, yes or unknown. Outside an event, an F without a T may be a sex."""
-    answers = meanings(texts)
+    answers = read_yes_no(texts)
     if column.is_event or "t" in map(str.lower, texts):
         return answers
     return {text: answer for text, answer in answers.items() if text.lower() != "f"}

@@ -15,7 +15,7 @@ from ledgerfed.results.statistics.validation.model import note_epsilon
 from ledgerfed.tasks.statistics.model_rows import task_of_model
 from ledgerfed.tasks.statistics.plans.model_plan import further_names
 from ledgerfed.tasks.statistics.settings import analysis_in_words
-from ledgerfed.tasks.statistics.wanted import wanted_columns
+from ledgerfed.tasks.statistics.wanted_columns import wanted_columns
 
 
 def data_use(plan: AnalysisPlan) -> DataUse:

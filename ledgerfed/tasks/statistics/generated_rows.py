@@ -23,7 +23,7 @@ from ledgerfed.protocol.statistics.analysis_plan import POISSON, Variable
 from ledgerfed.tasks.statistics.codebook import Use, uses_in
 from ledgerfed.tasks.statistics.plans.derived_columns import codebook_of
 from ledgerfed.tasks.statistics.plans.entries import written_column
-from ledgerfed.tasks.statistics.plans.expressions import evaluated
+from ledgerfed.tasks.statistics.plans.expressions import evaluate_expression
 from ledgerfed.tasks.statistics.plans.formula import parse
 from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.plans.variables import range_as_floats
@@ -43,7 +43,7 @@ def without_derived_numbers(written: WrittenPlan) -> WrittenPlan:
     columns = {}
     for name, variable in codebook.items():
         if variable.expression is not None:
-            value = evaluated(variable.expression, {}, codebook)
+            value = evaluate_expression(variable.expression, {}, codebook)
             if not (value.levels or value.is_condition):
                 variable = replace(variable, expression=None)
         columns[name] = written_column(variable)

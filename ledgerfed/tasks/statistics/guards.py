@@ -27,7 +27,7 @@ from ledgerfed.protocol.statistics.analysis_plan import (
 )
 from ledgerfed.tasks.statistics.plans.formula import Factor, Formula
 from ledgerfed.tasks.statistics.plans.terms import DesignColumn, is_category
-from ledgerfed.tasks.statistics.plans.variables import Codebook, written
+from ledgerfed.tasks.statistics.plans.variables import Codebook, format_millionths
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,8 +133,8 @@ def level_cells(variables: Sequence[Variable]) -> Iterator[Guard]:
 def _make_end_guards(column: DesignColumn) -> tuple[Guard, Guard]:
     term = column.term
     return (
-        Guard(f"rows with {term.name} above {written(term.low)}", above=column),
-        Guard(f"rows with {term.name} below {written(term.high)}", below=column),
+        Guard(f"rows with {term.name} above {format_millionths(term.low)}", above=column),
+        Guard(f"rows with {term.name} below {format_millionths(term.high)}", below=column),
     )
 
 

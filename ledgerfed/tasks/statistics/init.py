@@ -22,11 +22,11 @@ from ledgerfed.node.runtime.summing import SummingTask
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.tasks.statistics.own_rows import require_only_table
-from ledgerfed.tasks.statistics.plans.plan_file import KEYS, WrittenPlan, require_known
+from ledgerfed.tasks.statistics.plans.plan_file import KEYS, WrittenPlan, require_known_keys
 from ledgerfed.tasks.statistics.plans.successor import as_written, with_changes
 from ledgerfed.tasks.statistics.settings import StatisticsSettings, analysis_in_words, disclosure_in_words
 from ledgerfed.tasks.statistics.site_file import SiteSettings, read_rows
+from ledgerfed.tasks.statistics.snapshot import require_only_table
 
 PLAN: Final = "plan"
 """The `--option` of `init` that names a file with a plan."""
@@ -42,7 +42,7 @@ def propose(request: Request, earlier: StatisticsSettings | None = None) -> Prop
     """
     # 1. The options and the table.
     options = dict(request.client.options)
-    require_known(options, (PLAN, *SummingTask.OPTIONS, NAMED), "option of a study")
+    require_known_keys(options, (PLAN, *SummingTask.OPTIONS, NAMED), "option of a study")
     plan_file = options.pop(PLAN, None)
     request = replace(request, client=replace(request.client, options=options))
     needs_template = plan_file is None and earlier is None
@@ -112,7 +112,7 @@ def _make_plan(
     if task != STATISTICS:
         raise InvalidValueError(f'the plan has task = {task!r:.80}; write "{STATISTICS}", or leave it out')
     written = WrittenPlan.taken_from(document) if before is None else with_changes(before, document)
-    require_known(document, KEYS, "part of a plan")  # the line above has removed the keys that it knows
+    require_known_keys(document, KEYS, "part of a plan")  # the line above has removed the keys that it knows
     written = replace(written, **chosen)
     return written, written.finished()
 

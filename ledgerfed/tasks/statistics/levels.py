@@ -41,12 +41,12 @@ def level_of(text: str, levels: Sequence[str], number: float = nan, answer: floa
 
 def no_and_yes(levels: Sequence[str]) -> tuple[float, ...]:
     """Return (0, 1) or (1, 0) if there are two levels and they say no and yes; otherwise ()."""
-    answers = meanings([*map(label, levels)])
+    answers = read_yes_no([*map(label, levels)])
     meant = tuple(answers.get(label(level), nan) for level in levels)
     return meant if meant in ((0, 1), (1, 0)) else ()
 
 
-def meanings(texts: Collection[str]) -> dict[str, float]:
+def read_yes_no(texts: Collection[str]) -> dict[str, float]:
     """Return those of a column's different labels that say no (0), yes (1) or unknown (NaN)."""
     return answers_of(texts) | {text: number_of(text) for text in texts if number_of(text) in (0, 1)}
 

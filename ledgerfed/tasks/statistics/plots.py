@@ -40,7 +40,7 @@ _TIMES: Final = 12
 """At so many times at most the numbers at risk are given."""
 
 
-def saved(figure: Figure, path: str | Path | IO[bytes] | None) -> Figure:
+def save_figure(figure: Figure, path: str | Path | IO[bytes] | None) -> Figure:
     """Return the figure, after writing it to `path` if there is one."""
     if path is not None:
         figure.savefig(path, dpi=150)

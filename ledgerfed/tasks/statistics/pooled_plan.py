@@ -12,14 +12,22 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
-from ledgerfed.tasks.statistics.codebook import FEW, Column, Use, column_of, entry_of, reaching, uses_in
+from ledgerfed.tasks.statistics.codebook import (
+    FEW,
+    Column,
+    Use,
+    column_of,
+    entry_of,
+    extend_range_to_times,
+    uses_in,
+)
 from ledgerfed.tasks.statistics.plans.derived_columns import (
     as_entry,
     codebook_of,
     require_earlier,
     with_sources,
 )
-from ledgerfed.tasks.statistics.plans.expressions import columns_in, evaluated
+from ledgerfed.tasks.statistics.plans.expressions import columns_in, evaluate_expression
 from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.plans.variables import MILLISECONDS_A_DAY, texts_of
 from ledgerfed.tasks.statistics.pooled_table import PooledTable
@@ -154,7 +162,7 @@ def _derive_column(
     sources = [variable for variable in codebook.values() if variable.name in source_names]
     source_values, _ = values_of(cells, sources, place="the table")
 
-    result = evaluated(expression, source_values, codebook)
+    result = evaluate_expression(expression, source_values, codebook)
     if np.isnan(result.numbers).all():
         raise InvalidValueError(f"the column {name!r} = {expression} is empty in every row; correct it")
     if result.levels:
@@ -168,7 +176,7 @@ def _guess_entry(column: Column, uses: set[Use], analyses: Iterable[Mapping[str,
     entry = entry_of(column, uses)
     for analysis in analyses:
         if analysis.get("time") == column.name and "times" in analysis:
-            entry |= reaching(entry, analysis["times"])
+            entry |= extend_range_to_times(entry, analysis["times"])
     return entry
 
 

@@ -192,7 +192,7 @@ def open_pooled(
         read = partial(_read_all_sites, readers, member_col if n_members is None else None)
     elif isinstance(data, str | os.PathLike):
         settings = SiteSettings.beside(os.fspath(data))
-        read = _make_file_reader(os.fspath(data), settings, settings.own(*keys))
+        read = _make_file_reader(os.fspath(data), settings, settings.headings_for(*keys))
     if n_members is not None:
         whole = read or _make_site_reader(_FRAME, data, keys)
         read = partial(_assign_random_members, whole, n_members, member_col, cluster_col or id_col)
@@ -229,7 +229,7 @@ def _make_site_reader(site: str, table: Any, keys: Sequence[str | None]) -> Read
         source = Source(site, as_pandas(site, table).reset_index(drop=True))
         return lambda _: source
     settings = SiteSettings.beside(os.fspath(table))
-    return _make_file_reader(os.fspath(table), settings, settings.own(*keys))
+    return _make_file_reader(os.fspath(table), settings, settings.headings_for(*keys))
 
 
 def _read_all_sites(
@@ -260,7 +260,7 @@ def _make_file_reader(place: str, settings: SiteSettings, keys: list[str]) -> Re
 
     @lru_cache(maxsize=2)
     def read(categories: frozenset[str]) -> Source:
-        kept = [*keys, *settings.own(*categories)]
+        kept = [*keys, *settings.headings_for(*categories)]
         open_file = partial(
             open_as_written,
             _DATABASE_TABLE,

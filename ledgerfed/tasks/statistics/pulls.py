@@ -15,9 +15,9 @@ from ledgerfed.protocol.statistics.analysis_plan import read_plan
 from ledgerfed.results.statistics.fits import large_pulls
 from ledgerfed.results.statistics.methods import is_overdispersed
 from ledgerfed.results.statistics.result import AnalysisResult
-from ledgerfed.tasks.statistics.own_rows import SNAPSHOT
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
+from ledgerfed.tasks.statistics.snapshot import SNAPSHOT
 from ledgerfed.tasks.statistics.unit_check import unit_notes
 
 _ONLY_HERE: Final = ". No other member sees this"

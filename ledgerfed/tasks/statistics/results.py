@@ -290,9 +290,9 @@ class _TimeToEvent(StatisticsResult):
         matplotlib.figure.Figure
             The figure.
         """
-        from ledgerfed.tasks.statistics.plots import curves_figure, saved
+        from ledgerfed.tasks.statistics.plots import curves_figure, save_figure
 
-        return saved(curves_figure(self._shown), path)
+        return save_figure(curves_figure(self._shown), path)
 
 
 class CumulativeIncidence(_TimeToEvent):
@@ -350,10 +350,10 @@ class _ComparesSites(StatisticsResult):
         matplotlib.figure.Figure
             The figure.
         """
-        from ledgerfed.tasks.statistics.plots import saved, sites_figure
+        from ledgerfed.tasks.statistics.plots import save_figure, sites_figure
 
         self._require_part(SITES, _NAME_SITES)
-        return saved(sites_figure(self._shown), path)
+        return save_figure(sites_figure(self._shown), path)
 
 
 class RegressionResult(_ComparesSites):
@@ -499,10 +499,10 @@ class RegressionResult(_ComparesSites):
         matplotlib.figure.Figure
             The figure.
         """
-        from ledgerfed.tasks.statistics.plots import saved, splines_figure
+        from ledgerfed.tasks.statistics.plots import save_figure, splines_figure
 
         self._require_part(SPLINE_CURVES, _ADD_SPLINE)
-        return saved(splines_figure(self._shown), path)
+        return save_figure(splines_figure(self._shown), path)
 
     def plot(self, path: str | Path | IO[bytes] | None = None) -> Figure:
         """Draw a forest plot of the effects with 95 % confidence intervals.
@@ -519,13 +519,13 @@ class RegressionResult(_ComparesSites):
         matplotlib.figure.Figure
             The figure.
         """
-        from ledgerfed.tasks.statistics.plots import forest_figure, saved
+        from ledgerfed.tasks.statistics.plots import forest_figure, save_figure
 
         if [*self.params.index] == [INTERCEPT]:
             raise NotFoundError("this model has only an intercept, and so no effect to plot; add a term")
         if not forest_terms(cast("Regression", self._shown.analysis)):
             return self.plot_splines(path)
-        return saved(forest_figure(self._shown), path)
+        return save_figure(forest_figure(self._shown), path)
 
     def _index_by_term(self, column: str) -> pd.Series:
         table = self.table
@@ -573,9 +573,9 @@ class ValidationResult(_ComparesSites):
         matplotlib.figure.Figure
             The figure.
         """
-        from ledgerfed.tasks.statistics.plots import saved, validation_figure
+        from ledgerfed.tasks.statistics.plots import save_figure, validation_figure
 
-        return saved(validation_figure(self._shown), path)
+        return save_figure(validation_figure(self._shown), path)
 
 
 _CLASSES: Final = {

@@ -28,9 +28,9 @@ from ledgerfed.files import write_whole
 from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, AnalysisPlan, Curves, Regression, Variable
 from ledgerfed.protocol.versions import RULES
 from ledgerfed.tasks.statistics.columns import SiteColumn, read_column
-from ledgerfed.tasks.statistics.plans.expressions import Value, evaluated, undefined
+from ledgerfed.tasks.statistics.plans.expressions import Value, evaluate_expression, find_undefined_rows
 from ledgerfed.tasks.statistics.plans.formula import parse
-from ledgerfed.tasks.statistics.plans.precedence import unambiguous
+from ledgerfed.tasks.statistics.plans.precedence import disambiguate
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -206,7 +206,7 @@ def values_of(
     codebook = {one.name: one for one in variables}
     for variable in variables:
         if variable.expression is not None:
-            derived = pd.Series(_as_cells(evaluated(variable.expression, values, codebook, rules)))
+            derived = pd.Series(_as_cells(evaluate_expression(variable.expression, values, codebook, rules)))
             about = f"{place}, {variable.name!r} = {variable.expression}"
             column = SiteColumn(about, derived, replace(variable, is_date=False), variable.name in events)
             values[variable.name], said = read_column(column)
@@ -219,12 +219,12 @@ def _on_expressions(plan: AnalysisPlan, values: Mapping[str, Floats]) -> Iterato
     texts = {f"{one.name!r} = {one.expression}": one.expression for one in plan.variables if one.expression}
     texts |= {f"the filter {text}": text for analysis in plan.analyses for text in analysis.subset}
     for about, text in texts.items():
-        if (worded := unambiguous(text)) != text:
+        if (worded := disambiguate(text)) != text:
             yield (
                 f"{about}: this plan applies & and | first, as earlier releases did; if {worded!r} is meant, "
                 "propose a new plan"
             )
-        if rows := int(undefined(text, values, plan.codebook).sum()):
+        if rows := int(find_undefined_rows(text, values, plan.codebook).sum()):
             outcome = "it is missing there" if plan.rule_set.evaluates_like_pandas else _INFINITE
             yield f"{about}: undefined in {counted(rows, 'row')}, as x / 0, log(0) or sqrt(-1) is; {outcome}"
 

@@ -24,7 +24,7 @@ from ledgerfed.protocol.statistics.plan_words import (
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.protocol.versions import RULES, RULES_8
 from ledgerfed.tasks.statistics.kinds.table import kind_of
-from ledgerfed.tasks.statistics.plans.variables import written
+from ledgerfed.tasks.statistics.plans.variables import format_millionths
 
 _RULES: Final = "rules"
 _JOINING_KEYS: Final = ("id_col", "visit_col", "visit")
@@ -119,7 +119,7 @@ def plan_in_words(plan: AnalysisPlan) -> dict[str, str]:
     """Return a plan's analyses, columns and controls by subject."""
     words = {f"analysis {analysis.name}": _describe_method(analysis) for analysis in plan.analyses}
     words |= {
-        f"times of {curves.name}": ", ".join(map(written, curves.times or curves.edges[1:]))
+        f"times of {curves.name}": ", ".join(map(format_millionths, curves.times or curves.edges[1:]))
         for curves in plan.curves
     }
     if plan.risk_model is not None:
@@ -149,6 +149,7 @@ def _describe_values(variable: Variable) -> Iterator[str]:
     if variable.is_date:
         yield "a date"
     elif variable.low is not None and variable.high is not None:
-        yield f"{written(variable.low)} to {written(variable.high)} {variable.measured_in or ''}".rstrip()
+        low, high = format_millionths(variable.low), format_millionths(variable.high)
+        yield f"{low} to {high} {variable.measured_in or ''}".rstrip()
     if variable.levels:
         yield ", ".join(variable.levels)

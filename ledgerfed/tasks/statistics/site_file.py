@@ -75,7 +75,7 @@ class SiteSettings:
             return cls({}, notes=(f"{file} is not used: it has no settings under [{SECTION}]",))
         return cls(column_settings(written[SECTION], f"{file}, [{SECTION}]"), file.name)
 
-    def own(self, *names: str | None) -> list[str]:
+    def headings_for(self, *names: str | None) -> list[str]:
         """Return these names, and those of the table's columns that get one of them."""
         given = [name for name in names if name]
         renamed = [heading for heading, setting in self.columns.items() if setting.name in given]
@@ -162,7 +162,7 @@ def id_headings(source: Source, plan: AnalysisPlan | None = None) -> list[str]:
     """Return the table's own names of the ids that the plan or the settings name; raises as `read_rows`."""
     settings = SiteSettings.beside(source.place, source.mapping)
     if plan is not None and (plan.id_col or plan.cluster_col or plan.visit_col):
-        names = settings.own(_open_table(source, plan).known_by)
+        names = settings.headings_for(_open_table(source, plan).known_by)
         return names[::-1]  # a heading that the settings rename comes before its new name
     return [heading for heading, setting in settings.columns.items() if setting.name in ID_HEADINGS]
 
@@ -175,12 +175,12 @@ def _open_table(source: Source, plan: AnalysisPlan) -> _SiteTable:
 
 def _read_site_table(source: Source, plan: AnalysisPlan) -> _SiteTable:
     settings = SiteSettings.beside(source.place, source.mapping)
-    key_columns = settings.own(plan.id_col, plan.cluster_col, plan.visit_col, *ID_HEADINGS)
+    key_columns = settings.headings_for(plan.id_col, plan.cluster_col, plan.visit_col, *ID_HEADINGS)
     levels_by_column = {
         heading: variable.levels
         for variable in plan.variables
         if variable.levels
-        for heading in settings.own(variable.name)
+        for heading in settings.headings_for(variable.name)
     }
 
     # 1. Read the table. In a file with value labels, the plan decides which labelled codes are missing.
@@ -199,8 +199,8 @@ def _read_site_table(source: Source, plan: AnalysisPlan) -> _SiteTable:
     # 2. Apply the settings. Levels, dates and ids stay as they are written.
     dates = [variable.name for variable in plan.variables if variable.is_date]
     numbers = [variable.name for variable in plan.variables if not variable.levels and not variable.is_date]
-    number_columns = settings.own(*numbers)
-    text_columns = [*levels_by_column, *settings.own(*dates)]
+    number_columns = settings.headings_for(*numbers)
+    text_columns = [*levels_by_column, *settings.headings_for(*dates)]
     text_columns += [name for name in key_columns if find_name(number_columns, name) is None]
     text_columns += read.of(Kind.TIME)  # a code such as 20240131 is what the codebook says
     text_columns += [name for name in read.of(Kind.NUMBER) if has_long_numbers(read.columns[name].values)]

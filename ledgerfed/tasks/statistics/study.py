@@ -44,8 +44,8 @@ from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import MAX_SIZE, DeclaredSize
 from ledgerfed.results.statistics.analysis import build_results, with_neighbours
 from ledgerfed.tasks.statistics.codebook import is_missing
+from ledgerfed.tasks.statistics.identifying_levels import lone_level_notes
 from ledgerfed.tasks.statistics.options import GROUPS, Controls
-from ledgerfed.tasks.statistics.own_levels import lone_level_notes
 from ledgerfed.tasks.statistics.plans.derived_columns import as_entry
 from ledgerfed.tasks.statistics.plans.formula import spelled_column, without_category
 from ledgerfed.tasks.statistics.plans.plan_file import CONTROLS, WrittenPlan

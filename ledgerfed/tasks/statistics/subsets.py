@@ -11,22 +11,22 @@ import numpy as np
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan
 from ledgerfed.protocol.versions import plan_rules
 from ledgerfed.tasks.statistics.levels import look_up
-from ledgerfed.tasks.statistics.plans.expressions import columns_in, condition, least_positive
-from ledgerfed.tasks.statistics.plans.variables import Codebook, find
+from ledgerfed.tasks.statistics.plans.expressions import columns_in, evaluate_filter, least_positive
+from ledgerfed.tasks.statistics.plans.variables import Codebook, find_variable
 from ledgerfed.tasks.statistics.rows import Rows
 
 
-def passing(rows: Rows, subset: Sequence[str], plan: AnalysisPlan) -> tuple[Rows, list[int]]:
+def apply_filters(rows: Rows, subset: Sequence[str], plan: AnalysisPlan) -> tuple[Rows, list[int]]:
     """Return the rows that pass all filters, and how many each removes of those that reach it."""
     removed = []
     for text in subset:
-        passes = condition(text, rows.values, plan.codebook, plan.rules) == 1
+        passes = evaluate_filter(text, rows.values, plan.codebook, plan.rules) == 1
         removed.append(len(rows) - int(passes.sum()))
         rows = rows[passes]
     return rows, removed
 
 
-def narrowed(codebook: Codebook, subset: Sequence[str], rules: int | None) -> Codebook:
+def narrow_codebook(codebook: Codebook, subset: Sequence[str], rules: int | None) -> Codebook:
     """Return the codebook without the levels that a filter on one column excludes, unless it excludes all.
 
     From rules 9 on, it also keeps them if one is left, so that the term is there to be not estimable.
@@ -39,12 +39,12 @@ def narrowed(codebook: Codebook, subset: Sequence[str], rules: int | None) -> Co
         if len(names) != 1:
             continue
         name = names[0]
-        all_levels = find(codebook, name).levels
+        all_levels = find_variable(codebook, name).levels
         variable = narrower[name]  # as the filters before this one have left it
 
         if all_levels:
             row_of_each_level = {name: np.arange(len(all_levels), dtype=np.float64)}
-            passes = condition(text, row_of_each_level, codebook, rules) == 1
+            passes = evaluate_filter(text, row_of_each_level, codebook, rules) == 1
             kept = tuple(level for level in variable.levels if passes[all_levels.index(level)])
             if len(kept) >= fewest_levels:
                 narrower[name] = replace(variable, levels=kept)
@@ -60,7 +60,7 @@ def narrowed(codebook: Codebook, subset: Sequence[str], rules: int | None) -> Co
     return narrower
 
 
-def in_levels_of(rows: Rows, codebook: Codebook, narrower: Codebook) -> Rows:
+def reindex_levels(rows: Rows, codebook: Codebook, narrower: Codebook) -> Rows:
     """Return rows that have passed the filters, with the indices of their levels in the narrower codebook."""
     values = dict(rows.values)
     for name in values.keys() & codebook.keys():

@@ -40,16 +40,7 @@ from ledgerfed.tasks.statistics import init
 from ledgerfed.tasks.statistics.data_use import data_use, wanted_with_model
 from ledgerfed.tasks.statistics.model_rows import task_of_model
 from ledgerfed.tasks.statistics.options import GROUPS
-from ledgerfed.tasks.statistics.own_rows import (
-    APPROVED,
-    FOLDER,
-    SNAPSHOT,
-    freeze_rows,
-    require_only_table,
-    snapshot_rows,
-    table_rows,
-)
-from ledgerfed.tasks.statistics.plans.plan_file import KEYS, WrittenPlan, require_known
+from ledgerfed.tasks.statistics.plans.plan_file import KEYS, WrittenPlan, require_known_keys
 from ledgerfed.tasks.statistics.plans.planning import require_derivable
 from ledgerfed.tasks.statistics.pulls import with_own_pulls
 from ledgerfed.tasks.statistics.settings import (
@@ -61,7 +52,16 @@ from ledgerfed.tasks.statistics.settings import (
 )
 from ledgerfed.tasks.statistics.site_file import id_headings
 from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
-from ledgerfed.tasks.statistics.wanted import column_counts, wanted_columns
+from ledgerfed.tasks.statistics.snapshot import (
+    APPROVED,
+    FOLDER,
+    SNAPSHOT,
+    freeze_rows,
+    require_only_table,
+    snapshot_rows,
+    table_rows,
+)
+from ledgerfed.tasks.statistics.wanted_columns import column_counts, wanted_columns
 from ledgerfed.tasks.table_patients import table_patients
 
 if TYPE_CHECKING:
@@ -91,7 +91,7 @@ class MultiCentreStatistics(SummingTask):
                 )
         shared = dict(file.shared)
         written = WrittenPlan.taken_from(shared)
-        require_known(shared, self.known_keys(), "setting of a study")
+        require_known_keys(shared, self.known_keys(), "setting of a study")
         settings = StatisticsSettings.from_document({**StatisticsSettings.CONSTANTS, **shared})
         return Chosen(
             decisions=replace(settings, privacy=file.privacy, plan=written.finished()),

@@ -27,7 +27,7 @@ _STANDARD_ERRORS: Final = 4
 """Chance alone hardly ever moves a mean so far."""
 
 
-class Compared(NamedTuple):
+class MeanComparison(NamedTuple):
     """A site's values of one column, beside the pooled mean.
 
     Attributes:
@@ -44,7 +44,7 @@ class Compared(NamedTuple):
     rows: int
     factor: float = FACTOR
 
-    def others_if_unlike(self) -> float | None:
+    def find_discrepant_mean(self) -> float | None:
         """Return the mean of the other sites, if it seems to be in another unit."""
         other_rows = self.rows - len(self.values)
         fewer_rows = min(len(self.values), other_rows)
@@ -68,10 +68,10 @@ class Compared(NamedTuple):
         return other_mean if abs(site_mean - other_mean) > least_difference else None
 
 
-def unit_notes(comparisons: Iterable[Compared], plan: AnalysisPlan, whose: str) -> Iterator[str]:
+def unit_notes(comparisons: Iterable[MeanComparison], plan: AnalysisPlan, whose: str) -> Iterator[str]:
     """Yield a note on each column in which the site seems to have another unit; `whose` begins it."""
     for comparison in comparisons:
-        mean_of_others = comparison.others_if_unlike()
+        mean_of_others = comparison.find_discrepant_mean()
         if mean_of_others is None:
             continue
         unit = plan.variable(comparison.column).measured_in

@@ -22,9 +22,15 @@ from ledgerfed.tasks.risk.cohort_files import cohort_in_words, own_cohort, own_s
 from ledgerfed.tasks.risk.model.checks import without
 from ledgerfed.tasks.risk.model.data import encode_asked
 from ledgerfed.tasks.risk.model.doubtful_values import checked_values
-from ledgerfed.tasks.risk.model.predict import Predictions, asked_cases, doubts, require_round, traced
+from ledgerfed.tasks.risk.model.predict import (
+    Predictions,
+    asked_cases,
+    doubts,
+    require_round,
+    with_round_and_model,
+)
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
-from ledgerfed.tasks.risk.model.since_entry import OwnLog, with_entry
+from ledgerfed.tasks.risk.model.since_entry import TrainingEntries, with_entry
 from ledgerfed.tasks.risk.model.units import design_of
 from ledgerfed.tasks.risk.model.withdrawn_cases import for_prediction
 from ledgerfed.tasks.risk.withdrawal.methods import Withdrawing
@@ -114,11 +120,11 @@ class TransformerRiskMember(Withdrawing):
         checked = checked_values(
             self.basis, encoded, len(asked), last.ensemble.left_out, last.ensemble.confirmed
         )
-        log = OwnLog({}, has_same_ids=not modalities)
+        log = TrainingEntries({}, has_same_ids=not modalities)
         asked, assumed = with_entry(self.basis, asked, cases, tables, log, (files.id_col, files.time_col))
         frame = with_short_histories(frame.assign(**columns, **checked), self.basis, tables, asked)
         notes += [*doubts(self.basis, tables, encoded, last.ensemble.confirmed), *assumed, *left_out]
-        return Predictions(traced(frame, last.round, last.model), tuple(notes))
+        return Predictions(with_round_and_model(frame, last.round, last.model), tuple(notes))
 
     def predict(
         self,

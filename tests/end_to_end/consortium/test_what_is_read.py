@@ -26,8 +26,8 @@ from ledgerfed.protocol.task import TaskId
 from ledgerfed.tasks.forecast.data_use import reads
 from ledgerfed.tasks.forecast.model.training.reading import read_rows
 from ledgerfed.tasks.site_withdrawal import withdraw_everywhere
-from ledgerfed.tasks.statistics.own_rows import APPROVED, SNAPSHOT
 from ledgerfed.tasks.statistics.rows import Rows
+from ledgerfed.tasks.statistics.snapshot import APPROVED, SNAPSHOT
 
 PAIR = {"least": 2}
 UNITS = pd.Series(["a", "b"], dtype=object).to_numpy()

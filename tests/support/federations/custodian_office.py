@@ -14,8 +14,8 @@ import ledgerfed as lf
 from ledgerfed.cli.page_answers import answer_on_page
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.site_record import entries
-from ledgerfed.tasks.statistics.own_rows import APPROVED
 from ledgerfed.tasks.statistics.rows import Rows
+from ledgerfed.tasks.statistics.snapshot import APPROVED
 from support.federations.served_studies import HERE, TABLES, on_paper
 
 PLAN = """\

@@ -38,4 +38,6 @@ def test_the_miscalibration_is_that_of_the_folds_slopes(intervals):
     precision = sum(weight for _, weight in slopes)
     expected = sum((slope - 1) * weight for slope, weight in slopes) ** 2 / (2 * precision)
 
-    assert ridge._miscalibration(Step(information, moments), models, intervals) == pytest.approx(expected)
+    assert ridge._measure_miscalibration(Step(information, moments), models, intervals) == pytest.approx(
+        expected
+    )

@@ -15,7 +15,7 @@ from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.tasks.risk.model.cohort import read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.one_table import own_columns
+from ledgerfed.tasks.risk.model.one_table import attributes_settings
 from ledgerfed.tasks.risk.model.options import RiskOptions
 
 FLAT = pd.DataFrame({"age": AGE, "smoker": np.arange(N) % 2, "died": np.arange(N) % 3 // 2})
@@ -24,7 +24,7 @@ FLAT = pd.DataFrame({"age": AGE, "smoker": np.arange(N) % 2, "died": np.arange(N
 def founded(table, **columns):
     """Return the basis that a table gives, and the cohort that a node then reads from it."""
     data = RiskData(table, {})
-    basis, _ = propose_basis(data, RiskOptions("died", encoders=own_columns(None, **columns)))
+    basis, _ = propose_basis(data, RiskOptions("died", encoders=attributes_settings(None, **columns)))
     return basis, read_cohort(data, basis)
 
 

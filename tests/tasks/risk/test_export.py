@@ -17,7 +17,7 @@ import ledgerfed as lf
 from ledgerfed.data.modalities.encoder import Work
 from ledgerfed.store import open_store
 from ledgerfed.tasks.risk.model.data import encode_asked
-from ledgerfed.tasks.risk.model.export import exported
+from ledgerfed.tasks.risk.model.export import export_model
 from ledgerfed.tasks.risk.model.predict import Predictor, asked_cases
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
@@ -58,7 +58,7 @@ def by_script(document, basis, cases, modalities, since_entry=0):
 def test_the_script_gets_the_risks_of_a_model_with_operating_points(kind):
     outcomes, modalities = plants(kind, cases=600)
     fed = lf.simulate_risk(outcomes, modalities)
-    document = exported(fed.basis, fed.trained.rounds.model, fed.trained.rounds.fit, 3)
+    document = export_model(fed.basis, fed.trained.rounds.model, fed.trained.rounds.fit, 3)
     assert document["version"] == 3
     assert all(f"`{key}`" in PAGE for key in document["columns"][-1]["point"])
     settings, sensors = (modalities[name].head(20).copy() for name in ("settings", "sensors"))
@@ -91,7 +91,7 @@ def test_the_script_gets_the_global_risks(options):
     outcomes, modalities = generated(bool(options))
     fed = trained(outcomes, modalities, **options)
     basis, rounds = fed._federation.basis, fed._federation.rounds
-    document = exported(basis, rounds.model, rounds.fit, 3)
+    document = export_model(basis, rounds.model, rounds.fit, 3)
     assert {column["shape"] for column in document["columns"]} == {"linear", "deviation"}
     assert any(column["log_shift"] for column in document["columns"])
     assert (len(set(document["intercepts"])) > 1) == ("every" in options)
@@ -189,7 +189,7 @@ def test_the_script_has_the_offset_and_the_discount_of_unlike_members():
     own = {name: table[table.unique_id.isin(first) == (name == "labs")] for name, table in tables.items()}
     fed, cases = trained(outcomes, own, nonlinear=False), outcomes[["unique_id"]].head(10)
     rounds = fed.trained.rounds
-    document = exported(fed.basis, rounds.model, rounds.fit, 3)
+    document = export_model(fed.basis, rounds.model, rounds.fit, 3)
     assert rounds.fit.offset
     assert document["version"] == 4
     expected = fed.predict(cases, tables).risk.tolist()

@@ -9,7 +9,7 @@ import pytest
 from support.risk.risk_sites import cohorts, sites
 
 from ledgerfed.data.modalities.encoder import Cases, Clock
-from ledgerfed.tasks.risk.model.behind import Behind, Present
+from ledgerfed.tasks.risk.model.case_hashes import Behind, PresentCases
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.disclosure import sendable
 from ledgerfed.tasks.risk.model.units import Design
@@ -139,7 +139,7 @@ def test_a_longer_follow_up_is_no_correction_but_another_outcome_is():
     before = Behind.of(cohort_of(rows, censored))
 
     def retracts(now, followed=None):
-        return Present.of(cohort_of(now, followed)).retract(before, is_log=True)
+        return PresentCases.of(cohort_of(now, followed)).has_retracted(before, is_log=True)
 
     assert not retracts(rows)
     assert not retracts(rows | {("p1", 0): (1.5, 1)}, {("p1", 0): 0.7})

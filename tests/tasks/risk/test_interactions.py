@@ -14,7 +14,7 @@ from ledgerfed.protocol.risk.rule import Condition, Rule, union
 from ledgerfed.tasks.risk.model.boosted_rules import propose_rules
 from ledgerfed.tasks.risk.model.cohort import read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.export import exported
+from ledgerfed.tasks.risk.model.export import export_model
 from ledgerfed.tasks.risk.model.founding import propose_basis
 from ledgerfed.tasks.risk.model.options import RiskOptions
 
@@ -85,7 +85,7 @@ def test_rules_learn_an_interaction_and_name_it(privacy):
 def test_the_documented_script_gets_the_risks_of_a_model_with_rules():
     fed, (outcomes, asked) = trained("open"), patients(40, seed=1)
     asked["labs"].loc[:5, "a"] = np.nan
-    document = exported(fed.basis, fed.trained.rounds.model, fed.trained.rounds.fit, 3)
+    document = export_model(fed.basis, fed.trained.rounds.model, fed.trained.rounds.fit, 3)
     assert document["version"] == 4
     cases = outcomes[["unique_id"]]
     np.testing.assert_allclose(by_script(document, fed.basis, cases, asked), fed.predict(cases, asked).risk)

@@ -6,7 +6,7 @@ from support.risk.risk_sites import sites, trained
 
 from ledgerfed.data.metrics import expit
 from ledgerfed.protocol.score import ONE
-from ledgerfed.tasks.risk.model.gradients import direction_of, events_of
+from ledgerfed.tasks.risk.model.gradients import direction_of, event_count
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 SEEDS = [bytes([k]) for k in range(100)]
@@ -30,6 +30,6 @@ def test_neither_the_intercept_nor_the_weight_of_a_direction_gives_the_events(si
 
 def test_the_events_of_a_refit_have_noise(site):
     cohort, _ = site
-    told = np.array([events_of(cohort, seed) for seed in SEEDS])
+    told = np.array([event_count(cohort, seed) for seed in SEEDS])
     assert np.mean(told == cohort.events) < 0.4
-    assert told.mean() == pytest.approx(events_of(cohort), abs=1)
+    assert told.mean() == pytest.approx(event_count(cohort), abs=1)

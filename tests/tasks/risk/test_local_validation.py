@@ -17,7 +17,7 @@ from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.results.statistics.validation.headline import headline
 from ledgerfed.tasks.risk.model.cohort import encode_cases, read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.export import exported
+from ledgerfed.tasks.risk.model.export import export_model
 from ledgerfed.tasks.risk.model.predict import Predictor
 from ledgerfed.tasks.risk.scoring.exported import read_exported
 from ledgerfed.tasks.risk.scoring.further_columns import further_columns
@@ -31,7 +31,9 @@ NEW = trial(400, "E", seed=1)
 
 def export(fed, folder):
     rounds = fed.trained.rounds
-    (path := folder / "model.json").write_text(json.dumps(exported(fed.basis, rounds.model, rounds.fit, 3)))
+    (path := folder / "model.json").write_text(
+        json.dumps(export_model(fed.basis, rounds.model, rounds.fit, 3))
+    )
     return path
 
 

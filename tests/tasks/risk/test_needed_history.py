@@ -11,7 +11,7 @@ import ledgerfed as lf
 from ledgerfed.data.modalities.encode import has_codes_outside
 from ledgerfed.data.modalities.read import read_modality
 from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.export import exported
+from ledgerfed.tasks.risk.model.export import export_model
 from ledgerfed.tasks.risk.model.founding import propose_basis
 from ledgerfed.tasks.risk.model.needed_history import history_in_words
 from ledgerfed.tasks.risk.model.options import RiskOptions
@@ -76,7 +76,7 @@ def test_the_stated_stretch_gives_the_risk_of_the_whole_log_and_a_shorter_one_a_
 def test_the_need_is_in_the_study_and_in_the_export():
     fed = federation()
     assert basis_in_words(fed.basis)["history of a"] == STATED
-    assert exported(fed.basis, fed.trained.rounds.model, fed.trained.rounds.fit, 1)["history"] == [
+    assert export_model(fed.basis, fed.trained.rounds.model, fed.trained.rounds.fit, 1)["history"] == [
         {"modality": "a", "needs": STATED, "window": "60", "values": None, "from_entry": False}
     ]
 

@@ -17,7 +17,7 @@ from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.tasks.risk.model.cohort import read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.one_table import own_columns
+from ledgerfed.tasks.risk.model.one_table import attributes_settings
 from ledgerfed.tasks.risk.model.options import RiskOptions
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
@@ -33,7 +33,7 @@ def fed():
 
 def founded(table, time_col="ds", horizon="", **columns):
     """Return the variables of the basis that one member's table gives, and all notes."""
-    options = RiskOptions("DIED", horizon, encoders=own_columns(None, **columns))
+    options = RiskOptions("DIED", horizon, encoders=attributes_settings(None, **columns))
     data = RiskData(table, {}, time_col=time_col)
     basis, notes = propose_basis(data, options)
     variables = {column.feature.partition("=")[0] for column in basis.columns}

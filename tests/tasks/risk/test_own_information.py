@@ -10,8 +10,8 @@ from support.risk.risk_sites import sites, trained
 from ledgerfed.data.metrics import auroc, expit, log_loss
 from ledgerfed.results.risk.odds_ratios import odds_ratios
 from ledgerfed.tasks.risk.model.gradients import direction_of
-from ledgerfed.tasks.risk.model.imputation import completed_alone
-from ledgerfed.tasks.risk.model.own_information import FEWEST_CASES, as_member_sees, own_covariance
+from ledgerfed.tasks.risk.model.imputation import impute_locally
+from ledgerfed.tasks.risk.model.own_information import FEWEST_CASES, own_covariance, with_estimated_precision
 from ledgerfed.tasks.risk.model.own_weight import own_weight
 from ledgerfed.tasks.risk.model.personal import own_comparison
 from ledgerfed.tasks.risk.model.predict import NO_RISK_INTERVALS, Predictor
@@ -105,11 +105,11 @@ def test_a_member_fills_in_a_missing_modality_from_its_own_cases():
 
 def test_training_fills_in_what_some_cases_lack_and_not_what_all_lack(fed):
     basis, own, lacking = fed.basis, fed.trained.cohorts["s1"], fed.trained.cohorts["s0"]
-    assert np.array_equal(completed_alone(lacking.design, basis), lacking.design.X)
+    assert np.array_equal(impute_locally(lacking.design, basis), lacking.design.X)
     present = own.design.present.copy()
     present[::2, basis.modalities.index("labs")] = False
     half = replace(own, design=Design(own.design.X * present[:, modality_of_columns(basis)], present))
-    filled, names = completed_alone(half.design, basis), [column.feature for column in basis.columns]
+    filled, names = impute_locally(half.design, basis), [column.feature for column in basis.columns]
     lactate, pulse = (next(j for j, n in enumerate(names) if n.startswith(v)) for v in ("lactate", "pulse"))
     assert np.polyfit(filled[::2, pulse], filled[::2, lactate], 1)[0] == pytest.approx(0.6, abs=0.2)
     assert np.array_equal(filled[1::2], own.design.X[1::2])
@@ -152,6 +152,6 @@ def test_a_hazard_has_wide_intervals_at_times_that_the_member_has_not_seen():
     assert (now["risk-hi-95"] / now["risk-lo-95"]).median() < 3
     assert (later["risk-hi-95"] / later["risk-lo-95"]).median() > 10
     own = fed.trained.cohorts["s0"]
-    assert np.linalg.eigvalsh(as_member_sees(*parts(fed), own).precision).min() > 0
+    assert np.linalg.eigvalsh(with_estimated_precision(*parts(fed), own).precision).min() > 0
     known = own_covariance(*parts(fed), own).known
     assert (known[: len(fed.basis.columns) + 1].all(), known[-2]) == (True, False)

@@ -12,7 +12,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.risk.model.cohort import read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.one_table import own_columns
+from ledgerfed.tasks.risk.model.one_table import attributes_settings
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.own_settings import OwnSettings
 
@@ -30,7 +30,7 @@ RECORDINGS = VISITS[["died", "pulse"]].assign(jitter=RNG.random(len(VISITS)))
 
 def cohort_at_a_node(founders, own, horizon="", columns=None, outcome="died", **names):
     """Return the cohort of a member with the table `own`, in a study that was founded on another."""
-    options = RiskOptions(outcome=outcome, horizon=horizon, encoders=own_columns({}))
+    options = RiskOptions(outcome=outcome, horizon=horizon, encoders=attributes_settings({}))
     tables = [RiskData(table, {}, **names) for table in (founders, own)]
     basis, _ = propose_basis(OwnSettings.of(tables[0], columns).applied(tables[0]), options)
     return read_cohort(tables[1], basis)
@@ -169,7 +169,7 @@ def test_a_flag_that_is_y_or_empty_is_an_outcome():
 def test_a_node_keeps_the_units_that_it_confirmed_for_one_table():
     data = RiskData(TRIAL, {})
     data = OwnSettings.of(data, {"outcomes": {"sbp": {"unit_confirmed": True}}}).applied(data)
-    basis, _ = propose_basis(data, RiskOptions(outcome="died", encoders=own_columns({})))
+    basis, _ = propose_basis(data, RiskOptions(outcome="died", encoders=attributes_settings({})))
     assert len(read_cohort(data, basis).confirmed) == 1
 
 

@@ -15,13 +15,15 @@ from ledgerfed.tasks.risk.model.cohort import read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.disclosure import Behind, sendable
 from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.one_table import own_columns
+from ledgerfed.tasks.risk.model.one_table import attributes_settings
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.row_identity import with_corrections
 from ledgerfed.tasks.risk.model.sum_task import RiskSums
 
 TABLE, LATER = trial(150, "A"), trial(120, "A", seed=1)
-BASIS, _ = propose_basis(RiskData(TABLE, {}), RiskOptions("DIED", encoders=own_columns(None, BASELINE)))
+BASIS, _ = propose_basis(
+    RiskData(TABLE, {}), RiskOptions("DIED", encoders=attributes_settings(None, BASELINE))
+)
 
 
 def cohort(table):

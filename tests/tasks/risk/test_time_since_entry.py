@@ -12,7 +12,7 @@ import ledgerfed as lf
 from ledgerfed.data.modalities.encoder import Work
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk.basis import RiskBasis
-from ledgerfed.tasks.risk.model.baseline import shown_terms
+from ledgerfed.tasks.risk.model.baseline import masked_terms
 from ledgerfed.tasks.risk.model.cohort import read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.founding import propose_basis
@@ -173,7 +173,7 @@ def test_an_update_does_not_hold_the_row_of_the_longest_survivor():
     basis, _, cohort = cases_of(log, {"unique_id": ids, "x": [*np.linspace(-1, 1, 39), 3]}, ridge=0)
     rows, theta = cohort.rows(basis), np.zeros(basis.width)
     whole = newton_step(rows, basis, theta, 40)
-    sent = newton_step(rows, basis, theta, 40, shown_terms(rows, cohort.unit, basis))
+    sent = newton_step(rows, basis, theta, 40, masked_terms(rows, cohort.unit, basis))
     alone = basis.width - 4
     assert whole.information[0, alone] / whole.information[-1, alone] == pytest.approx(3)
     assert not sent.information[: len(basis.columns), alone].any()

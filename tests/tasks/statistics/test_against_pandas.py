@@ -14,7 +14,7 @@ import pytest
 from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.pooled_plan import pooled_plan
 from ledgerfed.tasks.statistics.pooled_table import open_pooled
-from ledgerfed.tasks.statistics.subsets import passing
+from ledgerfed.tasks.statistics.subsets import apply_filters
 
 N, FILTERS = 60, 10
 ZONES = ("Europe/Berlin", "America/Los_Angeles", "Asia/Kolkata", "Pacific/Auckland", None)
@@ -122,6 +122,6 @@ def test_generated_expressions_give_the_rows_and_values_of_pandas(seed):
     for analysis in pooled.plan.analyses:
         text, in_pandas = conditions[analysis.name]
         expected = pd.eval(in_pandas, engine="python", resolvers=[draw.names])
-        kept, _ = passing(pooled.rows, analysis.subset, pooled.plan)
+        kept, _ = apply_filters(pooled.rows, analysis.subset, pooled.plan)
         assert kept.values["row"].tolist() == rows.row[expected].tolist(), text
         np.testing.assert_array_equal(pooled.rows.values[analysis.name], expected.astype(float), text)

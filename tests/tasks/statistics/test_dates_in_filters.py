@@ -5,7 +5,7 @@ import pyarrow as pa
 import pytest
 
 from ledgerfed.data.tables.source import Source
-from ledgerfed.tasks.statistics.plans.expressions import condition
+from ledgerfed.tasks.statistics.plans.expressions import evaluate_filter
 from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.pooled_plan import pooled_plan
 from ledgerfed.tasks.statistics.pooled_table import open_pooled
@@ -40,14 +40,14 @@ def test_the_new_year_begins_at_local_midnight_in_frames_and_files(kind, tmp_pat
     pooled = [simulated(data, IN_2021) for data in (frame, *files)]
     plan = pooled[0].plan
     for rows in (*(one.rows for one in pooled), *(read_rows(Source(file), plan) for file in files)):
-        assert condition(IN_2021, rows.values, plan.codebook).tolist() == [0, 0, 1]
+        assert evaluate_filter(IN_2021, rows.values, plan.codebook).tolist() == [0, 0, 1]
     assert any("local date" in note for note in pooled[0].rows.notes) != kind.startswith("date")
 
 
 def test_a_stay_of_four_hours_has_four_hours_whenever_it_begins():
     came, text = pd.date_range("2021-01-01", periods=50, freq="1001s"), "(left - came) * 24 == 4"
     pooled = simulated(pd.DataFrame({"site": "a", "y": 1, "came": came, "left": came.shift(4, "h")}), text)
-    assert condition(text, pooled.rows.values, pooled.plan.codebook).all()
+    assert evaluate_filter(text, pooled.rows.values, pooled.plan.codebook).all()
 
 
 @pytest.mark.integration
@@ -55,4 +55,4 @@ def test_a_time_in_postgresql_has_the_date_of_the_connections_zone(postgres_url,
     monkeypatch.setenv("PGTZ", "Europe/Berlin")
     plan = simulated(pd.DataFrame({"site": "a", "y": 1, "day": WALLS}), IN_2021).plan
     rows = read_rows(Source(postgres_url, query="SELECT 1 AS y, '2021-01-01'::timestamptz AS day"), plan)
-    assert condition(IN_2021, rows.values, plan.codebook).tolist() == [1]
+    assert evaluate_filter(IN_2021, rows.values, plan.codebook).tolist() == [1]

@@ -30,7 +30,7 @@ from ledgerfed.node.runtime.storage.directory import own_signer
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.totals import DeclaredSize
-from ledgerfed.tasks.statistics.own_rows import SNAPSHOT
+from ledgerfed.tasks.statistics.snapshot import SNAPSHOT
 from ledgerfed.transport import Peer
 
 TABLE = "age,arm,days,dead,ward\n" + "".join(

@@ -30,7 +30,7 @@ from ledgerfed.tasks.statistics.plans import planning
 from ledgerfed.tasks.statistics.plans.successor import as_written
 from ledgerfed.tasks.statistics.row_sets import sources_of
 from ledgerfed.tasks.statistics.settings import analysis_in_words
-from ledgerfed.tasks.statistics.subsets import passing
+from ledgerfed.tasks.statistics.subsets import apply_filters
 
 # 1. The protocol: a record, and a field of the plan.
 
@@ -72,7 +72,7 @@ OF_CONSENSUS = consensus.Kind(steps=steps, widest_asks=lambda plan, analysis: ()
 
 class Answers:
     def __init__(self, plan, analysis, rows):
-        filtered, _ = passing(rows, analysis.subset, plan)
+        filtered, _ = apply_filters(rows, analysis.subset, plan)
         self.is_above = filtered.values[analysis.column] > analysis.limit
 
     def answer(self, ask):

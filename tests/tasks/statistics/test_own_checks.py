@@ -9,8 +9,8 @@ from support.statistics.method_studies import TABLE, cohort, run_of, shown_of, s
 
 from ledgerfed.protocol.statistics.analysis_plan import read_plan
 from ledgerfed.tasks.statistics import pulls
-from ledgerfed.tasks.statistics.own_rows import SNAPSHOT
 from ledgerfed.tasks.statistics.rows import rows_of
+from ledgerfed.tasks.statistics.snapshot import SNAPSHOT
 
 ROWS = cohort(5)
 IS_LAST = ROWS.site == "site 4"

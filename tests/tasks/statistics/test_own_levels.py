@@ -2,7 +2,7 @@
 
 import ledgerfed as lf
 from benchmarks.statistics.statistics_reference import generated
-from ledgerfed.tasks.statistics.own_levels import single_level_notes
+from ledgerfed.tasks.statistics.identifying_levels import single_level_notes
 from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of
 

@@ -24,7 +24,7 @@ from ledgerfed.tasks.linked.model.signals import has_signal, notes_on_absence
 from ledgerfed.tasks.linked.model.tables import ID, TIME, Headings, open_table
 from ledgerfed.tasks.risk.model.data import encode_asked, require_known
 from ledgerfed.tasks.risk.model.doubtful_values import checked_values
-from ledgerfed.tasks.risk.model.one_table import has_predictors, own_encoding
+from ledgerfed.tasks.risk.model.one_table import attributes_encoding, has_predictors
 from ledgerfed.tasks.risk.model.predict import Predictions, asked_cases, doubts
 from ledgerfed.tasks.risk.model.units import design_of, modality_of_columns
 from ledgerfed.tasks.risk.model.withdrawn_cases import for_prediction
@@ -198,7 +198,7 @@ class LinkedModel:
         }
         require_known(given, self.signals)
         table = None if cases is None else open_table("cases", cases, headings, is_strict=False)
-        attributes = own_encoding(self.basis.encodings)
+        attributes = attributes_encoding(self.basis.encodings)
         if table is not None and attributes is not None and has_predictors(attributes, table):
             given[attributes.name] = table
         for name in self.signals:

@@ -24,7 +24,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.tasks.risk.drift.evidence import Change, log_evidence
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.likelihood import risk_of
-from ledgerfed.tasks.risk.model.measuring import Measured, ends_early
+from ledgerfed.tasks.risk.model.measuring import MeasuredCases, ends_early
 from ledgerfed.tasks.risk.model.model_kinds import CERTIFIED, KIND
 
 WARNING: Final = 20.0
@@ -74,7 +74,7 @@ class Drift:
                 continue
             counts = chosen & self.measured
             cases, risk = self.cohort[counts], risk_of(self.log_odds[counts])
-            measures = Measured.of(cases, weighted=ends_early(self.cohort)).measures(risk)
+            measures = MeasuredCases.of(cases, weighted=ends_early(self.cohort)).measures(risk)
             is_later = period != "baseline"
             rows.append(
                 {

@@ -4,16 +4,16 @@ Read in this order. Groups 3 to 6 decide what leaves a member, so a slip there d
 
 1. From a member's files to its cases.
    - The path: `data`, `one_table`, `event_tables`, `withdrawn_cases`, `units`, `cohort`.
-   - Its settings: `own_settings`, `own_limit`.
-   - Its checks: `checks`, `role_checks`, `follow_up`, `other_units`, `conversions`, `confirmed_units`,
-     `site_differences`.
+   - Its settings: `own_settings`, `clipping_limit`.
+   - Its checks: `checks`, `role_checks`, `follow_up_leakage`, `other_units`, `conversions`,
+     `confirmed_units`, `site_differences`.
 2. The model.
    - Its mathematics: `likelihood`, `baseline`, `imputation`, `shared_model`.
    - How the founder chooses its columns: `options`, `founding`, `offers`, `kept_columns`, `default_window`,
      `default_indicators`, `code_bounds`.
    - Effects that depend on a regime: `regime`, `operating_points`, `products`, `product_scores`.
    - Interactions: `boosted_rules`, `rule_columns`.
-3. Which cases and values may stand behind an open update: `disclosure`, `behind`, `holding_back`,
+3. Which cases and values may stand behind an open update: `disclosure`, `case_hashes`, `holding_back`,
    `row_identity`, `masking`, `rare_cases`, `refit`.
 4. An open update: `task`, `newton`, `column_marks`, `ridge`, `trust`.
 5. Secure aggregation: `sum_choice` picks the task, and `totals` gives the shared units.

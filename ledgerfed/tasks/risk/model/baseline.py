@@ -27,7 +27,7 @@ KNOTS: Final = (1, 3, 5, 7, 9, 16, 32, 64, 128, 256, 1024)
 """Those of a new federation, in eighths of the horizon. They do not depend on the founder's data."""
 
 
-def middles(basis: RiskBasis) -> Floats:
+def interval_midpoints(basis: RiskBasis) -> Floats:
     """Return the middle of each interval of the horizon, as a share of it."""
     return (np.arange(basis.parts) + 0.5) / basis.parts
 
@@ -45,7 +45,7 @@ def intercept_terms(basis: RiskBasis, since_entry: Floats | None, cases: int) ->
 
     # Each change of the baseline hazard is a ramp from 0 at one knot to 1 at the next.
     log_knots = np.log(np.array(basis.knots) / KNOTS_A_HORIZON)
-    log_times = np.log(since_entry[:, None] + middles(basis))
+    log_times = np.log(since_entry[:, None] + interval_midpoints(basis))
     ramps = np.clip((log_times[:, :, None] - log_knots[:-1]) / np.diff(log_knots), 0, 1)
 
     # The intervals after the first may have intercepts of their own, which are the same for all cases.
@@ -55,7 +55,7 @@ def intercept_terms(basis: RiskBasis, since_entry: Floats | None, cases: int) ->
     return np.dstack([later_intervals, ramps, common_intercept])
 
 
-def nearness(rows: RiskRows, basis: RiskBasis) -> Floats:
+def shares_of_knots(rows: RiskRows, basis: RiskBasis) -> Floats:
     """Return the share of each knot in the log odds of each case and interval, [n, K, knots]."""
     if rows.terms is None:
         return np.zeros((*rows.events.shape, 0))
@@ -64,7 +64,7 @@ def nearness(rows: RiskRows, basis: RiskBasis) -> Floats:
     return -np.diff(ramps, prepend=1, append=0)
 
 
-def shown_terms(rows: RiskRows, unit: Codes, basis: RiskBasis) -> Floats | None:
+def masked_terms(rows: RiskRows, unit: Codes, basis: RiskBasis) -> Floats | None:
     """Return the intercepts' terms with those held constant that only a few cases or units set apart.
 
     Their cross-products with the features would be the rows of those few, such as the longest survivor's.

@@ -16,7 +16,7 @@ from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.imputation import completed
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.overlap import Overlap
-from ledgerfed.tasks.risk.model.own_information import as_member_sees
+from ledgerfed.tasks.risk.model.own_information import with_estimated_precision
 from ledgerfed.tasks.risk.model.shared_model import SharedModel, global_theta, in_floats
 from ledgerfed.tasks.risk.model.validation import held_out
 
@@ -39,7 +39,7 @@ def certified_log_odds(
     log_odds = make_rows(cohort, certified).log_odds(theta)
     if weight and trained.any():
         training = cohort[trained]
-        shared = certified if fit is None else as_member_sees(basis, model, fit, training)
+        shared = certified if fit is None else with_estimated_precision(basis, model, fit, training)
         rows = make_rows(training, shared)
         # A cross-validation takes a fold from every site, so their event rates cancel. One site's fold alone
         # would move the model towards the others' rate, unless it is taken out at the site's own.

@@ -29,17 +29,17 @@ from ledgerfed.tasks.risk.model.data import (
     read_tables,
     settings_of,
 )
-from ledgerfed.tasks.risk.model.follow_up import follow_up_notes
+from ledgerfed.tasks.risk.model.follow_up_leakage import follow_up_notes
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
-from ledgerfed.tasks.risk.model.one_table import joined_by
+from ledgerfed.tasks.risk.model.one_table import split_off_attributes_by_basis
 from ledgerfed.tasks.risk.model.other_units import (
     AS_MISSING,
     counted_as_missing,
     is_suspected,
-    levels,
-    questions,
+    measured_variables,
+    unit_notes,
 )
-from ledgerfed.tasks.risk.model.row_identity import by_content
+from ledgerfed.tasks.risk.model.row_identity import name_rows_by_content
 from ledgerfed.tasks.risk.model.units import Design, design_of
 from ledgerfed.tasks.risk.model.withdrawn_cases import for_training
 
@@ -189,7 +189,7 @@ class EncodedCases:
         outcomes = self.outcomes
         # The privacy rules must know a subject again, and a row's number changes with the table's order.
         if not self.data.has_ids:
-            outcomes = by_content(outcomes, *encoded.values())
+            outcomes = name_rows_by_content(outcomes, *encoded.values())
         cohort = cohort_of(basis, outcomes, encoded, origins, confirmed=self.data.confirmed, rules=rules)
         leak_notes = (*follow_up_notes(basis, outcomes, encoded, origins), *leaks(outcomes, encoded, origins))
         notes = (*outcomes.notes, *notes_of(encoded), *leak_notes, *cohort.notes)
@@ -203,7 +203,7 @@ def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK, rules: 
 
 def encode_cases(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK) -> EncodedCases:
     """Return what a cohort is made from; raises as `read_cohort`."""
-    data = joined_by(basis, data)
+    data = split_off_attributes_by_basis(basis, data)
     tables = read_tables(data.modalities, data.id_col, data.time_col, settings=settings_of(basis.encodings))
     outcomes = labelled(
         data,
@@ -237,14 +237,14 @@ def cohort_of(
     vouched = {(modality, name) for modality, name in variables if plain(name) in confirmed}
 
     # Of the other variables, some count as missing, and some only get a question.
-    checked = levels(basis, without(encoded, vouched), outcomes.cases.units)
+    checked = measured_variables(basis, without(encoded, vouched), outcomes.cases.units)
     in_other_units = counted_as_missing(checked, rules)
     left_out = frozenset(level.variable for level in in_other_units)
     suspected = [level for level in checked if level.variable not in left_out and is_suspected(level)]
 
     notes = [
-        *questions(in_other_units, origins, AS_MISSING),
-        *questions(suspected, origins, "Until then it is used as it is"),
+        *unit_notes(in_other_units, origins, AS_MISSING),
+        *unit_notes(suspected, origins, "Until then it is used as it is"),
     ]
     if merged := merged_note(outcomes.cases.units, "subject"):
         notes.append(f"{outcomes.origin}: {merged}")

@@ -32,17 +32,17 @@ from ledgerfed.node.training.task import Awaited
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.risk.descent import Descent, Stage
+from ledgerfed.tasks.risk.model.clipping_limit import with_needed_limit
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.fit_patients import DOUBTS, MOST_ANSWERS, MOST_FITS, FitPatients
 from ledgerfed.tasks.risk.model.gradients import (
     direction_of,
-    events_of,
-    excess_of,
+    event_count,
+    excess_events,
     gradient_of,
     sketch_numbers,
 )
-from ledgerfed.tasks.risk.model.imputation import completed_alone
-from ledgerfed.tasks.risk.model.own_limit import widened
+from ledgerfed.tasks.risk.model.imputation import impute_locally
 from ledgerfed.tasks.risk.model.sketch import is_correlated
 from ledgerfed.tasks.risk.model.sum_task import cases_of
 from ledgerfed.tasks.risk.model.totals import in_units, totals_lacks, totals_summand
@@ -112,7 +112,7 @@ class DescentSums:
         basis, converted = self._convert_units(cohort, before.sums.totals)
         in_fit = converted[cases_of(cohort, patients.chosen)]
         if descent.limit:
-            in_fit, basis = widened(in_fit, basis, descent.limit)
+            in_fit, basis = with_needed_limit(in_fit, basis, descent.limit)
         seed = self._derive_seed(descent, patients)
 
         if descent.stage is Stage.DIRECTIONS:
@@ -134,7 +134,7 @@ class DescentSums:
         values = _answer_step(in_fit, basis, start, descent, seed)
         agreement_votes: tuple[int, ...] = ()
         if descent.stage is Stage.TEST and start.tested:
-            agreement_votes = (level_of(descent, start.tested),)
+            agreement_votes = (agreement_level(descent, start.tested),)
         return Summand(values=values, cases=declared_cases, spends=patients.spends(), votes=agreement_votes)
 
     def everything(self) -> tuple[Span, ...]:
@@ -196,7 +196,7 @@ def _answer_step(
     if is_last_step(before):
         # Only the first fit's total is exact: the difference of two would be the events of a few patients.
         noise_seed = seed if descent.number > 1 else None
-        events = round(events_of(cohort, noise_seed) * declared_cases / true_cases)
+        events = round(event_count(cohort, noise_seed) * declared_cases / true_cases)
     values = [*gradient, events]
 
     # The model will be the mean of the later half of the steps, so the excess is taken at that mean so far.
@@ -204,19 +204,19 @@ def _answer_step(
     if averaged_steps > 0:
         theta = np.ldexp(np.array(descent.later, np.float64), -before.base.theta.scale) / averaged_steps
     for block in excess_block(before, declared_cases):  # one block or none
-        excess = excess_of(cohort, rows, basis, theta=theta, share=share, radius=block.radius, seed=seed)
+        excess = excess_events(cohort, rows, basis, theta=theta, share=share, radius=block.radius, seed=seed)
         values.append(excess)
     return tuple(values)
 
 
 def _vote_on_columns(cohort: Cohort, basis: RiskBasis) -> tuple[int, int]:
     """Return the limit that a member needs, and whether its columns are correlated at that limit."""
-    cohort, basis = widened(cohort, basis)
-    X = completed_alone(cohort.design, basis)
+    cohort, basis = with_needed_limit(cohort, basis)
+    X = impute_locally(cohort.design, basis)
     return basis.limit, int(is_correlated(X, basis))
 
 
-def level_of(descent: Descent, values: Sequence[int]) -> int:
+def agreement_level(descent: Descent, values: Sequence[int]) -> int:
     """Return the highest level of agreement that a member with these values in the last sum can prove."""
     # The direction is the first block of the values. Twice it less the total is it less the others' sum.
     pairs = zip(values, descent.directions, strict=False)

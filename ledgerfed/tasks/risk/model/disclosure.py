@@ -28,11 +28,11 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.modalities.labels import counted
 from ledgerfed.protocol.risk.basis import RiskBasis
-from ledgerfed.tasks.risk.model.behind import Behind, Case, Present, changes
+from ledgerfed.tasks.risk.model.case_hashes import Behind, Case, PresentCases, diff_cases
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.holding_back import Groups
 from ledgerfed.tasks.risk.model.masking import masked as masked
-from ledgerfed.tasks.risk.model.row_identity import is_row
+from ledgerfed.tasks.risk.model.row_identity import is_row_name
 
 DRAWS: Final = 20
 """A draw fails if it takes a unit with most of the events, or cases that cancel against new ones with the
@@ -71,9 +71,9 @@ def sendable(
     if not before:
         return cohort, None
 
-    present = Present.of(cohort)
+    present = PresentCases.of(cohort)
     basis_for_differences = basis
-    if is_row(cohort.patients[0]):  # the table has no ids
+    if is_row_name(cohort.patients[0]):  # the table has no ids
         basis_for_differences = _raise_minimums(basis, present, before)
     history = _History(present, before, basis_for_differences)
 
@@ -87,13 +87,13 @@ def sendable(
     return None, history.explain(None)
 
 
-def _raise_minimums(basis: RiskBasis, present: Present, before: Sequence[Behind]) -> RiskBasis:
+def _raise_minimums(basis: RiskBasis, present: PresentCases, before: Sequence[Behind]) -> RiskBasis:
     """Return the basis with a higher `min_events` and `min_units`, up to double, for a table without ids."""
     # Without ids, a vanished case and a new one may be one corrected row. The two would count as changes,
     # though most of their values cancel.
     most_pairs = 0
     for earlier in before:
-        came, gone = changes(frozenset(present.cases), present.named(earlier))
+        came, gone = diff_cases(frozenset(present.cases), present.respell(earlier))
         pairs = min(len(came), len(gone))
         most_pairs = max(most_pairs, pairs)
     doubtful_cases = 2 * most_pairs
@@ -106,12 +106,12 @@ def _raise_minimums(basis: RiskBasis, present: Present, before: Sequence[Behind]
 class _History:
     """A member's present cases beside those of its earlier updates; flags say which present ones are sent."""
 
-    def __init__(self, present: Present, before: Sequence[Behind], basis: RiskBasis) -> None:
+    def __init__(self, present: PresentCases, before: Sequence[Behind], basis: RiskBasis) -> None:
         self._present = present
         self._cases = present.cases
         self._basis = basis
-        self._before = [present.named(earlier) for earlier in before]
-        self._changes = [changes(frozenset(present.cases), earlier) for earlier in self._before]
+        self._before = [present.respell(earlier) for earlier in before]
+        self._changes = [diff_cases(frozenset(present.cases), earlier) for earlier in self._before]
         _, gone_since_last = self._changes[-1]
         # The keys of the last update's cases that have been corrected, or removed.
         self._corrected_keys = {case.key for case in gone_since_last}
@@ -192,7 +192,7 @@ class _History:
             lots = {unit: hmac.digest(seed, bytes([draw]) + unit, "sha256") for unit in units}
             # Corrected units are held back last, since False sorts before True.
             ranked = sorted((unit in corrected_units, lots[unit], unit) for unit in units)
-            sent = self._groups.without_some(
+            sent = self._groups.hold_back_units(
                 order=[unit for _, _, unit in ranked],
                 cases=self._basis.min_events + draw // 2,
                 units=self._basis.min_units,
@@ -203,12 +203,12 @@ class _History:
 
     def _hides_changes(self, sent: Flags) -> bool:
         """Return whether enough cases stand behind every combination of these with the earlier updates."""
-        if any(self._groups.lacking(sent, self._basis.min_events, self._basis.min_units)):
+        if any(self._groups.shortfalls(sent, self._basis.min_events, self._basis.min_units)):
             return False
         # The cover does not see that a new case and a held-back one with the same values cancel.
         sent_cases = frozenset(compress(self._cases, sent))
         for earlier in self._before:
-            came, gone = changes(sent_cases, earlier)
+            came, gone = diff_cases(sent_cases, earlier)
             if not _are_enough([*came, *gone], self._basis):
                 return False
         return True

@@ -100,7 +100,7 @@ def lists_without_rows(
     return empty_lists
 
 
-def without_lacking(
+def blank_lacking_lists(
     encodings: Sequence[Encoding],
     tables: Mapping[str, ModalityTable],
     encoded: Mapping[str, Encoded],

@@ -21,7 +21,7 @@ from ledgerfed.protocol.risk.basis import KNOTS_A_HORIZON, Column, Point, RiskBa
 from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.risk.rule import Condition
 from ledgerfed.results.risk.odds_ratios import MEAN_DEVIATION
-from ledgerfed.tasks.risk.model.baseline import middles
+from ledgerfed.tasks.risk.model.baseline import interval_midpoints
 from ledgerfed.tasks.risk.model.likelihood import intercepts
 from ledgerfed.tasks.risk.model.model_kinds import CERTIFIED, KIND
 from ledgerfed.tasks.risk.model.needed_history import Need, history_in_words, needs_of
@@ -51,7 +51,7 @@ _NO_PRECISION: Final = (
 _UNFINISHED: Final = "The fit had not converged in this round."
 
 
-def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dict[str, Any]:
+def export_model(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dict[str, Any]:
     """Return the document of the model of the round `number`; `basis` has the units of that round."""
     shared = in_floats(model)
     features = len(basis.columns)
@@ -101,7 +101,7 @@ def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dic
         "columns": [*map(_export_column, basis.columns, shared.theta[:features].tolist())],
         # Intervals without intercepts of their own all repeat the common one.
         "intercepts": np.resize(interval_intercepts, basis.parts).tolist(),
-        "middles": middles(basis).tolist(),
+        "middles": interval_midpoints(basis).tolist(),
         "knots": [knot / KNOTS_A_HORIZON for knot in basis.knots] or [1.0],
         "baseline": np.cumsum([0.0, *knot_changes]).tolist(),
         "precision": precision.tolist(),

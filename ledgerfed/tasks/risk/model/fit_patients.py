@@ -64,7 +64,7 @@ class FitPatients:
         return any(span.last >= self.fit for span in self._get_spans(DOUBTS))
 
     @property
-    def has_lost_one(self) -> bool:
+    def has_lost_patient(self) -> bool:
         """Whether a patient of this fit is no longer present."""
         present = {plain(patient) for patient in self.present}
         gone = self.spent.spans.keys() - COUNTERS - present

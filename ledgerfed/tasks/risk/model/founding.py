@@ -27,10 +27,16 @@ from ledgerfed.tasks.risk.model.cohort import cohort_of
 from ledgerfed.tasks.risk.model.data import RiskData, Tables, encode_all, labelled, read_tables, require_known
 from ledgerfed.tasks.risk.model.default_indicators import with_indicators
 from ledgerfed.tasks.risk.model.default_window import with_steady_statistics, with_window
-from ledgerfed.tasks.risk.model.event_tables import expected_in, timelines, without_lacking
+from ledgerfed.tasks.risk.model.event_tables import blank_lacking_lists, expected_in, timelines
 from ledgerfed.tasks.risk.model.kept_columns import kept_offers, kept_units, with_kept_predictors, with_regime
 from ledgerfed.tasks.risk.model.offers import Offer, offers_of, within_width
-from ledgerfed.tasks.risk.model.one_table import chosen_modality, joined, knowing, predictors_of, roles_of
+from ledgerfed.tasks.risk.model.one_table import (
+    attributes_modality,
+    predictors_of,
+    roles_of,
+    split_off_attributes,
+    with_named_columns,
+)
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.products import WIDEST, Founding
 from ledgerfed.tasks.risk.model.rule_columns import proposals_of, rules_note
@@ -92,9 +98,9 @@ def propose_basis(
 
     if options.interactions:
         origins = {name: table.origin for name, table in surveyed.tables.items()}
-        # The founder has no table of its partners' modalities, so `as_pinned` must take them for unchanged.
+        # The founder has no table of its partners' modalities, so these must not be encoded again.
         of_partners = basis.encodings[len(surveyed.encodings) :]
-        pinned = as_pinned(replace(surveyed, encodings=(*surveyed.encodings, *of_partners)), basis)
+        pinned = encode_as_pinned(replace(surveyed, encodings=(*surveyed.encodings, *of_partners)), basis)
         cohort = cohort_of(basis, surveyed.outcomes, pinned.encoded, origins, data.confirmed)
         basis = basis.with_rules(proposals_of(basis, [cohort]))
         notes = (*notes, rules_note(basis))
@@ -116,9 +122,9 @@ def survey(
     """
     # 1. Read the tables. That of the outcomes may hold a modality too.
     chosen = dict(options.encoders)
-    attributes = chosen_modality(options.encoders)
+    attributes = attributes_modality(options.encoders)
     roles = roles_of(data, options.outcome, options.horizon, member_col)
-    data = joined(data, attributes, knowing(roles, chosen.get(attributes or "")))
+    data = split_off_attributes(data, attributes, with_named_columns(roles, chosen.get(attributes or "")))
     data.checks.require_no_fault()
     tables = dict(read_tables(data.modalities, data.id_col, data.time_col, member_col, settings=chosen))
     notes: list[str] = []
@@ -171,7 +177,7 @@ def survey(
         changed = [encoding for encoding in encodings if encoding not in without_indicators]
         changed_tables = {encoding.name: tables[encoding.name] for encoding in changed}
         encoded = {**encoded, **encode_all(changed, changed_tables, cases, work)}
-    encoded = without_lacking(encodings, tables, encoded, cases.units, outcomes.members)
+    encoded = blank_lacking_lists(encodings, tables, encoded, cases.units, outcomes.members)
 
     return Survey(
         options=replace(options, horizon=horizon, every=every),
@@ -275,7 +281,7 @@ def offer_columns(
     return offers, [*dict.fromkeys(unused)]
 
 
-def as_pinned(found: Survey, basis: RiskBasis) -> Survey:
+def encode_as_pinned(found: Survey, basis: RiskBasis) -> Survey:
     """Return the survey as members encode it: the basis adds the bounds of codes for a missing value."""
     changed = [encoding for encoding in basis.encodings if encoding not in found.encodings]
     # The bounds change the features only of a table that has such a code.

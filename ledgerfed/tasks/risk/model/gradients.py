@@ -39,13 +39,13 @@ from ledgerfed.protocol.risk.basis import RiskBasis, Shape
 from ledgerfed.protocol.risk.descent import Descent
 from ledgerfed.protocol.risk.newton import MAX_DESIGN_EFFECT
 from ledgerfed.protocol.score import ONE
-from ledgerfed.tasks.risk.model.baseline import nearness
+from ledgerfed.tasks.risk.model.baseline import shares_of_knots
 from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.imputation import completed_alone
+from ledgerfed.tasks.risk.model.imputation import impute_locally
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.newton import site_intercept
 from ledgerfed.tasks.risk.model.sketch import in_whitened, sketch_of
-from ledgerfed.tasks.risk.model.units import Design, levels_in
+from ledgerfed.tasks.risk.model.units import Design, first_statistic_columns
 from ledgerfed.tasks.risk.model.validation import design_effect_in
 
 CLIP: Final = 0.6
@@ -188,13 +188,13 @@ def gradient_of(
 def sketch_numbers(cohort: Cohort, basis: RiskBasis, descent: Descent, cases: int, seed: bytes) -> list[int]:
     """Return the numbers in the sum of sketches of a member that has declared so many cases."""
     rng = np.random.default_rng(int.from_bytes(seed))
-    X = completed_alone(cohort.design, basis)
+    X = impute_locally(cohort.design, basis)
     relative_size = descent.counts_as(cases) / descent.usual
     sketch = np.sqrt(relative_size) * sketch_of(X, basis, combinations(basis, descent), rng)
     return _clip_to_integers(np.ldexp(sketch.ravel(), SKETCH_BITS), sketch_block(basis, descent).radius)
 
 
-def events_of(cohort: Cohort, seed: bytes | None = None) -> int:
+def event_count(cohort: Cohort, seed: bytes | None = None) -> int:
     """Return the number that ends a member's update in the last step; with a `seed` it has noise."""
     events = cohort.events
     if seed is not None:
@@ -204,7 +204,7 @@ def events_of(cohort: Cohort, seed: bytes | None = None) -> int:
     return min(events, MOST_EVENTS)
 
 
-def excess_of(
+def excess_events(
     cohort: Cohort, rows: RiskRows, basis: RiskBasis, *, theta: Floats, share: float, radius: int, seed: bytes
 ) -> int:
     """Return a member's observed less expected events at `theta`, as it sends them."""
@@ -217,7 +217,7 @@ def excess_of(
 
 
 def _impute_rows(cohort: Cohort, rows: RiskRows, basis: RiskBasis) -> RiskRows:
-    return replace(rows, X=completed_alone(Design(rows.X, cohort.design.present), basis))
+    return replace(rows, X=impute_locally(Design(rows.X, cohort.design.present), basis))
 
 
 def _find_unlike_columns(rows: RiskRows, basis: RiskBasis) -> Flags:
@@ -227,14 +227,14 @@ def _find_unlike_columns(rows: RiskRows, basis: RiskBasis) -> Flags:
     units can misplace their centres by as much.
     """
     is_measured = np.array([column.shape is Shape.LINEAR and not column.flag for column in basis.columns])
-    is_further_statistic = is_measured & ~levels_in(basis)
+    is_further_statistic = is_measured & ~first_statistic_columns(basis)
     return np.asarray((np.abs(rows.X.mean(0)) > UNLIKE) & ~is_further_statistic)
 
 
 def _assign_cells(rows: RiskRows, basis: RiskBasis) -> Floats:
     """Return the share of each case and interval in each cell, [n, K, cells]."""
     shape = rows.events.shape
-    knot_cells = nearness(rows, basis) if basis.knots else np.ones((*shape, 1))
+    knot_cells = shares_of_knots(rows, basis) if basis.knots else np.ones((*shape, 1))
     if knot_cells.shape[2] == len(cell_levels(basis)):
         return knot_cells
     # The intervals of the horizon have intercepts of their own, and so a cell each.

@@ -25,7 +25,7 @@ from collections.abc import Iterable, Sequence
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags
-from ledgerfed.tasks.risk.model.behind import Case, changes
+from ledgerfed.tasks.risk.model.case_hashes import Case, diff_cases
 
 
 class Groups:
@@ -37,7 +37,7 @@ class Groups:
     def __init__(self, present: Sequence[Case], before: Sequence[frozenset[Case]]) -> None:
         # A case that is gone while its key is present has been corrected, and is among the present ones.
         present_keys = {case.key for case in present}
-        _, gone = changes(frozenset(present), before[-1])
+        _, gone = diff_cases(frozenset(present), before[-1])
         removed = [case for case in gone if case.key not in present_keys]
         cases = [*present, *removed]
         self._present_count = len(present)
@@ -63,7 +63,7 @@ class Groups:
         """Which cases have been in an update."""
         return np.asarray(~self._is_new[: self._present_count])
 
-    def lacking(self, sent: Flags, cases: int, units: int) -> tuple[int, ...]:
+    def shortfalls(self, sent: Flags, cases: int, units: int) -> tuple[int, ...]:
         """Return by how much the covers of events and of non-events stay below so many cases and units."""
         is_sent = np.zeros(len(self._unit), np.bool_)  # the removed cases, at the end, are never sent
         is_sent[: self._present_count] = sent
@@ -73,14 +73,14 @@ class Groups:
             shortfalls.append(max(0, cases - cover_cases) + max(0, units - cover_units))
         return tuple(shortfalls)
 
-    def without_some(self, order: Iterable[bytes], cases: int, units: int) -> Flags:
+    def hold_back_units(self, order: Iterable[bytes], cases: int, units: int) -> Flags:
         """Return which cases to send once units are held back, in this order, until the covers suffice.
 
         If they never do, the covers are as large as this order makes them.
         """
         sent = np.ones(self._present_count, np.bool_)
         unit_of_case = self._unit[: self._present_count]
-        shortfalls = self.lacking(sent, cases, units)
+        shortfalls = self.shortfalls(sent, cases, units)
         # A new case is in the cover only while it is sent. So only a unit with older cases can add to it.
         useful_by_class = [set(self._unit[in_class & ~self._is_new].tolist()) for in_class in self._classes]
 
@@ -93,7 +93,7 @@ class Groups:
             if not may_help:
                 continue
             without_unit = sent & (unit_of_case != unit)
-            shortfalls_without_unit = self.lacking(without_unit, cases, units)
+            shortfalls_without_unit = self.shortfalls(without_unit, cases, units)
             if sum(shortfalls_without_unit) < sum(shortfalls):
                 sent = without_unit
                 shortfalls = shortfalls_without_unit
@@ -136,7 +136,7 @@ class Groups:
 
 def _find_in_update(cases: Sequence[Case], earlier: frozenset[Case]) -> list[bool]:
     """Return whether each case was in an update, with any values; an event, whether it was there as one."""
-    came, gone = changes(frozenset(cases), earlier)
+    came, gone = diff_cases(frozenset(cases), earlier)
     new_or_corrected = set(came)
     was_event = {case.key: case.event for case in gone}
     was_in = []

@@ -106,7 +106,7 @@ def completed(design: Design, basis: RiskBasis, precision: Floats) -> Floats:
     return X
 
 
-def completed_alone(design: Design, basis: RiskBasis) -> Floats:
+def impute_locally(design: Design, basis: RiskBasis) -> Floats:
     """Return X [n, p] as a member completes it from its own cases, within the basis's limit."""
     if design.present.all():
         return design.X
@@ -114,16 +114,16 @@ def completed_alone(design: Design, basis: RiskBasis) -> Floats:
     return np.clip(completed(design, basis, own_cross_products(design, basis)), -limit, limit)
 
 
-def absent_from(design: Design) -> frozenset[int]:
+def absent_modalities(design: Design) -> frozenset[int]:
     """Return the positions of the modalities that none of the cases has."""
     return frozenset(np.flatnonzero(~design.present.any(0)).tolist())
 
 
-def completed_from(design: Design, basis: RiskBasis, others: Sequence[Donor]) -> Floats:
-    """Return X [n, p] as `completed_alone` does, with the wholly absent modalities that `others` can give."""
-    X = completed_alone(design, basis)
+def impute_from_donors(design: Design, basis: RiskBasis, others: Sequence[Donor]) -> Floats:
+    """Return X [n, p] as `impute_locally` does, with the wholly absent modalities that `others` can give."""
+    X = impute_locally(design, basis)
     modality_of_column = modality_of_columns(basis)
-    absent = absent_from(design)
+    absent = absent_modalities(design)
     known = np.flatnonzero(design.present[:, modality_of_column].any(0))
     regressors = [*known, -1]  # with the common intercept
     limit = basis.limit or np.inf

@@ -35,7 +35,7 @@ _TIME_DECIMALS: Final = 6
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Measured:
+class MeasuredCases:
     """The cases on which risks are measured.
 
     Attributes:
@@ -49,7 +49,7 @@ class Measured:
     used: Flags
 
     @classmethod
-    def of(cls, cohort: Cohort, *, weighted: bool = False) -> Measured:
+    def of(cls, cohort: Cohort, *, weighted: bool = False) -> MeasuredCases:
         """Return the cases, weighted if any ends before the horizon, or if `weighted` asks for it."""
         if not (weighted or ends_early(cohort)):
             return cls(cohort, None, np.ones(len(cohort), np.bool_))

@@ -41,7 +41,7 @@ from ledgerfed.node.training.task import Awaited
 from ledgerfed.protocol.noise import CLIP
 from ledgerfed.protocol.noise_budget import honest_members
 from ledgerfed.protocol.risk.basis import RiskBasis
-from ledgerfed.tasks.risk.model.baseline import nearness
+from ledgerfed.tasks.risk.model.baseline import shares_of_knots
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.noise import clipped, member_noise, shortened
 from ledgerfed.tasks.risk.model.row_identity import with_corrections
@@ -147,7 +147,7 @@ def quantities(cohort: Cohort, before: BatchStart) -> Floats:
     rows = cohort.rows(basis)
     events = rows.events.sum(1)
     case_weights = _weigh_cases(cohort, basis)
-    knot_shares = nearness(rows, basis)
+    knot_shares = shares_of_knots(rows, basis)
     ones = np.ones(len(cohort))
 
     def sum_by_id(factors: Floats, *columns: Floats) -> Floats:

@@ -29,7 +29,7 @@ Names = str | Sequence[str] | None
 Encoders = Mapping[str, Mapping[str, Any]]
 
 
-def own_columns(
+def attributes_settings(
     modalities: object, predictors: Names = None, ignore: Names = None, categories: Names = None
 ) -> dict[str, dict[str, Any]]:
     """Return the encoder settings of the attributes in a table of outcomes, by their modality's name.
@@ -58,15 +58,15 @@ def own_columns(
     return {ATTRIBUTES: {"encoder": OwnColumns.name, **named}}
 
 
-def with_own_columns(encoders: Encoders, own: Encoders) -> Encoders:
-    """Return the settings by modality, with those of `own_columns` added."""
+def with_attributes_settings(encoders: Encoders, own: Encoders) -> Encoders:
+    """Return the settings by modality, with those of `attributes_settings` added."""
     merged = dict(encoders)
     for name, settings in own.items():
         merged[name] = {**encoders.get(name, {}), **settings}
     return merged
 
 
-def chosen_modality(encoders: Encoders) -> str | None:
+def attributes_modality(encoders: Encoders) -> str | None:
     """Return the modality that a founder's settings take from the table of outcomes, if any."""
     for name, settings in encoders.items():
         if settings.get("encoder") == OwnColumns.name:
@@ -74,12 +74,12 @@ def chosen_modality(encoders: Encoders) -> str | None:
     return None
 
 
-def own_encoding(encodings: Iterable[Encoding]) -> Encoding | None:
+def attributes_encoding(encodings: Iterable[Encoding]) -> Encoding | None:
     """Return the encoding of the attributes that stand in the table of outcomes, if a model has such."""
     return next((encoding for encoding in encodings if encoding.encoder == OwnColumns.name), None)
 
 
-def joined(data: RiskData, name: str | None, roles: Roles) -> RiskData:
+def split_off_attributes(data: RiskData, name: str | None, roles: Roles) -> RiskData:
     """Return the data with the modality `name` taken from the outcomes, unless it has a table of its own.
 
     Raises:
@@ -119,7 +119,7 @@ def roles_of(data: RiskData, outcome: str, horizon: object, member_col: str | No
     return Roles(outcome, data.id_col, data.time_col, member_col, survival=bool(horizon))
 
 
-def knowing(roles: Roles, settings: Mapping[str, Any] | None) -> Roles:
+def with_named_columns(roles: Roles, settings: Mapping[str, Any] | None) -> Roles:
     """Return the roles with the predictors and categories that the attributes' settings name, if any."""
 
     def add_parts(names: Iterable[str]) -> tuple[str, ...]:
@@ -131,39 +131,41 @@ def knowing(roles: Roles, settings: Mapping[str, Any] | None) -> Roles:
     return replace(roles, predictors=add_parts(predictors), categories=add_parts(categories))
 
 
-def joined_by(basis: RiskBasis, data: RiskData, member_col: str | None = None) -> RiskData:
+def split_off_attributes_by_basis(
+    basis: RiskBasis, data: RiskData, member_col: str | None = None
+) -> RiskData:
     """Return `joined` for a federation that exists."""
-    encoding = own_encoding(basis.encodings)
+    encoding = attributes_encoding(basis.encodings)
     roles = roles_of(data, basis.outcome, basis.horizon, member_col)
     if encoding is None or encoding.name in data.modalities:
         return data
-    roles = knowing(roles, encoding.settings)
+    roles = with_named_columns(roles, encoding.settings)
     if data.modalities:  # a member with other tables may lack this modality
         table = open_patients("outcomes", data.outcomes, roles)
         if not has_predictors(encoding, table.source):
             return data
-    return joined(data, encoding.name, roles)
+    return split_off_attributes(data, encoding.name, roles)
 
 
 def with_ids(basis: RiskBasis, data: RiskData) -> Data:
     """Return the table of outcomes; if it has the attributes too, with ids or row numbers under `id_col`."""
-    encoding = own_encoding(basis.encodings)
+    encoding = attributes_encoding(basis.encodings)
     if encoding is None:
         return data.outcomes
-    roles = knowing(roles_of(data, basis.outcome, basis.horizon), encoding.settings)
+    roles = with_named_columns(roles_of(data, basis.outcome, basis.horizon), encoding.settings)
     return _rename_id_column(open_patients("outcomes", data.outcomes, roles)).source
 
 
 def for_test(basis: RiskBasis, data: RiskData, member_col: str) -> RiskData:
     """Return the data of test cases; their attributes are those in their table of outcomes, if it has any."""
-    encoding = own_encoding(basis.encodings)
+    encoding = attributes_encoding(basis.encodings)
     roles = roles_of(data, basis.outcome, basis.horizon, member_col)
     if encoding is None:
         return data
-    roles = knowing(roles, encoding.settings)
-    cases, modalities = as_asked(basis, data.outcomes, data.modalities, roles)
+    roles = with_named_columns(roles, encoding.settings)
+    cases, modalities = prediction_tables(basis, data.outcomes, data.modalities, roles)
     table = _rename_id_column(open_patients("outcomes", data.outcomes, roles))
-    # The outcomes need the ids that `as_asked` has given the attributes.
+    # The outcomes need the ids that `prediction_tables` has given the attributes.
     if cases is not None and has_predictors(encoding, table.source) and modalities.keys() == {encoding.name}:
         table = table.with_ids_by_member()
     return replace(
@@ -185,7 +187,7 @@ def predictors_of(
     return without_columns(table, [*notes]), settings, [*notes.values()]
 
 
-def as_asked(
+def prediction_tables(
     basis: RiskBasis, cases: Data | None, modalities: Mapping[str, Data], roles: Roles
 ) -> tuple[Data | None, Mapping[str, Data]]:
     """Return the cases and modalities of a prediction; cases that have attributes are predicted by these.
@@ -193,10 +195,10 @@ def as_asked(
     Raises:
         InvalidValueError: the cases have neither attributes nor ids.
     """
-    encoding = own_encoding(basis.encodings)
+    encoding = attributes_encoding(basis.encodings)
     if encoding is None or not isinstance(modalities, Mapping):
         return cases, modalities
-    roles = knowing(roles, encoding.settings)
+    roles = with_named_columns(roles, encoding.settings)
     if cases is not None:
         table = _rename_id_column(open_patients("cases", cases, roles))
         if has_predictors(encoding, table.source):

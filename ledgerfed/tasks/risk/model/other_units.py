@@ -79,7 +79,7 @@ class _Placement(NamedTuple):
 
 
 @dataclass(frozen=True, eq=False)
-class Level:
+class VariableValues:
     """The values of a measured variable at one member.
 
     Attributes:
@@ -179,14 +179,16 @@ class Level:
         return _Placement(distance=float(abs(median)), spread=float(high - low) / 2)
 
 
-def levels(basis: RiskBasis, encoded: Mapping[str, Encoded], units: Texts | None = None) -> list[Level]:
+def measured_variables(
+    basis: RiskBasis, encoded: Mapping[str, Encoded], units: Texts | None = None
+) -> list[VariableValues]:
     """Return each measured variable that has enough values; `units` [n] are those of the cases."""
     return levels_among(basis.columns, encoded, units)
 
 
 def levels_among(
     offered: Sequence[Column], encoded: Mapping[str, Encoded], units: Texts | None = None
-) -> list[Level]:
+) -> list[VariableValues]:
     """Return the `levels` for columns that are no basis yet."""
     columns = {
         (column.modality, column.feature): column for column in offered if column.shape is Shape.LINEAR
@@ -198,7 +200,7 @@ def levels_among(
             known = ~np.isnan(modality.values[:, position])
             if column is None or known.sum() < FEWEST_VALUES:
                 continue
-            level = Level(
+            level = VariableValues(
                 variable=(name, feature.variable),
                 column=column,
                 values=modality.values[known, position],
@@ -208,7 +210,7 @@ def levels_among(
     return measured
 
 
-def counted_as_missing(found: Sequence[Level], rules: Rules) -> list[Level]:
+def counted_as_missing(found: Sequence[VariableValues], rules: Rules) -> list[VariableValues]:
     """Return those of a member's variables that it does not train on, under its federation's rules."""
     if not rules.fits_unlike_members:
         if rules.fits_unlike_sites:
@@ -222,7 +224,7 @@ def counted_as_missing(found: Sequence[Level], rules: Rules) -> list[Level]:
     )
     largest_factor = IMPLAUSIBLE if runs_elsewhere else GROSS
 
-    def is_missing(level: Level) -> bool:
+    def is_missing(level: VariableValues) -> bool:
         if _has_known_unit(level):
             return True
         is_far_off = level.exceeds(largest_factor) or level.is_off_above_zeros
@@ -233,7 +235,7 @@ def counted_as_missing(found: Sequence[Level], rules: Rules) -> list[Level]:
     return [level for level in found if is_missing(level)]
 
 
-def _may_be_other_population(level: Level) -> bool:
+def _may_be_other_population(level: VariableValues) -> bool:
     """Return whether values that are off by a factor are no multiple of the federation's, or need not be."""
     is_skewed = level.column.log_shift is not None
     if is_skewed and level.is_off_above_zeros:
@@ -253,7 +255,7 @@ def _may_be_other_population(level: Level) -> bool:
     return not is_constant and not has_like_spread
 
 
-def _has_known_unit(level: Level) -> bool:
+def _has_known_unit(level: VariableValues) -> bool:
     """Return whether a variable is off, and a temperature scale or a unit of its own quantity explains it."""
     if not level.may_be_off:
         return False
@@ -261,14 +263,14 @@ def _has_known_unit(level: Level) -> bool:
     return conversion is not None and (conversion.is_named or conversion in TEMPERATURES)
 
 
-def in_wrong_units(measured: Sequence[Level]) -> list[Level]:
+def in_wrong_units(measured: Sequence[VariableValues]) -> list[VariableValues]:
     """Return the variables that a prediction asks about, and that count as missing under rules 8.
 
     They are off by GROSS, or CLOSER times nearer as a temperature. Or their spread is off like their median,
     unless WITNESSES others lie apart for each; these do not excuse one that is half as much nearer.
     """
 
-    def lies_apart(level: Level) -> bool:
+    def lies_apart(level: VariableValues) -> bool:
         # The centre of a range is right only within half a scale.
         least_distance = APART + 0.5 if level.column.coarse else APART
         return not level.is_off and level.locate().distance > least_distance
@@ -277,7 +279,7 @@ def in_wrong_units(measured: Sequence[Level]) -> list[Level]:
     witnesses = sum(map(lies_apart, measured)) if off else 0
     runs_elsewhere = witnesses >= WITNESSES * len(off)
 
-    def is_wrong(level: Level) -> bool:
+    def is_wrong(level: VariableValues) -> bool:
         if level.exceeds(GROSS):
             return True
         if not level.is_off:
@@ -292,7 +294,7 @@ def in_wrong_units(measured: Sequence[Level]) -> list[Level]:
     return [level for level in measured if level.may_be_off and is_wrong(level)]
 
 
-def is_suspected(one: Level) -> bool:
+def is_suspected(one: VariableValues) -> bool:
     """Return whether a member should say if a variable has the federation's unit."""
     if one.may_be_off or one.is_off_above_zeros:
         return True
@@ -301,9 +303,11 @@ def is_suspected(one: Level) -> bool:
     return one.units >= FEWEST_UNITS and one.conversion is not None
 
 
-def questions(suspects: Sequence[Level], origins: Mapping[str, str], meanwhile: str = "") -> Iterator[str]:
+def unit_notes(
+    suspects: Sequence[VariableValues], origins: Mapping[str, str], meanwhile: str = ""
+) -> Iterator[str]:
     """Yield a line for each table that names all its suspects, the remedies, and what happens `meanwhile`."""
-    by_table = defaultdict[str, list[Level]](list)
+    by_table = defaultdict[str, list[VariableValues]](list)
     for level in suspects:
         if level.values.any():
             by_table[level.modality].append(level)
@@ -327,7 +331,7 @@ def questions(suspects: Sequence[Level], origins: Mapping[str, str], meanwhile: 
         yield decisive(". ".join(sentences), "other units")
 
 
-def _describe_zeros(level: Level, *, is_missing: bool) -> str:
+def _describe_zeros(level: VariableValues, *, is_missing: bool) -> str:
     """Return the line for a variable that no unit explains: some sites write 0 for what they lack."""
     name = level.name
     if not is_missing:
@@ -338,7 +342,7 @@ def _describe_zeros(level: Level, *, is_missing: bool) -> str:
     )
 
 
-def _suggest_remedy(level: Level) -> str:
+def _suggest_remedy(level: VariableValues) -> str:
     key = toml_key(level.name)
     if level.is_off_above_zeros:
         quartile = np.quantile(level.values, 0.75)
@@ -351,7 +355,7 @@ def _suggest_remedy(level: Level) -> str:
     return f"convert it in the column settings by {key} = {conversion.setting} if {conversion.condition}"
 
 
-def _is_scaled(level: Level) -> bool:
+def _is_scaled(level: VariableValues) -> bool:
     """Return whether the spread is off by about the median's factor. That of logarithms cannot tell."""
     spread = level.locate().spread
     if level.column.log_shift is not None or spread <= 0 or level.factor == 1:
@@ -361,7 +365,7 @@ def _is_scaled(level: Level) -> bool:
     return bool(1 / 2 <= exponent <= 2)
 
 
-def _has_small_factor(level: Level) -> bool:
+def _has_small_factor(level: VariableValues) -> bool:
     """Return whether values look like the federation's times a factor, which may be below two."""
     if level.units < FEWEST_UNITS:
         return False

@@ -77,7 +77,7 @@ class OwnEstimate(SharedModel):
         return np.asarray(np.linalg.inv(of_chosen + rest * of_others + np.diag(self.penalty)))
 
 
-def as_member_sees(basis: RiskBasis, model: GlobalModel, fit: Fit, cohort: Cohort) -> SharedModel:
+def with_estimated_precision(basis: RiskBasis, model: GlobalModel, fit: Fit, cohort: Cohort) -> SharedModel:
     """Return the model with its own precision, or else with that which a member's cases estimate."""
     shared = in_floats(model)
     if fit.information is None or not len(cohort):
@@ -111,7 +111,9 @@ def own_covariance(
     """Return what `odds_ratios` needs; None if the model has a precision, or the member too few cases."""
     if fit.information is None or cohort is None or len(cohort) < FEWEST_CASES:
         return None
-    return OwnCovariance(as_member_sees(basis, model, fit, cohort).covariance, _find_informed(cohort, basis))
+    return OwnCovariance(
+        with_estimated_precision(basis, model, fit, cohort).covariance, _find_informed(cohort, basis)
+    )
 
 
 def assumed_fit(basis: RiskBasis, model: GlobalModel, cohort: Cohort, weight: float) -> Fit | None:

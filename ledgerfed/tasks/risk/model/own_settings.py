@@ -34,7 +34,7 @@ from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.tasks.risk.model.data import RiskData, has_rows
 from ledgerfed.tasks.risk.model.event_tables import members_by_unit
-from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, own_encoding
+from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, attributes_encoding
 
 OUTCOMES: Final = "outcomes"
 MEMBERS: Final = "members"
@@ -85,7 +85,7 @@ class OwnSettings:
                 name: column_settings(columns, f"{origin}, {name}")
                 for name, columns in _require_mapping(document, origin).items()
             }
-        settings = cls(origin, tables, data.id_col, data.time_col, member_col).knowing(data.outcomes)
+        settings = cls(origin, tables, data.id_col, data.time_col, member_col).with_members_of(data.outcomes)
 
         members = {*settings.of_unit.values()} - {_EVERYBODY}
         unknown = sorted(tables.keys() - members - {_EVERYBODY})
@@ -95,7 +95,7 @@ class OwnSettings:
             )
         return settings
 
-    def knowing(self, cases: Data | None) -> OwnSettings:
+    def with_members_of(self, cases: Data | None) -> OwnSettings:
         """Return the settings with the members of these cases' units, if any member has its own."""
         if cases is None or self.tables.keys() <= {_EVERYBODY}:
             return self
@@ -151,7 +151,7 @@ class OwnSettings:
 
     def cases(self, basis: RiskBasis, cases: Data | None) -> Data | None:
         """Return the cases of a prediction; where they may have attributes, with the outcomes' settings."""
-        if cases is None or not own_encoding(basis.encodings):
+        if cases is None or not attributes_encoding(basis.encodings):
             return cases
         return self.table(OUTCOMES, cases)
 

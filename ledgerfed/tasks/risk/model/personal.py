@@ -20,11 +20,11 @@ from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.imputation import completed
 from ledgerfed.tasks.risk.model.likelihood import INTERCEPT_RIDGE, RiskRows, risk_of
 from ledgerfed.tasks.risk.model.local import LocalFit, own_model
-from ledgerfed.tasks.risk.model.measuring import Measured, measured_cases
+from ledgerfed.tasks.risk.model.measuring import MeasuredCases, measured_cases
 from ledgerfed.tasks.risk.model.model_kinds import CERTIFIED, FEDERATED, KIND, LOCAL, kind_of
 from ledgerfed.tasks.risk.model.newton import SITE_VARIANCE
 from ledgerfed.tasks.risk.model.overlap import Overlap
-from ledgerfed.tasks.risk.model.own_information import as_member_sees, assumed_fit
+from ledgerfed.tasks.risk.model.own_information import assumed_fit, with_estimated_precision
 from ledgerfed.tasks.risk.model.shared_model import SharedModel, in_floats
 from ledgerfed.tasks.risk.model.time_alone import has_recurring_cases, own_time_alone
 from ledgerfed.tasks.risk.model.validation import held_out
@@ -152,7 +152,7 @@ def own_comparison(
         shared = in_floats(model)
         overlap = _NO_OVERLAP
     else:
-        shared = as_member_sees(basis, model, fit, cohort)
+        shared = with_estimated_precision(basis, model, fit, cohort)
         overlap = Overlap.of(fit)
     personal = blend(cohort, basis, shared, local, weight=weight, design_effect=1.0, overlap=overlap)
 
@@ -165,7 +165,7 @@ def own_comparison(
     is_measured = measured_cases(basis, cohort)
     risks = {name: risk[is_measured] for name, risk in risks.items()}
     time_alone = own_time_alone(basis, cohort) if has_recurring_cases(basis) else None
-    measured = Measured.of(cohort[is_measured], weighted=bool(basis.horizon))
+    measured = MeasuredCases.of(cohort[is_measured], weighted=bool(basis.horizon))
     rows = measured.compared(risks, LOCAL, time_alone)
     return pd.DataFrame(row | {KIND: kind_of(row["model"])} for row in rows)
 

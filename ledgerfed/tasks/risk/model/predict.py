@@ -41,15 +41,15 @@ from ledgerfed.tasks.risk.model.imputation import completed, patterns
 from ledgerfed.tasks.risk.model.likelihood import intercepts, risk_of
 from ledgerfed.tasks.risk.model.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.model_kinds import CERTIFIED, KIND, PERSONAL
-from ledgerfed.tasks.risk.model.one_table import as_asked
-from ledgerfed.tasks.risk.model.other_units import in_wrong_units, levels, questions
+from ledgerfed.tasks.risk.model.one_table import prediction_tables
+from ledgerfed.tasks.risk.model.other_units import in_wrong_units, measured_variables, unit_notes
 from ledgerfed.tasks.risk.model.overlap import Overlap
-from ledgerfed.tasks.risk.model.own_information import FEWEST_CASES, as_member_sees
+from ledgerfed.tasks.risk.model.own_information import FEWEST_CASES, with_estimated_precision
 from ledgerfed.tasks.risk.model.personal import blend
 from ledgerfed.tasks.risk.model.reasons import reasons
 from ledgerfed.tasks.risk.model.shared_model import SharedModel, global_theta, in_floats
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
-from ledgerfed.tasks.risk.model.since_entry import OwnLog, shown_since_entry, with_entry
+from ledgerfed.tasks.risk.model.since_entry import TrainingEntries, shown_since_entry, with_entry
 from ledgerfed.tasks.risk.model.units import Design, design_of, modality_of_columns
 from ledgerfed.tasks.risk.model.withdrawn_cases import for_prediction
 
@@ -136,7 +136,7 @@ class Predictor:
                 overlap=Overlap.of(fit),
             )
 
-        shared = as_member_sees(basis, model, fit, own)
+        shared = with_estimated_precision(basis, model, fit, own)
         local = local or own_model(own, basis)
         rows = own.rows(basis, local.columns(own.design))
         overlap = Overlap.of(fit, [own])
@@ -186,7 +186,7 @@ class Predictor:
         work: Work = _NO_WORK,
         id_col: str = "unique_id",
         time_col: str = "ds",
-        log: OwnLog | None = None,
+        log: TrainingEntries | None = None,
     ) -> Predictions:
         """Return `columns` beside the cases' ids and times; without `cases`, of each unit at its newest time.
 
@@ -196,7 +196,7 @@ class Predictor:
         """
         normal_quantile(level)  # refuses a wrong level before any table is read
         roles = Roles(self.basis.outcome, id_col, time_col, survival=bool(self.basis.horizon))
-        cases, modalities = as_asked(self.basis, cases, modalities, roles)
+        cases, modalities = prediction_tables(self.basis, cases, modalities, roles)
         tables, asked, frame = asked_cases(cases, modalities, id_col, time_col, self.basis.encodings)
         # Withdrawn subjects go before anything is encoded.
         tables, asked, frame, withdrawal_notes = for_prediction(tables, asked, frame, work.withdrawn())
@@ -319,7 +319,7 @@ def require_round(number: int, rounds: Collection[int]) -> None:
     raise NotFoundError(f"round {number!r} has no certified risk model here; {remedy}")
 
 
-def traced(frame: pd.DataFrame, number: int, model: str) -> pd.DataFrame:
+def with_round_and_model(frame: pd.DataFrame, number: int, model: str) -> pd.DataFrame:
     """Return predictions with the `round` and the hash of the `model` that they come from in every row.
 
     Where the cases have a column of such a name, it stays, and the new one begins with "ledgerfed-".
@@ -356,10 +356,10 @@ def doubts(
     origins = {name: table.origin for name, table in tables.items()}
     unconfirmed = [
         level
-        for level in levels(basis, encoded)
+        for level in measured_variables(basis, encoded)
         if not any(confirmed_range.has(level.column, level.median) for confirmed_range in confirmed)
     ]
-    notes = [*notes_of(encoded), *questions(in_wrong_units(unconfirmed), origins)]
+    notes = [*notes_of(encoded), *unit_notes(in_wrong_units(unconfirmed), origins)]
     has_data = np.any([modality.present for modality in encoded.values()], 0)
     notes += [
         decisive(

@@ -29,7 +29,7 @@ from ledgerfed.tasks.risk.model.checks import FAR, LEVELS, off_by_a_factor
 from ledgerfed.tasks.risk.model.offers import Offer
 from ledgerfed.tasks.risk.model.operating_points import FEWEST_CASES, candidates_of
 from ledgerfed.tasks.risk.model.options import NONE, RiskOptions, read_regime, regime_setting
-from ledgerfed.tasks.risk.model.other_units import Level, counted_as_missing, levels_among
+from ledgerfed.tasks.risk.model.other_units import VariableValues, counted_as_missing, levels_among
 from ledgerfed.tasks.risk.model.regime import Regime, Sample, find_regime, named_regime
 from ledgerfed.tasks.risk.model.units import as_range, column_of, rounded_units, standardised
 
@@ -168,7 +168,7 @@ def _choose_regime(founding: Founding, columns: Sequence[Column]) -> Regime | No
     return find_regime(sample, candidates, sources, coarse=founding.coarse)
 
 
-def _find_missing_at_partners(founding: Founding, columns: Sequence[Column]) -> Iterator[Level]:
+def _find_missing_at_partners(founding: Founding, columns: Sequence[Column]) -> Iterator[VariableValues]:
     """Yield the variables that would count as missing at a partner."""
     for cases in founding.sources[1:]:
         encoded = {

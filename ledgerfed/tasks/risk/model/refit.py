@@ -19,7 +19,7 @@ def has_update_of(manifest: Manifest, index: int | None) -> bool:
     return any(verdict.admitted for verdict in manifest.verdicts if verdict.index == index)
 
 
-def last_with(
+def last_round_with_case(
     manifests: Sequence[Manifest], index: int | None, had_it: Callable[[int], bool]
 ) -> Manifest | None:
     """Return the last of the rounds that admitted a member's update which `had_it`, by the round's number."""

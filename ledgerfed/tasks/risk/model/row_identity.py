@@ -39,7 +39,7 @@ _NAME: Final = re.compile(rf"row(?P<parts>(?:-{_HASH_PATTERN}){{{PARTS}}})-{_HAS
 """A row's name: a hash for each part of its predictors, one of its cases, and its number among equal rows."""
 
 
-def by_content(outcomes: Outcomes, attributes: Encoded) -> Outcomes:
+def name_rows_by_content(outcomes: Outcomes, attributes: Encoded) -> Outcomes:
     """Return the outcomes with each row's patient named by its `attributes` and its cases."""
     cases = outcomes.cases
     units, first_case, unit_of_case = np.unique(
@@ -69,8 +69,8 @@ def by_content(outcomes: Outcomes, attributes: Encoded) -> Outcomes:
     return replace(outcomes, cases=replace(cases, units=names[unit_of_case]))
 
 
-def is_row(patient: str) -> bool:
-    """Return whether a patient was named by `by_content`."""
+def is_row_name(patient: str) -> bool:
+    """Return whether a patient was named by `name_rows_by_content`."""
     return _NAME.fullmatch(patient) is not None
 
 
@@ -87,8 +87,8 @@ def with_corrections(spent: Spent, patients: Iterable[str], prefix: str = "") ->
     """
     present = set(patients)
     spent_names = {subject.removeprefix(prefix) for subject in spent.spans if subject.startswith(prefix)}
-    present_rows = set(filter(is_row, present))
-    spent_rows = set(filter(is_row, spent_names))
+    present_rows = set(filter(is_row_name, present))
+    spent_rows = set(filter(is_row_name, spent_names))
 
     # An id stays the same when its row is corrected.
     if not present_rows and not spent_rows:
@@ -117,7 +117,7 @@ def carried_uses(spans: Mapping[str, Iterable[Span]], patients: Iterable[str]) -
     uses_by_key = defaultdict[tuple[str, ...], set[Use]](set)
     for vanished in spans.keys() - plain_names.values():
         uses = {(span.first, span.last) for span in spans[vanished]}
-        if is_row(vanished):
+        if is_row_name(vanished):
             uses_of_rows |= uses
             for key in _list_match_keys(vanished):
                 uses_by_key[key] |= uses
@@ -128,7 +128,7 @@ def carried_uses(spans: Mapping[str, Iterable[Span]], patients: Iterable[str]) -
     for patient, plain_name in plain_names.items():
         if plain_name in spans:
             continue
-        if is_row(patient):
+        if is_row_name(patient):
             # A new row may be any vanished id, or the correction of a vanished row that it resembles.
             carried[patient] = uses_of_ids.union(*(uses_by_key[key] for key in _list_match_keys(patient)))
         else:

@@ -35,14 +35,14 @@ _DECIMALS: Final = 6
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class OwnLog:
+class TrainingEntries:
     """The entries of the event log that was trained on; they hold only for tables with the same ids."""
 
     entries: Entries
     has_same_ids: bool
 
     @classmethod
-    def of(cls, basis: RiskBasis, data: RiskData, *, has_same_ids: bool) -> OwnLog:
+    def of(cls, basis: RiskBasis, data: RiskData, *, has_same_ids: bool) -> TrainingEntries:
         """Read the log, if the hazard depends on the time since entry; raises as `read_entries`."""
         if not basis.knots:
             return cls({}, has_same_ids)
@@ -55,7 +55,7 @@ def with_entry(
     cases: Cases,
     given: Data | None,
     tables: Tables,
-    log: OwnLog | None,
+    log: TrainingEntries | None,
     columns: tuple[str, str],
 ) -> tuple[Cases, list[str]]:
     """Return the cases with their stated entries and, if the hazard depends on it, their time since entry.

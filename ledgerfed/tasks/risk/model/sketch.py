@@ -22,7 +22,7 @@ from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk.basis import RiskBasis, Shape
 from ledgerfed.protocol.score import ONE
-from ledgerfed.tasks.risk.model.units import levels_in
+from ledgerfed.tasks.risk.model.units import first_statistic_columns
 
 ALIKE: Final = (0.99, 0.95)
 """The correlations with one other variable, or with two, that must be exceeded by two standard errors."""
@@ -49,7 +49,7 @@ def is_correlated(X: Floats, basis: RiskBasis) -> bool:
     """Return whether a descent on the columns [n, p] as they are would miss their small differences."""
     if len(X) < FEWEST_CASES:
         return False
-    if _measure_tail(X) < TAIL and _measure_tail(X[:, levels_in(basis)]) < TAIL_OF_LEVELS:
+    if _measure_tail(X) < TAIL and _measure_tail(X[:, first_statistic_columns(basis)]) < TAIL_OF_LEVELS:
         return True
     is_linear = np.array([column.shape is Shape.LINEAR for column in basis.columns])
     correlations = _find_highest_correlations(X, basis)[is_linear]

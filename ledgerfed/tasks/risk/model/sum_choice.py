@@ -25,7 +25,7 @@ def sums_of(
     return RiskSums(read, basis, secret)
 
 
-def units_of(config: FederationConfig, subjects: Iterable[str]) -> list[str]:
+def spent_ids(config: FederationConfig, subjects: Iterable[str]) -> list[str]:
     """Return the ids among the `Span.subject`s that a batch has spent, without its counters and slices."""
     if _has_noise(config):
         return [subject.removeprefix(PATIENT) for subject in subjects if subject.startswith(PATIENT)]

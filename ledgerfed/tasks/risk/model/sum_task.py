@@ -36,7 +36,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.versions import rules_of
 from ledgerfed.tasks.risk.model.baseline import first_residuals
 from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.imputation import completed, completed_alone
+from ledgerfed.tasks.risk.model.imputation import completed, impute_locally
 from ledgerfed.tasks.risk.model.newton import newton_step
 from ledgerfed.tasks.risk.model.row_identity import with_corrections
 from ledgerfed.tasks.risk.model.shared_model import in_floats
@@ -120,7 +120,7 @@ def update_of(batch: Cohort, basis: RiskBasis, before: BatchStart) -> tuple[int,
 
     # 1. Fill in the modalities that cases lack.
     if rules_of(before.config).fits_unlike_members:
-        X = completed_alone(batch.design, basis)
+        X = impute_locally(batch.design, basis)
     else:
         limit = basis.limit or np.inf
         X = np.clip(completed(batch.design, basis, shared.precision), -limit, limit)

@@ -185,7 +185,7 @@ def modality_of_columns(basis: RiskBasis) -> np.ndarray[tuple[int], np.dtype[np.
     return np.array([names.index(column.modality) for column in basis.columns], np.intp)
 
 
-def levels_in(basis: RiskBasis) -> Flags:
+def first_statistic_columns(basis: RiskBasis) -> Flags:
     """Return the columns [p] of each modality's first statistic of its measured variables."""
     first_group: dict[str, int] = {}
     is_level = []

@@ -16,7 +16,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.likelihood import RiskRows, risk_of
 from ledgerfed.tasks.risk.model.local import LocalFit
-from ledgerfed.tasks.risk.model.measuring import Measured, measured_cases
+from ledgerfed.tasks.risk.model.measuring import MeasuredCases, measured_cases
 from ledgerfed.tasks.risk.model.newton import open_gap, site_intercept
 from ledgerfed.tasks.risk.model.shared_model import SharedModel
 
@@ -85,7 +85,7 @@ def validation(cohort: Cohort, basis: RiskBasis, federated: Floats, local: Local
     known = cohort.known
     weights = None
     if basis.knots:
-        measured = Measured.of(cohort, weighted=True)
+        measured = MeasuredCases.of(cohort, weighted=True)
         known = measured.known
         if measured.weights is not None:
             weights = measured.weights[known]

@@ -20,7 +20,7 @@ from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.risk.basis import KNOTS_A_HORIZON, PARTS, Column, Point, RiskBasis, Shape
 from ledgerfed.protocol.risk.rule import Condition, Rule
 from ledgerfed.protocol.statistics.certified_model import RiskKind
-from ledgerfed.tasks.risk.model.baseline import middles
+from ledgerfed.tasks.risk.model.baseline import interval_midpoints
 from ledgerfed.tasks.risk.model.cohort import Cohort, EncodedCases
 from ledgerfed.tasks.risk.model.export import FORMAT, VERSION
 from ledgerfed.tasks.risk.model.imputation import completed
@@ -49,7 +49,7 @@ class ExportedModel:
         X = completed(design, basis, self.precision) * self.overlap.factors(basis, design)
         log_odds = (X @ self.coefficients)[:, None] + self.intercepts
         if basis.knots and cohort.cases.since_entry is not None:
-            times = (cohort.cases.since_entry[:, None] + middles(basis)) * KNOTS_A_HORIZON
+            times = (cohort.cases.since_entry[:, None] + interval_midpoints(basis)) * KNOTS_A_HORIZON
             log_odds += np.interp(np.log(times), np.log(basis.knots), self.baseline)
         return np.asarray(log_odds)
 

@@ -18,10 +18,10 @@ from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.store import open_store
 from ledgerfed.tasks.risk.learner import CASES
 from ledgerfed.tasks.risk.member import RiskMember
-from ledgerfed.tasks.risk.model.behind import Behind
+from ledgerfed.tasks.risk.model.case_hashes import Behind
 from ledgerfed.tasks.risk.model.own_weight import own_weight
 from ledgerfed.tasks.risk.model.refit import has_update_of
-from ledgerfed.tasks.risk.model.sum_choice import units_of
+from ledgerfed.tasks.risk.model.sum_choice import spent_ids
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -81,10 +81,10 @@ def read_sent(folder: Path, config: FederationConfig, manifest: Manifest) -> Sen
     else:
         with_fit = {number for number, kept in own_sums.items() if kept.fit is not None}
         fitted = [subject for batch in dealt if batch.batch in with_fit for subject in batch.subjects]
-    names = frozenset(name for batch in dealt for name in units_of(config, batch.subjects))
+    names = frozenset(name for batch in dealt for name in spent_ids(config, batch.subjects))
     return SentPatients(
         used=frozenset(map(patient_hash, names)),
-        fitted=frozenset(map(patient_hash, units_of(config, fitted))),
+        fitted=frozenset(map(patient_hash, spent_ids(config, fitted))),
         names=names,
         weight=weight,
         is_complete=is_current and own_sums.keys() <= {batch.batch for batch in dealt},

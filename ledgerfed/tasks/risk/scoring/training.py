@@ -29,7 +29,7 @@ from ledgerfed.node.runtime.storage.patient_record import PatientRecord
 from ledgerfed.node.training.spent import Span
 from ledgerfed.protocol.statistics.certified_model import RiskKind
 from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.row_identity import carried_uses, is_row
+from ledgerfed.tasks.risk.model.row_identity import carried_uses, is_row_name
 from ledgerfed.tasks.risk.scoring.sent_patients import SentPatients, patient_hash
 
 CHANCE_ERRORS: Final = 3.0
@@ -56,7 +56,7 @@ def risk_kinds(
 
 def _matches_by_chance(cohort: Cohort, used: Flags, sent: SentPatients) -> bool:
     names = {*cohort.patients}
-    repeated = sum(is_row(name) and not name.endswith("-1") for name in names)
+    repeated = sum(is_row_name(name) and not name.endswith("-1") for name in names)
     absent = len(sent.used) - len({*cohort.patients[used]})
     return repeated > NEGLIGIBLE * len(names) and absent > NEGLIGIBLE * len(sent.used)
 
@@ -65,7 +65,7 @@ def _uncertain(
     cohort: Cohort, used: Flags, sent: SentPatients, record: PatientRecord | None, training: Cohort | None
 ) -> Flags:
     everybody = np.ones(len(cohort), np.bool_)
-    has_ids = not is_row(cohort.patients[0])
+    has_ids = not is_row_name(cohort.patients[0])
     known_by = KnownBy.IDS if has_ids else KnownBy.ROWS
     is_named_alike = record is not None and record.about.known_by == (known_by,)
     if not sent.is_complete:  # rule 2

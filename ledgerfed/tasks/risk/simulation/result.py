@@ -26,7 +26,7 @@ from ledgerfed.results.risk.odds_ratios import normal_quantile
 from ledgerfed.tasks.risk.model.case_table import member_table
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.needed_history import history_in_words
-from ledgerfed.tasks.risk.model.predict import doubts, traced
+from ledgerfed.tasks.risk.model.predict import doubts, with_round_and_model
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.units import design_of
 from ledgerfed.tasks.risk.risk_frame import RiskFrame
@@ -159,7 +159,7 @@ class RiskSimulation:
         found = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
         rounds = federation.rounds
         frame = with_short_histories(frame.assign(**found), self.basis, tables, asked)
-        return RiskFrame(traced(frame, rounds.decided[-1].round, to_hex(rounds.model.hash())))
+        return RiskFrame(with_round_and_model(frame, rounds.decided[-1].round, to_hex(rounds.model.hash())))
 
     def compare(
         self,

@@ -28,15 +28,15 @@ from ledgerfed.tasks.risk.model.checks import leaks
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.data import RiskData, notes_of
 from ledgerfed.tasks.risk.model.disclosure import shortage
-from ledgerfed.tasks.risk.model.follow_up import follow_up_notes
-from ledgerfed.tasks.risk.model.founding import as_pinned, basis_of, survey
+from ledgerfed.tasks.risk.model.follow_up_leakage import follow_up_notes
+from ledgerfed.tasks.risk.model.founding import basis_of, encode_as_pinned, survey
 from ledgerfed.tasks.risk.model.one_table import (
-    chosen_modality,
-    joined,
-    knowing,
-    own_columns,
+    attributes_modality,
+    attributes_settings,
     roles_of,
-    with_own_columns,
+    split_off_attributes,
+    with_attributes_settings,
+    with_named_columns,
 )
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.rule_columns import proposals_of, rules_note
@@ -161,7 +161,9 @@ def simulate_risk(
     2      P004  372  0.16
     """
     plan, horizon = given_for(RiskPlan, chosen), chosen["horizon"] or ""
-    encoders = with_own_columns(encoders or {}, own_columns(modalities, **given_for(Predictors, chosen)))
+    encoders = with_attributes_settings(
+        encoders or {}, attributes_settings(modalities, **given_for(Predictors, chosen))
+    )
     options = RiskOptions(
         outcome=outcome,
         **plan | {"horizon": horizon, "every": plan["every"] or ""},
@@ -181,8 +183,8 @@ def simulate_risk(
     data, settings = read_as_given(
         data, outcome=outcome, member_col=site_col, columns=columns, event=event, keep=keep
     )
-    own, roles = chosen_modality(encoders), roles_of(data, outcome, horizon, site_col)
-    data = joined(data, own, knowing(roles, encoders.get(own or "")))
+    own, roles = attributes_modality(encoders), roles_of(data, outcome, horizon, site_col)
+    data = split_off_attributes(data, own, with_named_columns(roles, encoders.get(own or "")))
     stamps = stamps_of(data.modalities)
     with shown.work() as work:
         surveyed = survey(data, options, work, site_col)
@@ -197,7 +199,7 @@ def simulate_risk(
         basis, left_out = basis_of(
             surveyed, sources, coarse=not publish_units, by_descent=not (hidden.one_pass or hidden.noise)
         )
-    surveyed = as_pinned(surveyed, basis)
+    surveyed = encode_as_pinned(surveyed, basis)
     if options.interactions:
         proposers = [
             member_cohort(basis, surveyed, name, cases, settings.confirmed(name))

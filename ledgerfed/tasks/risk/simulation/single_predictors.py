@@ -16,7 +16,7 @@ from ledgerfed.protocol.risk.basis import RiskBasis, Shape
 from ledgerfed.results.risk.feature_words import parts_of
 from ledgerfed.tasks.risk.model.checks import MOST_CHECKED, separation
 from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.measuring import Measured, measured_cases
+from ledgerfed.tasks.risk.model.measuring import MeasuredCases, measured_cases
 
 NAMED: Final = 3
 
@@ -34,7 +34,7 @@ def strongest_predictors(basis: RiskBasis, cohorts: Iterable[Cohort]) -> list[Si
     """Return the NAMED best variables on all members' measured cases; none without both outcomes."""
     outcomes, weights, values = [], [], []
     for cohort in cohorts:
-        measured = Measured.of(cohort[measured_cases(basis, cohort)])
+        measured = MeasuredCases.of(cohort[measured_cases(basis, cohort)])
         known = measured.cohort[measured.known]
         outcomes.append(known.y)
         weights.append(np.ones(len(known)) if measured.weights is None else measured.weights[measured.known])

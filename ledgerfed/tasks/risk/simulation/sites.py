@@ -35,12 +35,12 @@ from ledgerfed.tasks.risk.model.data import (
     settings_of,
     with_rows,
 )
-from ledgerfed.tasks.risk.model.event_tables import without_lacking
+from ledgerfed.tasks.risk.model.event_tables import blank_lacking_lists
 from ledgerfed.tasks.risk.model.founding import Survey
-from ledgerfed.tasks.risk.model.one_table import as_asked, for_test, roles_of
+from ledgerfed.tasks.risk.model.one_table import for_test, prediction_tables, roles_of
 from ledgerfed.tasks.risk.model.own_settings import OUTCOMES, OwnSettings
 from ledgerfed.tasks.risk.model.predict import doubts
-from ledgerfed.tasks.risk.model.since_entry import OwnLog, with_entry
+from ledgerfed.tasks.risk.model.since_entry import TrainingEntries, with_entry
 from ledgerfed.tasks.risk.simulation.kept_tables import KeptTables
 
 
@@ -90,7 +90,7 @@ class Sites:
     ) -> tuple[Tables, Outcomes, dict[str, Encoded]]:
         """Return the tables, outcomes and features of test cases; warns if they were trained on."""
         basis = self.basis
-        settings = self.settings.knowing(outcomes)
+        settings = self.settings.with_members_of(outcomes)
         data = replace(
             self.data,
             outcomes=settings.table(OUTCOMES, outcomes),
@@ -141,7 +141,7 @@ class Sites:
             for m, modality in enumerate(self.basis.modalities)
         }
         have = {modality: {*members} - names for modality, names in lacking.items()}
-        return without_lacking(
+        return blank_lacking_lists(
             encodings, tables, encoded=encoded, units=cases.units, members=members, have=have
         )
 
@@ -155,8 +155,8 @@ class Sites:
     ) -> tuple[Tables, Cases, dict[str, Encoded], Texts | None, pd.DataFrame]:
         """Return the tables, the cases, their features and members, and their ids and times as given."""
         roles = roles_of(self.data, self.basis.outcome, self.basis.horizon, self.member_col)
-        settings = self.settings.knowing(cases)
-        cases, given = as_asked(
+        settings = self.settings.with_members_of(cases)
+        cases, given = prediction_tables(
             self.basis, settings.cases(self.basis, cases), self._given(modalities, settings), roles
         )
         tables = self._tables(given)
@@ -165,7 +165,7 @@ class Sites:
             found, frame = latest_cases(tables.values(), **self._columns)
         else:
             found, members, frame = read_cases(cases, member_col=self.member_col, **self._columns)
-        log = OwnLog.of(self.basis, self.data, has_same_ids=modalities is None)
+        log = TrainingEntries.of(self.basis, self.data, has_same_ids=modalities is None)
         columns = (self.data.id_col, self.data.time_col)
         found, assumed = with_entry(self.basis, found, given=cases, tables=tables, log=log, columns=columns)
         warn(assumed)

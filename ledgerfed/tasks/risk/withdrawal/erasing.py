@@ -32,7 +32,7 @@ from ledgerfed.node.runtime.storage.withdrawal_record import Entry, add_to_recor
 from ledgerfed.tasks.risk.cohort_files import risk_data
 from ledgerfed.tasks.risk.drift.arrivals import erase_withdrawn, has_arrived
 from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.one_table import joined_by
+from ledgerfed.tasks.risk.model.one_table import split_off_attributes_by_basis
 from ledgerfed.tasks.risk.withdrawal.history import History, RiskNode
 from ledgerfed.tasks.withdrawal import ERASED, OBSTACLE, State, Withdrawal, units_of
 
@@ -148,7 +148,7 @@ class _Files:
         source, places = member.data.source, member.data.modalities
         data = risk_data(source, places)
         basis = replace(member.basis, outcome=source.target or member.basis.outcome)
-        files._read(source.place, lambda: _ids_of_outcomes(joined_by(basis, data)))
+        files._read(source.place, lambda: _ids_of_outcomes(split_off_attributes_by_basis(basis, data)))
         for name, place in places.items():
             files._read(place, partial(files._ids_of_modality, name, data))
         return files

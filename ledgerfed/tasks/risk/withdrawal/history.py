@@ -33,10 +33,10 @@ from ledgerfed.protocol.sums import Sums
 from ledgerfed.store import BlobStore, open_store
 from ledgerfed.tasks.risk.fit_calls import PAUSE_DAYS
 from ledgerfed.tasks.risk.learner import CASES
-from ledgerfed.tasks.risk.model.behind import Behind
+from ledgerfed.tasks.risk.model.case_hashes import Behind
 from ledgerfed.tasks.risk.model.fit_patients import MOST_FITS
-from ledgerfed.tasks.risk.model.refit import first_refit, has_update_of, last_with
-from ledgerfed.tasks.risk.model.sum_choice import units_of
+from ledgerfed.tasks.risk.model.refit import first_refit, has_update_of, last_round_with_case
+from ledgerfed.tasks.risk.model.sum_choice import spent_ids
 from ledgerfed.tasks.withdrawal import State, Withdrawal
 
 _ELSEWHERE: Final = "on all members' nodes and in audit bundles"
@@ -105,7 +105,7 @@ class History:
         if newest in rounds and newest > (manifests[-1].round if manifests else 0):
             said = f"the update for round {newest} was committed before, and has it; a refit follows"
             return replace(found, summary=said)
-        last = last_with(manifests, index, rounds.__contains__)
+        last = last_round_with_case(manifests, index, rounds.__contains__)
         if last is None and manifests and self._config.predecessor is not None:
             last = manifests[0]  # it began from the model of an earlier contract
         if last is None:
@@ -219,7 +219,7 @@ class History:
         """Return the batches that a unit was dealt in; a record of doubt names every unit, and no batch."""
         dealt = (one for one in self._spendings if one.entry != EMPTY)
         alone = replace(self.withdrawn, marks=frozenset([entry.mark]))
-        return [one for one in dealt if alone.among(units_of(self._config, one.subjects)).any()]
+        return [one for one in dealt if alone.among(spent_ids(self._config, one.subjects)).any()]
 
     @cached_property
     def _units(self) -> dict[int, set[str]]:

@@ -44,12 +44,12 @@ from ledgerfed.tasks.statistics.plans.planned_fits import (
 )
 from ledgerfed.tasks.statistics.plans.variables import (
     as_number,
-    find,
+    find_variable,
+    format_millionths,
     millionths,
     range_from_zero,
     require_binary,
     times_of,
-    written,
 )
 from ledgerfed.tasks.statistics.row_sets import RowSet, list_groups, sources_of
 from ledgerfed.tasks.statistics.rows import Rows
@@ -65,8 +65,8 @@ from ledgerfed.tasks.statistics.site_sums.fit_answers import (
 )
 from ledgerfed.tasks.statistics.site_sums.follow_up import event_windows, merged_life_table
 from ledgerfed.tasks.statistics.site_sums.site_model import SiteModel
-from ledgerfed.tasks.statistics.subsets import narrowed
-from ledgerfed.tasks.statistics.unit_check import FOLLOW_UP_FACTOR, Compared
+from ledgerfed.tasks.statistics.subsets import narrow_codebook
+from ledgerfed.tasks.statistics.unit_check import FOLLOW_UP_FACTOR, MeanComparison
 
 _INCIDENCE: Final = "cumulative_incidence"
 _KEYS: Final = ("time", "event", "by", "times", "weights_col", "propensity", "estimand")
@@ -81,8 +81,8 @@ def _plan(name: str, entry: Entry, subset: tuple[str, ...], context: PlanContext
     time, event = text_of(entry, "time"), text_of(entry, "event")
     if time == event:
         raise InvalidValueError(f"{time!r} is both the time and the event; name two columns")
-    _, longest = range_from_zero(find(codebook, time), "a time")
-    require_binary(find(codebook, event), "an event")
+    _, longest = range_from_zero(find_variable(codebook, time), "a time")
+    require_binary(find_variable(codebook, event), "an event")
 
     asked: tuple[int, ...] = ()
     if "times" in entry:
@@ -104,7 +104,7 @@ def _plan(name: str, entry: Entry, subset: tuple[str, ...], context: PlanContext
         subset=subset,
         competing=competing_of(entry, codebook),
         weights=weights_of(entry, codebook),
-        propensity=propensity_of(entry, narrowed(codebook, subset, rules), rules),
+        propensity=propensity_of(entry, narrow_codebook(codebook, subset, rules), rules),
         estimand=entry.get("estimand", ATE),
     )
 
@@ -114,8 +114,8 @@ def _read_asked_times(given: object, column: str, longest: int) -> tuple[int, ..
     for time in times:
         if not 0 <= time <= longest:
             raise InvalidValueError(
-                f"times has {written(time)}, and {column!r} runs from 0 to {written(longest)}; leave that "
-                "time out, or widen the range"
+                f"times has {format_millionths(time)}, and {column!r} runs from 0 to "
+                f"{format_millionths(longest)}; leave that time out, or widen the range"
             )
     if len(set(times) - {0}) > MAX_TIMES:
         raise InvalidValueError(f"it asks for {len(times)} times; give 1 to {MAX_TIMES} times")
@@ -147,10 +147,10 @@ def _written(curves: Curves) -> dict[str, Any]:
 
 
 def _require_derivable(curves: Curves, plan: AnalysisPlan, _make_again: Callable[[], Curves]) -> None:
-    _, longest = range_from_zero(find(plan.codebook, curves.time), "a time")
+    _, longest = range_from_zero(find_variable(plan.codebook, curves.time), "a time")
     if curves.edges[-1] != longest:
         raise InvalidValueError(
-            f"its bins do not end with the range, at {written(longest)}; {DO_NOT_TAKE_PART}"
+            f"its bins do not end with the range, at {format_millionths(longest)}; {DO_NOT_TAKE_PART}"
         )
 
 
@@ -188,7 +188,7 @@ class _Answers:
                 return rows.fates(iter(numbers))
         return None
 
-    def compare_means(self, table: Table, /) -> Iterator[Compared]:
+    def compare_means(self, table: Table, /) -> Iterator[MeanComparison]:
         """Yield the follow-up. The totals have only bins, so each time counts as the middle of its bin."""
         edges = np.array(self.curves.edges) / MILLION
         middles = (edges[:-1] + edges[1:]) / 2
@@ -196,7 +196,7 @@ class _Answers:
         pooled_mean = middles @ ended_by_bin / table["rows"]
         times = CurveRows.of(self.plan, self.curves, self.rows).followed.time
         binned_times = middles[np.searchsorted(edges[1:-1], times)]
-        yield Compared(self.curves.time, binned_times, pooled_mean, table["rows"], FOLLOW_UP_FACTOR)
+        yield MeanComparison(self.curves.time, binned_times, pooled_mean, table["rows"], FOLLOW_UP_FACTOR)
 
     def find_doubts(self, _result: AnalysisResult, _site: str, /) -> Iterable[str]:
         return ()

@@ -31,7 +31,7 @@ from ledgerfed.tasks.statistics.plans.planned_fits import (
     grouping_of,
 )
 from ledgerfed.tasks.statistics.plans.variables import (
-    find,
+    find_variable,
     require_levels,
     texts_of,
 )
@@ -39,21 +39,21 @@ from ledgerfed.tasks.statistics.row_sets import RowSet, define_column, list_grou
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_sums.counts import (
     Sums,
+    assign_groups,
     cell_sizes,
-    grouped,
     part_counts,
     table_one,
     value_counts,
 )
-from ledgerfed.tasks.statistics.subsets import passing
-from ledgerfed.tasks.statistics.unit_check import Compared
+from ledgerfed.tasks.statistics.subsets import apply_filters
+from ledgerfed.tasks.statistics.unit_check import MeanComparison
 
 
 def _plan(name: str, entry: Entry, subset: tuple[str, ...], context: PlanContext) -> Describe:
     codebook = context.codebook
     columns = texts_of(entry.get("columns"), "columns", '["age", "sex"]')
     for column in columns:
-        find(codebook, column)
+        find_variable(codebook, column)
     by = grouping_of(entry, codebook)
     if by in columns:
         raise InvalidValueError(f"{by!r} makes the groups, whose sizes are shown; leave it out of columns")
@@ -94,7 +94,7 @@ class _Answers:
 
     def answer(self, ask: Ask) -> Sums | None:
         plan, analysis = self.plan, self.analysis
-        rows, _ = passing(self.rows, analysis.subset, plan)
+        rows, _ = apply_filters(self.rows, analysis.subset, plan)
         numbers = [int(number) for number in ask.numbers]
         match ask.step:
             case "cells":
@@ -107,9 +107,9 @@ class _Answers:
                 return part_counts(plan, analysis, rows, numbers)
         return None
 
-    def compare_means(self, table: Table, /) -> Iterator[Compared]:
-        filtered, _ = passing(self.rows, self.analysis.subset, self.plan)
-        rows, _ = grouped(filtered, self.analysis.by)
+    def compare_means(self, table: Table, /) -> Iterator[MeanComparison]:
+        filtered, _ = apply_filters(self.rows, self.analysis.subset, self.plan)
+        rows, _ = assign_groups(filtered, self.analysis.by)
         for variable, column in zip(self.plan.described(self.analysis), table["columns"], strict=True):
             if not variable.is_numeric or variable.levels:  # codes have no unit
                 continue
@@ -118,7 +118,7 @@ class _Answers:
                 continue
             values = numbers_of(rows.values[variable.name], variable)
             known_values = values[~np.isnan(values)]
-            yield Compared(variable.name, known_values, float(pooled_mean), sum(column["counts"][-1]))
+            yield MeanComparison(variable.name, known_values, float(pooled_mean), sum(column["counts"][-1]))
 
     def find_doubts(self, _result: AnalysisResult, _site: str, /) -> Iterable[str]:
         return ()

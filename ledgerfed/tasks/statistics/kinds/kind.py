@@ -19,7 +19,7 @@ from ledgerfed.tasks.statistics.plans.variables import Codebook
 from ledgerfed.tasks.statistics.row_sets import RowSet
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_sums.counts import Sums
-from ledgerfed.tasks.statistics.unit_check import Compared
+from ledgerfed.tasks.statistics.unit_check import MeanComparison
 
 DO_NOT_TAKE_PART: Final = "do not take part, and ask the founder to make the plan with ledgerfed"
 """The remedy for a plan that does not follow from its own settings."""
@@ -51,7 +51,7 @@ class AnalysisAnswers(Protocol):
     def answer(self, ask: Ask) -> Sums | None:
         """Return the sums for each quantity of an ask; None if the analysis has no such step."""
 
-    def compare_means(self, table: Table, /) -> Iterable[Compared]:
+    def compare_means(self, table: Table, /) -> Iterable[MeanComparison]:
         """Return the site's values of each column whose mean over all sites the certified table has."""
 
     def find_doubts(self, result: AnalysisResult, site: str, /) -> Iterable[str]:

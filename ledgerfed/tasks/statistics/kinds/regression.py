@@ -61,7 +61,7 @@ from ledgerfed.tasks.statistics.site_sums.fit_answers import (
 from ledgerfed.tasks.statistics.site_sums.follow_up import FollowUp
 from ledgerfed.tasks.statistics.site_sums.named_answers import fill_slots, regression_estimates
 from ledgerfed.tasks.statistics.site_sums.site_model import SiteModel
-from ledgerfed.tasks.statistics.unit_check import Compared
+from ledgerfed.tasks.statistics.unit_check import MeanComparison
 
 _Cell = tuple[tuple[Condition, ...], int]
 """The levels that select some rows, and the number of these."""
@@ -196,7 +196,7 @@ class _Answers:
             self._last_model = definition, SiteModel(fit, cases, pooled_times, ranges)
         return self._last_model[1]
 
-    def compare_means(self, table: Table, /) -> Iterator[Compared]:
+    def compare_means(self, table: Table, /) -> Iterator[MeanComparison]:
         """Yield the terms, and the outcome, that are a numeric column of the codebook as it is."""
         if "means" not in table:
             return
@@ -215,7 +215,7 @@ class _Answers:
             middle = (term.low + term.high) / (2 * MILLION)
             half_width = (term.high - term.low) / (2 * MILLION)
             values = middle + half_width * scaled_columns[position]
-            yield Compared(term.name, values, middle + half_width * float(scaled_mean), table["rows"])
+            yield MeanComparison(term.name, values, middle + half_width * float(scaled_mean), table["rows"])
 
     def find_doubts(self, _result: AnalysisResult, _site: str, /) -> Iterable[str]:
         return ()

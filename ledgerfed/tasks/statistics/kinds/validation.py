@@ -36,7 +36,7 @@ from ledgerfed.tasks.statistics.plans.planned_validation import (
     written_validation,
 )
 from ledgerfed.tasks.statistics.plans.variables import (
-    written,
+    format_millionths,
 )
 from ledgerfed.tasks.statistics.row_sets import Condition, RowSet, define_column, list_groups, sources_of
 from ledgerfed.tasks.statistics.rows import Rows
@@ -44,8 +44,8 @@ from ledgerfed.tasks.statistics.site_sums.counts import (
     Sums,
 )
 from ledgerfed.tasks.statistics.site_sums.validation_answers import ValidationAnswers
-from ledgerfed.tasks.statistics.subsets import passing
-from ledgerfed.tasks.statistics.unit_check import Compared
+from ledgerfed.tasks.statistics.subsets import apply_filters
+from ledgerfed.tasks.statistics.unit_check import MeanComparison
 
 
 def _plan(name: str, entry: Entry, subset: tuple[str, ...], context: PlanContext) -> Validation:
@@ -56,7 +56,7 @@ def _in_words(analysis: Validation) -> str:
     words = compose("validation of {}", validation_in_words(analysis))
     if analysis.trained is not None:
         words = compose("{}, training patients marked by {}", words, name_column(analysis.trained))
-    return compose("{}, net benefit at {}", words, ", ".join(map(written, analysis.thresholds)))
+    return compose("{}, net benefit at {}", words, ", ".join(map(format_millionths, analysis.thresholds)))
 
 
 class _Answers:
@@ -65,13 +65,13 @@ class _Answers:
 
     @cached_property
     def _sums(self) -> ValidationAnswers:
-        rows, _ = passing(self._rows, self._analysis.subset, self._plan)
+        rows, _ = apply_filters(self._rows, self._analysis.subset, self._plan)
         return ValidationAnswers(self._plan, self._analysis, rows)
 
     def answer(self, ask: Ask) -> Sums | None:
         return self._sums.answer(ask) if ask.step in (VALIDATE, SITES) else None
 
-    def compare_means(self, _table: Table, /) -> Iterable[Compared]:
+    def compare_means(self, _table: Table, /) -> Iterable[MeanComparison]:
         return ()
 
     def find_doubts(self, result: AnalysisResult, site: str, /) -> Iterator[str]:

@@ -8,8 +8,8 @@ from typing import Any
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import Variable
 from ledgerfed.protocol.versions import RULES, plan_rules
-from ledgerfed.tasks.statistics.plans.expressions import columns_in, evaluated
-from ledgerfed.tasks.statistics.plans.precedence import unambiguous
+from ledgerfed.tasks.statistics.plans.expressions import columns_in, evaluate_expression
+from ledgerfed.tasks.statistics.plans.precedence import disambiguate
 from ledgerfed.tasks.statistics.plans.variables import Codebook, variable_of
 
 
@@ -18,7 +18,7 @@ def as_entry(given: Any, rules: int | None = RULES.version) -> Any:
     entry = {"expression": given} if isinstance(given, str) else given
     is_derived = isinstance(entry, Mapping) and isinstance(entry.get("expression"), str)
     if is_derived and plan_rules(rules).evaluates_like_pandas:
-        return {**entry, "expression": unambiguous(entry["expression"])}
+        return {**entry, "expression": disambiguate(entry["expression"])}
     return entry
 
 
@@ -69,7 +69,7 @@ def with_sources(names: Iterable[str], expressions: Mapping[str, str | None]) ->
 def _complete_entry(name: str, entry: Mapping[str, Any], codebook: Codebook) -> Mapping[str, Any]:
     """Return an entry with the levels of a category or the range of a condition, unless it has its own."""
     # This comes first, since it also refuses an expression that does not fit the codebook.
-    value = evaluated(entry["expression"], {}, codebook)
+    value = evaluate_expression(entry["expression"], {}, codebook)
     if entry.keys() & {"range", "levels", "date"}:
         return entry
     if value.levels:

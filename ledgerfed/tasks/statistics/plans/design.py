@@ -30,7 +30,12 @@ from ledgerfed.tasks.statistics.guards import Guard, cross_table_of, guards_of
 from ledgerfed.tasks.statistics.levels import no_and_yes, numbers_of
 from ledgerfed.tasks.statistics.plans.formula import CATEGORY, Factor, Formula, parse
 from ledgerfed.tasks.statistics.plans.terms import DesignColumn, design_columns, indicator, numeric_term
-from ledgerfed.tasks.statistics.plans.variables import Codebook, find, range_from_zero, require_binary
+from ledgerfed.tasks.statistics.plans.variables import (
+    Codebook,
+    find_variable,
+    range_from_zero,
+    require_binary,
+)
 from ledgerfed.tasks.statistics.rows import PATIENT, Rows
 from ledgerfed.tasks.statistics.shape_guards import shape_guards
 
@@ -135,7 +140,7 @@ def model_of(
 
 def event_column(name: str, codebook: Codebook, role: str) -> DesignColumn:
     """Return the column that is 1 for an event; InvalidValueError: the variable cannot say that."""
-    variable = find(codebook, name)
+    variable = find_variable(codebook, name)
     require_binary(variable, role)
     if variable.levels:
         return DesignColumn(indicator(name), levels=((name, 1),))
@@ -168,7 +173,7 @@ def _locate_factors(columns: Sequence[DesignColumn]) -> tuple[tuple[int, ...], .
 
 def _make_outcome(formula: Formula, family: str, codebook: Codebook) -> DesignColumn:
     factor = formula.outcome
-    variable = find(codebook, factor.column)
+    variable = find_variable(codebook, factor.column)
     if factor.transform == CATEGORY or (factor.transform and family != GAUSSIAN):
         raise InvalidValueError(
             f"the outcome of a {family} model cannot be {factor.name}; write the column's name before the ~"

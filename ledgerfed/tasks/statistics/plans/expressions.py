@@ -41,12 +41,12 @@ from ledgerfed.tasks.statistics.levels import (
     are_numbers,
     level_of,
     look_up,
-    meanings,
     no_and_yes,
     number_of,
     numbers_of,
+    read_yes_no,
 )
-from ledgerfed.tasks.statistics.plans.variables import MILLISECONDS_A_DAY, Codebook, find
+from ledgerfed.tasks.statistics.plans.variables import MILLISECONDS_A_DAY, Codebook, find_variable
 
 LONGEST: Final = 500
 """The most characters of an expression."""
@@ -131,7 +131,7 @@ def least_positive(text: str) -> float | None:
     return None
 
 
-def evaluated(
+def evaluate_expression(
     text: str, values: Mapping[str, Floats], codebook: Codebook, rules: int | None = RULES.version
 ) -> Value:
     """Return an expression in each row of the `values`; InvalidValueError: it does not fit the codebook."""
@@ -139,7 +139,7 @@ def evaluated(
         return _Evaluation(text, values, codebook, rules).evaluate(_parse(text))
 
 
-def condition(
+def evaluate_filter(
     text: str, values: Mapping[str, Floats], codebook: Codebook, rules: int | None = RULES.version
 ) -> Floats:
     """Return 1 where a filter is true, 0 where it is false, and else NaN; raises as `evaluated`."""
@@ -147,7 +147,7 @@ def condition(
         return _Evaluation(text, values, codebook, rules).evaluate_condition(_parse(text))
 
 
-def undefined(text: str, values: Mapping[str, Floats], codebook: Codebook) -> Booleans:
+def find_undefined_rows(text: str, values: Mapping[str, Floats], codebook: Codebook) -> Booleans:
     """Return the rows that an operation such as x / 0 leaves without a value; raises as `evaluated`."""
     evaluation = _Evaluation(text, values, codebook, RULES.version)
     with np.errstate(all="ignore"):
@@ -250,7 +250,7 @@ class _Evaluation:
     def _compute_value(self, node: ast.expr) -> Value:
         name = _read_column_name(node)
         if name is not None:
-            variable = find(self._codebook, name)
+            variable = find_variable(self._codebook, name)
             cells = self._values[name] if self._row_count else np.empty(0)
             if variable.is_numeric:
                 return Value(numbers_of(cells, variable))
@@ -273,7 +273,9 @@ class _Evaluation:
         return Value(self._evaluate_logic(node), is_condition=True)
 
     def _are_dates(self, *nodes: ast.expr) -> bool:
-        return all(name and find(self._codebook, name).is_date for name in map(_read_column_name, nodes))
+        return all(
+            name and find_variable(self._codebook, name).is_date for name in map(_read_column_name, nodes)
+        )
 
     def _apply_operation(self, operation: Callable[..., Any], *nodes: ast.expr) -> Value:
         operands = [*map(self.evaluate_number, nodes)]
@@ -316,7 +318,7 @@ class _Evaluation:
         second = self.evaluate(right)
         if first.levels and isinstance(right, ast.Constant):
             text = label(right.value)
-            answer = meanings([text]).get(text, nan)
+            answer = read_yes_no([text]).get(text, nan)
             index = level_of(text, first.levels, number=number_of(text), answer=answer)
             if index is None:
                 raise self._blame_part(right, "is no level", f"choose among {listed(first.levels)}")
@@ -428,7 +430,7 @@ def _read_text_as_number(text: str) -> float:
     """Return a date as its days since 1970, no and yes as 0 and 1, and any other text as NaN."""
     with suppress(ValueError):
         return float((date.fromisoformat(text) - date(1970, 1, 1)).days)
-    return meanings([text]).get(text, nan)
+    return read_yes_no([text]).get(text, nan)
 
 
 def _propagate_missing(result: Any, *operands: Floats) -> Floats:

@@ -141,7 +141,7 @@ def _read_model(document: object) -> CertifiedModel:
     return CertifiedModel.from_document(document)
 
 
-def require_known(keys: Collection[str], known: Sequence[str], what: str) -> None:
+def require_known_keys(keys: Collection[str], known: Sequence[str], what: str) -> None:
     """Raise InvalidValueError for the first key that is not `known`; `what` such a key would be."""
     for key in keys:
         if key not in known:

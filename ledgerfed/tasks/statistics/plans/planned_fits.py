@@ -47,13 +47,13 @@ from ledgerfed.tasks.statistics.plans.formula import (
 from ledgerfed.tasks.statistics.plans.terms import DesignColumn, is_category, numeric_term, reference_level
 from ledgerfed.tasks.statistics.plans.variables import (
     Codebook,
-    find,
+    find_variable,
     range_from_zero,
     require_binary,
     require_levels,
     texts_of,
 )
-from ledgerfed.tasks.statistics.subsets import narrowed
+from ledgerfed.tasks.statistics.subsets import narrow_codebook
 
 _SHARED_KEYS: Final = ("offset", "cov_type", "site_effects", "heterogeneity", "propensity", "estimand")
 GLM_KEYS: Final = ("formula", "family", "exposure", "freq_weights", "var_weights", *_SHARED_KEYS)
@@ -95,7 +95,7 @@ def regression_of(
 ) -> Regression:
     """Return a regression on the rows that pass the filters; InvalidValueError: the entry has a mistake."""
     # 1. The model of the formula, without the levels that the filters exclude.
-    narrower = narrowed(codebook, subset, rules)
+    narrower = narrow_codebook(codebook, subset, rules)
     event: str | None = None
     if entry["kind"] == COX:
         family = COX
@@ -244,7 +244,7 @@ def grouping_of(entry: Entry, codebook: Codebook) -> str | None:
     if "by" not in entry:
         return None
     by = text_of(entry, "by")
-    require_levels(find(codebook, by), "by")
+    require_levels(find_variable(codebook, by), "by")
     return by
 
 
@@ -258,7 +258,7 @@ def competing_of(entry: Entry, codebook: Codebook) -> str | None:
             f"{name!r} is both the event and the competing one; derive a column for each under [columns], as "
             'in relapse = "status == 1" and died = "status == 2"'
         )
-    require_binary(find(codebook, name), "a competing event")
+    require_binary(find_variable(codebook, name), "a competing event")
     return name
 
 
@@ -291,11 +291,11 @@ def _read_methods(entry: Entry, codebook: Codebook, *, by_patient: bool) -> Meth
 
     strata = texts_of(entry["strata"], "strata", '["sex"]') if "strata" in entry else ()
     for column in strata:
-        require_levels(find(codebook, column), "strata")
+        require_levels(find_variable(codebook, column), "strata")
     entry_column = None
     if "entry" in entry:
         entry_column = text_of(entry, "entry")
-        range_from_zero(find(codebook, entry_column), "an entry")  # raises if it can be negative
+        range_from_zero(find_variable(codebook, entry_column), "an entry")  # raises if it can be negative
     if by_patient and "freq_weights" in entry:
         raise InvalidValueError(
             "with a cluster_col, a row is of one patient; use var_weights, or leave it out"
@@ -339,7 +339,7 @@ def weights_of(entry: Entry, codebook: Codebook) -> Term | None:
     if not named or named[0] not in WEIGHTS:
         return None
     name = text_of(entry, named[0])
-    _, high = range_from_zero(find(codebook, name), "a weight")
+    _, high = range_from_zero(find_variable(codebook, name), "a weight")
     return Term(name, 0, high, is_indicator=False)
 
 

@@ -14,13 +14,13 @@ from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.tasks.statistics.plans.planned_fits import Entry, text_of
 from ledgerfed.tasks.statistics.plans.variables import (
     Codebook,
-    find,
+    find_variable,
+    format_millionths,
     items_of,
     millionths,
     range_from_zero,
     require_binary,
     require_levels,
-    written,
     written_range,
 )
 
@@ -40,7 +40,7 @@ def validation_of(name: str, entry: Entry, subset: tuple[str, ...], codebook: Co
     columns = {key: text_of(entry, key) for key in COLUMN_KEYS if key in entry or key in _REQUIRED_KEYS}
     first_key_by_column: dict[str, str] = {}
     for key, column in columns.items():
-        _require_role(key, find(codebook, column))
+        _require_role(key, find_variable(codebook, column))
         first_key = first_key_by_column.setdefault(column, key)
         # A column has one role, except that the score to compare against may also make the groups.
         if first_key != key and (first_key, key) != ("against", "by"):
@@ -50,8 +50,8 @@ def validation_of(name: str, entry: Entry, subset: tuple[str, ...], codebook: Co
         _, longest = range_from_zero(codebook[columns["time"]], "a time")
         if not 0 < horizon <= longest:
             raise InvalidValueError(
-                f"horizon is {written(horizon)}, and {columns['time']!r} runs from 0 to {written(longest)}; "
-                "give a horizon above 0 in that range, in the column's unit"
+                f"horizon is {format_millionths(horizon)}, and {columns['time']!r} runs from 0 to "
+                f"{format_millionths(longest)}; give a horizon above 0 in that range, in the column's unit"
             )
     thresholds = _read_thresholds(entry.get("thresholds", DEFAULT_THRESHOLDS))
     return Validation(name=name, thresholds=thresholds, horizon=horizon, subset=subset, **columns)
@@ -85,6 +85,7 @@ def _read_thresholds(given: object) -> tuple[int, ...]:
     for threshold in thresholds:
         if not 0 < threshold < MILLION:
             raise InvalidValueError(
-                f"thresholds has {written(threshold)}; give risks between 0 and 1, such as 0.1 for 10 %"
+                f"thresholds has {format_millionths(threshold)}; give risks between 0 and 1, "
+                "such as 0.1 for 10 %"
             )
     return tuple(thresholds)

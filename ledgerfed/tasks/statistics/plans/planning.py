@@ -30,10 +30,15 @@ from ledgerfed.tasks.statistics.kinds.table import kind_of, kinds_by_name
 from ledgerfed.tasks.statistics.options import Controls
 from ledgerfed.tasks.statistics.plans.derived_columns import codebook_of, with_sources
 from ledgerfed.tasks.statistics.plans.entries import written_analysis
-from ledgerfed.tasks.statistics.plans.expressions import columns_in, condition, conditions_in, evaluated
+from ledgerfed.tasks.statistics.plans.expressions import (
+    columns_in,
+    conditions_in,
+    evaluate_expression,
+    evaluate_filter,
+)
 from ledgerfed.tasks.statistics.plans.model_plan import require_true_to_model
 from ledgerfed.tasks.statistics.plans.planned_fits import Entry
-from ledgerfed.tasks.statistics.plans.precedence import unambiguous
+from ledgerfed.tasks.statistics.plans.precedence import disambiguate
 from ledgerfed.tasks.statistics.plans.variables import (
     items_of,
     require_consistent,
@@ -138,7 +143,7 @@ def require_derivable(plan: AnalysisPlan) -> None:
     for variable in plan.variables:
         require_consistent(variable)
         if variable.expression is not None:
-            evaluated(variable.expression, {}, earlier)  # raises if it does not fit them
+            evaluate_expression(variable.expression, {}, earlier)  # raises if it does not fit them
             earlier[variable.name] = variable
     for analysis in plan.analyses:
         with _name_in_errors(analysis.name):
@@ -172,7 +177,7 @@ def _make_analysis(name: str, entry: Entry, of_all: Sequence[str], context: Plan
     """Return an analysis with the filters `of_all` before its own."""
     subset = filters_of(of_all, entry, context.rules)
     for text in subset:
-        condition(text, {}, context.codebook)  # raises if the filter does not fit the codebook
+        evaluate_filter(text, {}, context.codebook)  # raises if the filter does not fit the codebook
     analysis: Analysis = kinds_by_name()[entry["kind"]].plan(name, entry, subset, context)
     return analysis
 
@@ -186,7 +191,7 @@ def filters_of(of_all: Sequence[str], entry: Entry, rules: int | None = RULES.ve
             continue
         as_given = texts_of(given, "subset", '["age >= 18"]')
         if plan_rules(rules).evaluates_like_pandas:
-            texts += map(unambiguous, as_given)
+            texts += map(disambiguate, as_given)
         else:
             texts += as_given
 

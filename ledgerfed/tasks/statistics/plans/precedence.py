@@ -19,7 +19,7 @@ _TEXT_OR_SIGN: Final = re.compile(r"""('{3}|"{3}|'|").*?\1| ?(?P<sign>[&|]) ?"""
 _WORDS: Final = {"&": " and ", "|": " or "}
 
 
-def unambiguous(text: str) -> str:
+def disambiguate(text: str) -> str:
     """Return an expression with words for & and | if Python would group these otherwise, else as it is."""
     if len(text) > LONGEST:  # `expressions` refuses it
         return text

@@ -22,9 +22,15 @@ from ledgerfed.data.modalities.labels import listed
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import INTERCEPT, LARGEST, MAX_TERMS, MILLION, Term
 from ledgerfed.results.statistics.splines import piece_of
-from ledgerfed.tasks.statistics.levels import level_of, meanings, number_of
+from ledgerfed.tasks.statistics.levels import level_of, number_of, read_yes_no
 from ledgerfed.tasks.statistics.plans.formula import CATEGORY, Factor, Formula, Interaction
-from ledgerfed.tasks.statistics.plans.variables import Codebook, find, range_of, require_levels, written
+from ledgerfed.tasks.statistics.plans.variables import (
+    Codebook,
+    find_variable,
+    format_millionths,
+    range_of,
+    require_levels,
+)
 
 _DIGITS: Final = 60
 """The precision of logarithms and roots. The ranges of a plan's terms depend on it."""
@@ -79,7 +85,7 @@ def design_columns(formula: Formula, codebook: Codebook, *, intercept: bool) -> 
 
 def is_category(factor: Factor, codebook: Codebook) -> bool:
     """Return whether a factor stands for levels: it has `C()`, or is a bare column without a range."""
-    variable = find(codebook, factor.column)
+    variable = find_variable(codebook, factor.column)
     if factor.transform:
         return factor.transform == CATEGORY
     return not variable.is_numeric
@@ -134,7 +140,7 @@ def reference_level(factor: Factor, levels: tuple[str, ...]) -> int:
     chosen = factor.reference
     if chosen is None:
         return 0
-    index = level_of(chosen, levels, number=number_of(chosen), answer=meanings([chosen]).get(chosen, nan))
+    index = level_of(chosen, levels, number=number_of(chosen), answer=read_yes_no([chosen]).get(chosen, nan))
     if index is None:
         raise InvalidValueError(
             f"{factor.column!r} has no level {chosen!r}; choose the reference among {listed(levels)}"
@@ -163,7 +169,7 @@ def _make_column(term: Interaction, indices: tuple[int | None, ...], codebook: C
 
 def _bound_factor(factor: Factor, codebook: Codebook) -> _Interval:
     """Return a numeric factor's least and largest value; InvalidValueError: its range does not suit it."""
-    low, high = range_of(find(codebook, factor.column), factor.name)
+    low, high = range_of(find_variable(codebook, factor.column), factor.name)
     start, end = Fraction(low, MILLION), Fraction(high, MILLION)
     match factor.transform:
         case "":
@@ -173,7 +179,8 @@ def _bound_factor(factor: Factor, codebook: Codebook) -> _Interval:
             if knots[0] < start or knots[-1] > end:
                 raise InvalidValueError(
                     f"the knots of {factor.column!r} run from {factor.knots[0]} to {factor.knots[-1]}, and "
-                    f"its range from {written(low)} to {written(high)}; put them within it"
+                    f"its range from {format_millionths(low)} to {format_millionths(high)}; "
+                    "put them within it"
                 )
             return Fraction(0), piece_of(end, knots, factor.piece)
         case "cube":
@@ -186,7 +193,7 @@ def _bound_factor(factor: Factor, codebook: Codebook) -> _Interval:
         other = ", or use np.log1p" if factor.transform == "log" and low == 0 else ""
         raise InvalidValueError(
             f"{factor.name} needs values {domain}, and the range of {factor.column!r} begins at "
-            f"{written(low)}; raise that{other}"
+            f"{format_millionths(low)}; raise that{other}"
         )
     return _compute_log_or_root(factor.transform, low), _compute_log_or_root(factor.transform, high)
 

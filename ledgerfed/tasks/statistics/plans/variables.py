@@ -26,7 +26,7 @@ _DEFAULT_DATE_RANGE: Final = (-25_567, 84_006)
 _ENTRIES: Final = '{range = [LOW, HIGH]} or {levels = ["FIRST", "SECOND"]}'
 
 
-def find(codebook: Codebook, name: str) -> Variable:
+def find_variable(codebook: Codebook, name: str) -> Variable:
     """Return a column's variable; InvalidValueError: it has no entry. The message has the line to add."""
     if name in codebook:
         return codebook[name]
@@ -78,8 +78,8 @@ def range_from_zero(variable: Variable, role: str) -> tuple[int, int]:
     low, high = range_of(variable, role)
     if low < 0:
         raise InvalidValueError(
-            f"{role} cannot be negative, and the range of {variable.name!r} begins at {written(low)}; "
-            "let it begin at 0"
+            f"{role} cannot be negative, and the range of {variable.name!r} begins at "
+            f"{format_millionths(low)}; let it begin at 0"
         )
     return low, high
 
@@ -117,7 +117,7 @@ def millionths(number: object, what: str) -> Fraction:
     return Fraction(exact) * MILLION
 
 
-def written(number: int | None) -> str:
+def format_millionths(number: int | None) -> str:
     """Return millionths as a decimal number, such as -2.5."""
     number = number or 0
     whole, rest = divmod(abs(number), MILLION)
@@ -127,7 +127,7 @@ def written(number: int | None) -> str:
 
 def written_range(variable: Variable) -> str:
     """Return a numeric variable's range as the codebook has it."""
-    return f"[{written(variable.low)}, {written(variable.high)}]"
+    return f"[{format_millionths(variable.low)}, {format_millionths(variable.high)}]"
 
 
 def items_of(given: object, what: str, example: str) -> list[Any]:
@@ -232,5 +232,5 @@ def _read_levels(name: str, given: object) -> tuple[str, ...]:
 
 def as_number(millionths: int) -> int | float:
     """Return millionths as a person writes them into a plan: a whole number if they are one."""
-    exact = Decimal(written(millionths))
+    exact = Decimal(format_millionths(millionths))
     return int(exact) if exact == exact.to_integral_value() else float(exact)

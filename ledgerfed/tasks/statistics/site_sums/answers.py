@@ -21,7 +21,7 @@ from ledgerfed.tasks.statistics.kinds.table import kind_of
 from ledgerfed.tasks.statistics.plans.planning import require_derivable
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_sums.counts import Sums
-from ledgerfed.tasks.statistics.subsets import passing
+from ledgerfed.tasks.statistics.subsets import apply_filters
 
 
 class SiteAnswers:
@@ -61,7 +61,7 @@ class SiteAnswers:
         del progress  # an ask has all that its answer depends on
         analysis = self._plan.analyses[ask.analysis]
         if ask.step == "filters":  # every kind has this step
-            _, removed = passing(self._rows, analysis.subset, self._plan)
+            _, removed = apply_filters(self._rows, analysis.subset, self._plan)
             return [removed]
         sums = self.of_analysis(ask.analysis).answer(ask)
         if sums is None:

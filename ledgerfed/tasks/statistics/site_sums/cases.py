@@ -31,7 +31,7 @@ from ledgerfed.tasks.statistics.plans.design import Design, design_of, factor_va
 from ledgerfed.tasks.statistics.plans.formula import parse, parse_factor
 from ledgerfed.tasks.statistics.plans.variables import Codebook
 from ledgerfed.tasks.statistics.rows import PATIENT, Rows
-from ledgerfed.tasks.statistics.subsets import in_levels_of, narrowed, passing
+from ledgerfed.tasks.statistics.subsets import apply_filters, narrow_codebook, reindex_levels
 
 _SCATTER: Final = 48_271
 _PRIME: Final = 65_537
@@ -134,7 +134,7 @@ def columns_of(analysis: Curves | Regression) -> tuple[str, ...]:
 def complete_rows(plan: AnalysisPlan, fit: Curves | Regression, rows: Rows) -> tuple[Rows, int]:
     """Return the rows that are cases, and how many others have passed the filters."""
     codebook = plan.codebook
-    passed, _ = passing(rows, fit.subset, plan)
+    passed, _ = apply_filters(rows, fit.subset, plan)
     kept = Rows(passed.complete(columns_of(fit)))
     if fit.weights is not None:
         weights = _read_numbers(kept, fit.weights.name, codebook)
@@ -150,12 +150,12 @@ def plain_cases(
     plan: AnalysisPlan, fit: Regression, subset: Sequence[str], kept: Rows, left_out: int
 ) -> Cases:
     """Return the rows that `complete_rows` has kept as the cases of a formula, without any method."""
-    narrowed_codebook = narrowed(plan.codebook, subset, plan.rules)
+    narrowed_codebook = narrow_codebook(plan.codebook, subset, plan.rules)
     described = None if plan.rule_set.opens_all_cells else plan.describe
     model = model_of(
         fit.formula, fit.family, fit.event, codebook=narrowed_codebook, described=described, rules=plan.rules
     )
-    design = design_of(model, in_levels_of(kept, plan.codebook, narrowed_codebook), narrowed_codebook)
+    design = design_of(model, reindex_levels(kept, plan.codebook, narrowed_codebook), narrowed_codebook)
 
     # Under fixed site effects the site solves for its own intercept, so the formula's is no term.
     has_own_intercept = fit.family != COX and not fit.has_intercept

@@ -35,12 +35,12 @@ _Indices = NDArray[np.intp]
 
 def cell_sizes(plan: AnalysisPlan, table: Describe, rows: Rows) -> Sums:
     """Return the rows of each group, and for each column those in each level or window of bins."""
-    rows, group = grouped(rows, table.by)
+    rows, group = assign_groups(rows, table.by)
     groups = plan.groups(table.by)
     sums: Sums = [np.bincount(group, minlength=groups).tolist()]
     for variable in plan.described(table):
         places = _count_places(variable)
-        with_missing = counted(group, _place_rows(rows, variable), groups, places + 1)
+        with_missing = cross_tabulate(group, _place_rows(rows, variable), groups, places + 1)
         counts = with_missing[:, :places]
         sums.append(in_windows(counts) if variable.is_numeric else counts.ravel().tolist())
     return sums
@@ -53,7 +53,7 @@ def table_one(plan: AnalysisPlan, table: Describe, rows: Rows, numbers: Sequence
     Under rules 8, the last quantity has each numeric column's rows off each of the `GRIDS`. From rules 9 on,
     it says whether the site has a value of each column, and any row; and how many patients.
     """
-    in_groups, group = grouped(rows, table.by)
+    in_groups, group = assign_groups(rows, table.by)
     groups = plan.groups(table.by)
     without_group = len(rows) - len(in_groups)
     sums: Sums = [[*np.bincount(group, minlength=groups).tolist(), without_group]]
@@ -67,7 +67,7 @@ def table_one(plan: AnalysisPlan, table: Describe, rows: Rows, numbers: Sequence
         asked_cells = (next(unread_numbers) for _ in range(_count_places(variable)))
         cell_of_place = np.array([*asked_cells, cells])  # missing values have a further cell
         cell = cell_of_place[_place_rows(in_groups, variable)]
-        sums.append(counted(group, cell, groups, cells + 1).ravel().tolist())
+        sums.append(cross_tabulate(group, cell, groups, cells + 1).ravel().tolist())
         if not variable.is_numeric:
             continue
 
@@ -95,7 +95,7 @@ def _count_off_grid(values: Floats, step: int) -> int:
 
 def value_counts(plan: AnalysisPlan, table: Describe, rows: Rows, numbers: Sequence[int]) -> Sums:
     """Return each group's rows with each value; `numbers` has a column's position before each value."""
-    rows, group = grouped(rows, table.by)
+    rows, group = assign_groups(rows, table.by)
     variables = plan.described(table)
     counts: list[float] = []
     for position, value in zip(numbers[::2], numbers[1::2], strict=True):
@@ -107,7 +107,7 @@ def value_counts(plan: AnalysisPlan, table: Describe, rows: Rows, numbers: Seque
 
 def part_counts(plan: AnalysisPlan, table: Describe, rows: Rows, numbers: Sequence[int]) -> Sums:
     """Return the rows in each part of some cells, of which `numbers` has the fields."""
-    rows, group = grouped(rows, table.by)
+    rows, group = assign_groups(rows, table.by)
     variables = plan.described(table)
     counts: list[float] = []
     asked_cells = (Cell(*fields) for fields in pieces(numbers, len(Cell._fields)))
@@ -134,13 +134,13 @@ def _convert_cut(cut: int, edges: Sequence[int]) -> float:
     return cut / MILLION
 
 
-def triangle(matrix: Floats) -> list[float]:
+def upper_triangle(matrix: Floats) -> list[float]:
     """Return the entries on and above the diagonal, by rows."""
     upper: list[float] = matrix[np.triu_indices(len(matrix))].tolist()
     return upper
 
 
-def grouped(rows: Rows, by: str | None) -> tuple[Rows, _Indices]:
+def assign_groups(rows: Rows, by: str | None) -> tuple[Rows, _Indices]:
     """Return the rows that have a group, and the group of each."""
     if by is None:
         return rows, np.zeros(len(rows), np.intp)
@@ -163,7 +163,7 @@ def _place_rows(rows: Rows, variable: Variable) -> _Indices:
     return np.where(np.isnan(values), HISTOGRAM_BINS, bins)
 
 
-def counted(group: _Indices, place: _Indices, groups: int, places: int) -> _Indices:
+def cross_tabulate(group: _Indices, place: _Indices, groups: int, places: int) -> _Indices:
     """Return the rows [groups, places] with each pair."""
     return np.bincount(group * places + place, minlength=groups * places).reshape(groups, places)
 

@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from ledgerfed.consensus.totals.statistics.cross_counts import numeric_columns
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.protocol.totals import Quantity
-from ledgerfed.tasks.statistics.site_sums.counts import Sums, triangle
+from ledgerfed.tasks.statistics.site_sums.counts import Sums, upper_triangle
 from ledgerfed.tasks.statistics.site_sums.likelihoods import products
 from ledgerfed.tasks.statistics.site_sums.site_model import SiteModel
 
@@ -41,8 +41,8 @@ def cross_sums(model: SiteModel, numbers: Floats, asked: Sequence[Quantity]) -> 
     """Return the rows and events in each pair of terms; `numbers` are each column's cut, and the terms."""
     binary, is_event = _dichotomise_terms(model, numbers, model.cases.one_of_each_patient())
     ones = binary[:, 0]
-    rows = triangle(products([binary], ones))
-    events = triangle(products([binary], is_event.astype(np.float64)))
+    rows = upper_triangle(products([binary], ones))
+    events = upper_triangle(products([binary], is_event.astype(np.float64)))
     # An ask may want only the first row of the events' triangle, or none of it.
     return [[*rows, *events][: asked[0].size]]
 
@@ -65,7 +65,7 @@ def patient_sums(model: SiteModel, numbers: Floats, asked: Sequence[Quantity]) -
             patterns=len(patterns),
             min_cell=min_cell,
         )
-        return triangle((patterns.T * counts) @ patterns)
+        return upper_triangle((patterns.T * counts) @ patterns)
 
     of_all = count_pairs(np.ones(len(every_row), np.bool_))
     with_event = count_pairs(is_event)

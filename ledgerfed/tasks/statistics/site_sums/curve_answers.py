@@ -26,7 +26,7 @@ from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, C
 from ledgerfed.tasks.statistics.levels import numbers_of
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_sums.cases import Cases, complete_rows, plain_cases, propensity_weights
-from ledgerfed.tasks.statistics.site_sums.counts import Sums, grouped
+from ledgerfed.tasks.statistics.site_sums.counts import Sums, assign_groups
 from ledgerfed.tasks.statistics.site_sums.follow_up import FollowUp
 
 _FATES: Final = (CENSORED, EVENT, COMPETING)
@@ -60,7 +60,7 @@ class CurveRows:
         """The rows until an event of either kind."""
         by = self.curves.by
         time = self._read_numbers(self.curves.time)
-        _, group = grouped(self.rows, by)
+        _, group = assign_groups(self.rows, by)
         return FollowUp(time=time, event=self._fates != CENSORED, group=group, groups=self.plan.groups(by))
 
     @property

@@ -20,7 +20,7 @@ from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, COX, POISSON, 
 from ledgerfed.protocol.statistics.fit_methods import CLUSTER, COMMON, FIXED
 from ledgerfed.protocol.totals import Ask, Quantity
 from ledgerfed.tasks.statistics.site_sums.cases import Cases
-from ledgerfed.tasks.statistics.site_sums.counts import Sums, triangle
+from ledgerfed.tasks.statistics.site_sums.counts import Sums, upper_triangle
 from ledgerfed.tasks.statistics.site_sums.cross_answers import cross_sums, patient_sums, value_sums
 from ledgerfed.tasks.statistics.site_sums.leverage import leverage_sums
 from ledgerfed.tasks.statistics.site_sums.likelihoods import LinearPredictor, is_idle, products
@@ -92,7 +92,7 @@ def _answer_products(model: SiteModel, _numbers: Floats, _asked: _Asked) -> Sums
     centre = None
     if not model.fit.has_intercept and len(weights):  # centring takes out the site's own intercept
         centre = np.concatenate([weights @ matrix for matrix in matrices]) / weights.sum()
-    return [triangle(products(matrices, weights, centre))]
+    return [upper_triangle(products(matrices, weights, centre))]
 
 
 def _answer_start(model: SiteModel, numbers: Floats, _asked: _Asked) -> Sums:
@@ -107,7 +107,10 @@ def _answer_start(model: SiteModel, numbers: Floats, _asked: _Asked) -> Sums:
         mean = variance = y + numbers[0]
         predictor = np.log(np.where(mean > 0, mean, 1))
     working = variance * (predictor - cases.offset) + y - mean
-    return [(z.T @ (cases.weights * working)).tolist(), triangle(products([z], cases.weights * variance))]
+    return [
+        (z.T @ (cases.weights * working)).tolist(),
+        upper_triangle(products([z], cases.weights * variance)),
+    ]
 
 
 def _answer_hazard(model: SiteModel, _numbers: Floats, _asked: _Asked) -> Sums:
@@ -124,7 +127,7 @@ def _answer_gradient(model: SiteModel, theta: Floats, asked: _Asked) -> Sums:
 
 def _answer_matrix(model: SiteModel, theta: Floats, asked: _Asked) -> Sums:
     derivatives = model.derivatives_at(theta)
-    sums: Sums = [derivatives.gradient().tolist(), triangle(derivatives.information())]
+    sums: Sums = [derivatives.gradient().tolist(), upper_triangle(derivatives.information())]
     if model.fit.methods.baseline == COMMON:
         return _scale_to_bounds(model, sums, asked)
     if model.fit.family == COX:
@@ -143,11 +146,11 @@ def _answer_mixed(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
     derivatives = marginal(model.fit.family, model.cases, theta, scales)
     sums: Sums = [
         derivatives.gradient.tolist(),
-        triangle(derivatives.observed),
-        triangle(derivatives.expected),
+        upper_triangle(derivatives.observed),
+        upper_triangle(derivatives.expected),
     ]
     if derivatives.restriction is not None:
-        sums.append(triangle(derivatives.restriction))
+        sums.append(upper_triangle(derivatives.restriction))
     return _scale_to_bounds(model, sums, asked)
 
 
@@ -175,15 +178,15 @@ def _answer_closing(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
         else:
             scores = model.row_scores(derivatives)
         moves = scores @ meat_rows.reshape(-1, model.size).T
-        sums.append(triangle(moves.T @ moves))
+        sums.append(upper_triangle(moves.T @ moves))
     if sizes["within"]:
         derivatives = model.within(theta[1:])  # the site's own intercept replaces the common one
         sums.append(derivatives.gradient().tolist())
         if sizes["within_matrix"]:
-            sums.append(triangle(derivatives.information()))
+            sums.append(upper_triangle(derivatives.information()))
     if sizes["ph"]:
         gradient, information = model.with_time(theta, scales)
-        sums += [gradient.tolist(), triangle(information)]
+        sums += [gradient.tolist(), upper_triangle(information)]
     if sizes["moments"]:
         moments: list[float] = []
         for term, error in compared_terms.reshape(-1, 2):

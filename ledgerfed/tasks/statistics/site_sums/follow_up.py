@@ -14,7 +14,7 @@ from ledgerfed.consensus.totals.statistics.curves import FATES
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Curves, Regression
 from ledgerfed.tasks.statistics.site_sums.cases import Cases
-from ledgerfed.tasks.statistics.site_sums.counts import Sums, counted, in_windows, triangle
+from ledgerfed.tasks.statistics.site_sums.counts import Sums, cross_tabulate, in_windows, upper_triangle
 
 _Indices = NDArray[np.intp]
 _EVENTS, _CENSORED, _LAST_EVENTS, _LAST_CENSORED, _ENTRIES, _LAST_ENTRIES = range(6)
@@ -77,8 +77,8 @@ class FollowUp:
         """Return each group's observed less expected events on exact times, and their covariance."""
         times, time_of_row = np.unique(self.time, return_inverse=True)
         # These three are [times, groups].
-        events = counted(time_of_row[self.event], self.group[self.event], len(times), self.groups)
-        leaving = counted(time_of_row, self.group, len(times), self.groups)
+        events = cross_tabulate(time_of_row[self.event], self.group[self.event], len(times), self.groups)
+        leaving = cross_tabulate(time_of_row, self.group, len(times), self.groups)
         at_risk = leaving[::-1].cumsum(axis=0)[::-1]
 
         all_at_risk = at_risk.sum(axis=1)
@@ -88,13 +88,13 @@ class FollowUp:
         spread = all_events * (all_at_risk - all_events) / np.maximum(all_at_risk - 1, 1)
         covariance = np.diag(spread @ shares) - (shares.T * spread) @ shares
         expected = all_events @ shares
-        return [(events.sum(axis=0) - expected).tolist(), triangle(covariance)]
+        return [(events.sum(axis=0) - expected).tolist(), upper_triangle(covariance)]
 
 
 def event_windows(followed: FollowUp, curves: Curves) -> Sums:
     """Return each group's events in each window of time bins, for a plan with flags."""
     bins = _find_time_bins(followed.time[followed.event], curves.edges)
-    events = counted(followed.group[followed.event], bins, followed.groups, len(curves.edges) - 1)
+    events = cross_tabulate(followed.group[followed.event], bins, followed.groups, len(curves.edges) - 1)
     return [in_windows(events)]
 
 
@@ -132,7 +132,7 @@ def _count_fates(time: Floats, event: Booleans, edges: Sequence[int]) -> _Indice
     ends = np.array([edge / MILLION for edge in edges[1:]])
     # The first that holds: an event, censored early, censored late; else censored at the bin's end.
     fate = np.select([event, time <= middles[bins], time < ends[bins]], [0, _EARLY_CENSORED, 2], 3)
-    return counted(bins, fate, len(ends), FATES)
+    return cross_tabulate(bins, fate, len(ends), FATES)
 
 
 def _find_time_bins(time: Floats, edges: Sequence[int]) -> _Indices:

@@ -24,7 +24,7 @@ from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan
 from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.protocol.totals import Ask
 from ledgerfed.tasks.statistics.rows import Rows
-from ledgerfed.tasks.statistics.site_sums.counts import Sums, triangle
+from ledgerfed.tasks.statistics.site_sums.counts import Sums, upper_triangle
 from ledgerfed.tasks.statistics.site_sums.fit_answers import read_reals
 from ledgerfed.tasks.statistics.site_sums.named_answers import fill_slots, validation_estimates
 from ledgerfed.tasks.statistics.site_sums.site_performance import Estimate, site_performance
@@ -82,9 +82,9 @@ class ValidationAnswers:
             return _count_outcomes(cases, band, len(self._thresholds) + 1)
         if step == Step.DERIVATIVES:
             loss, scores, information = cases.derivatives(read_reals(arguments[0]))
-            derivatives = [loss, *scores.sum(axis=1), *triangle(information)]
+            derivatives = [loss, *scores.sum(axis=1), *upper_triangle(information)]
             if self._is_robust:
-                return [derivatives, triangle(scores @ scores.T)]
+                return [derivatives, upper_triangle(scores @ scores.T)]
             return [derivatives]
         if step in _ANSWERS_FROM_CASES:
             return _ANSWERS_FROM_CASES[step](cases, arguments)

@@ -25,7 +25,7 @@ from ledgerfed.tasks.risk.model.likelihood import RiskRows, intercepts, risk_of
 from ledgerfed.tasks.risk.model.local import fit_alone
 from ledgerfed.tasks.risk.model.measuring import (
     AUROC_OF_TIME,
-    Measured,
+    MeasuredCases,
     measured_cases,
     time_since_first_case,
 )
@@ -141,7 +141,7 @@ def comparison(cases: Cohort, risks: Mapping[str, Floats], basis: RiskBasis | No
     do_cases_recur = basis is not None and bool(basis.horizon) and not is_validated_at_entry(basis)
     elapsed = time_since_first_case(cases) if do_cases_recur else None
     by_model = {name: risk[chosen] for name, risk in risks.items()}
-    rows = Measured.of(cases[chosen]).compared(by_model, LINEAR, elapsed)
+    rows = MeasuredCases.of(cases[chosen]).compared(by_model, LINEAR, elapsed)
     table = pd.DataFrame(row | {KIND: kinds.get(row["model"], LOCAL)} for row in rows)
     if AUROC_OF_TIME in table:  # this basis has no hazard of time, which may rise or fall
         table[AUROC_OF_TIME] = np.maximum(table[AUROC_OF_TIME], 1 - table[AUROC_OF_TIME])

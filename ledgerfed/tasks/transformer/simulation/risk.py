@@ -44,9 +44,9 @@ from ledgerfed.tasks.risk.model.checks import leaks, without
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.data import RiskData, notes_of
 from ledgerfed.tasks.risk.model.doubtful_values import checked_values
-from ledgerfed.tasks.risk.model.founding import as_pinned, basis_of, survey
+from ledgerfed.tasks.risk.model.founding import basis_of, encode_as_pinned, survey
 from ledgerfed.tasks.risk.model.options import NONE, RiskOptions
-from ledgerfed.tasks.risk.model.predict import doubts, require_round, traced
+from ledgerfed.tasks.risk.model.predict import doubts, require_round, with_round_and_model
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.units import design_of
 from ledgerfed.tasks.risk.risk_frame import RiskFrame
@@ -178,7 +178,7 @@ def simulate_risk_transformer(
         read = survey(data, chosen, work, member_col, from_entry=False)
         members = members_of(read.outcomes, member_col)
         linear, left_out = basis_of(read, sorted(members.values(), key=lambda cases: -cases.sum()))
-        read = as_pinned(read, linear)
+        read = encode_as_pinned(read, linear)
         network = RiskNetwork.of(linear)
         waveforms = network.waveforms(read.tables, read.outcomes.cases, work)
     cohorts = {
@@ -350,7 +350,7 @@ class RiskTransformerSimulation:
         joined = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
         last = self._played.decided[-1]
         frame = with_short_histories(frame.assign(**joined), sites.basis, tables, asked)
-        return RiskFrame(traced(frame, last.round, to_hex(last.model)))
+        return RiskFrame(with_round_and_model(frame, last.round, to_hex(last.model)))
 
     @one_thread()
     def compare(

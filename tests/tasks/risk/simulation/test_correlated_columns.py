@@ -13,7 +13,7 @@ from ledgerfed.consensus.newton.totals import totals_are_due
 from ledgerfed.data.metrics import auroc
 from ledgerfed.protocol.risk.descent import Stage
 from ledgerfed.results.risk.defence_notes import notes_on
-from ledgerfed.tasks.risk.model.export import exported
+from ledgerfed.tasks.risk.model.export import export_model
 from ledgerfed.tasks.risk.simulation.defences import defences_of
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 
@@ -81,7 +81,7 @@ def test_plants_at_other_operating_points_keep_their_values(privacy):
         f"cuts at {limit} standard deviations from the mean, and not at 4" in note for note in fed.notes
     )
     rounds = fed.trained.rounds
-    assert exported(fed.basis, rounds.model, rounds.fit, 1)["limit"] == limit
+    assert export_model(fed.basis, rounds.model, rounds.fit, 1)["limit"] == limit
 
 
 @pytest.mark.slow

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.statistics.plans.derived_columns import codebook_of
-from ledgerfed.tasks.statistics.plans.expressions import columns_in, condition, evaluated
+from ledgerfed.tasks.statistics.plans.expressions import columns_in, evaluate_expression, evaluate_filter
 from ledgerfed.tasks.statistics.plans.planning import make_plan
 
 NA = np.nan
@@ -70,7 +70,7 @@ def plan_with(text):
     ],
 )
 def test_each_form_gives_its_numbers(text, expected):
-    np.testing.assert_array_equal(evaluated(text, VALUES, CODEBOOK).numbers, expected)
+    np.testing.assert_array_equal(evaluate_expression(text, VALUES, CODEBOOK).numbers, expected)
 
 
 @pytest.mark.parametrize(
@@ -83,7 +83,7 @@ def test_each_form_gives_its_numbers(text, expected):
     ],
 )
 def test_each_category_gives_its_levels(text, expected):
-    found = evaluated(text, VALUES, CODEBOOK)
+    found = evaluate_expression(text, VALUES, CODEBOOK)
     assert [None if np.isnan(at) else found.levels[int(at)] for at in found.numbers] == expected
 
 
@@ -98,7 +98,7 @@ def test_each_category_gives_its_levels(text, expected):
 def test_logic_has_three_values_as_in_r(texts, expected):
     values = {"x": np.repeat([0, 1, NA], 3), "smokes": np.tile([0, 1, NA], 3)}
     for text in texts:
-        np.testing.assert_array_equal(condition(text, values, CODEBOOK), expected)
+        np.testing.assert_array_equal(evaluate_filter(text, values, CODEBOOK), expected)
 
 
 def test_the_columns_of_an_expression_are_neither_its_functions_nor_its_texts():
@@ -166,7 +166,7 @@ def test_a_deep_expression_reads_its_column_once(form):
 
     for _ in range(4):
         text = form.format(text)
-    condition(text, Counted(smokes=VALUES["smokes"], x=VALUES["x"]), CODEBOOK)
+    evaluate_filter(text, Counted(smokes=VALUES["smokes"], x=VALUES["x"]), CODEBOOK)
     assert read.count("x") == 1
 
 
@@ -196,11 +196,11 @@ def test_no_text_raises_anything_but_one_line_and_a_filter_that_a_plan_takes_has
     rng = random.Random(seed)
     for text in ("x > " + noise.decode("latin-1"), *(expression(rng, 3) for _ in range(30))):
         with suppress(InvalidValueError):
-            assert evaluated(text, VALUES, CODEBOOK).numbers.shape == (4,)
+            assert evaluate_expression(text, VALUES, CODEBOOK).numbers.shape == (4,)
         try:
             filters, lines = plan_with(text).describe[0].subset, [""]
         except InvalidValueError as error:
             filters, lines = (), str(error).splitlines()
         assert len(lines) == 1
         for one in filters:
-            assert {*np.nan_to_num(condition(one, VALUES, CODEBOOK))} <= {0, 1}
+            assert {*np.nan_to_num(evaluate_filter(one, VALUES, CODEBOOK))} <= {0, 1}

@@ -22,7 +22,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.notes import alarm
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.checks import LEAKAGE
-from ledgerfed.tasks.risk.model.one_table import own_encoding
+from ledgerfed.tasks.risk.model.one_table import attributes_encoding
 
 PURITY: Final = 0.97
 """So much of a group has the event; or a group has so many fewer events than the others would suggest."""
@@ -39,7 +39,7 @@ def follow_up_notes(
     basis: RiskBasis, outcomes: Outcomes, encoded: Mapping[str, Encoded], origins: Mapping[str, str]
 ) -> Iterator[str]:
     """Yield an alarm on a follow-up time among the predictors, and one on all other such columns."""
-    encoding = own_encoding(basis.encodings)
+    encoding = attributes_encoding(basis.encodings)
     if encoding is None or encoding.name not in encoded:
         return
     attributes = encoded[encoding.name]

@@ -27,9 +27,9 @@ from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.store.lock import locked
 from ledgerfed.store.study_folders import consortium_home
+from ledgerfed.tasks.statistics.identifying_levels import single_level_notes
 from ledgerfed.tasks.statistics.model_rows import read_model_rows
-from ledgerfed.tasks.statistics.own_levels import single_level_notes
-from ledgerfed.tasks.statistics.plans.plan_file import require_known
+from ledgerfed.tasks.statistics.plans.plan_file import require_known_keys
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_file import read_rows
 
@@ -60,7 +60,7 @@ def require_only_table(
     if unused:
         flag = unused[0].replace("_", "-")
         raise ConfigurationError(f"a study reads one table, whose columns the plan names; leave out --{flag}")
-    require_known(client.options, (*SummingTask.OPTIONS, NAMED), "option of a study")
+    require_known_keys(client.options, (*SummingTask.OPTIONS, NAMED), "option of a study")
 
 
 def table_rows(site: Site, plan: AnalysisPlan) -> Rows:

@@ -23,7 +23,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk.basis import WIDEST_LIMIT, RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.totals import in_units
-from ledgerfed.tasks.risk.model.units import levels_in, standardised
+from ledgerfed.tasks.risk.model.units import first_statistic_columns, standardised
 
 FEWEST_VALUES: Final = 20
 """A variable with fewer known values has no say."""
@@ -51,14 +51,14 @@ def needed_limit(cohort: Cohort, basis: RiskBasis) -> int:
 
 def _measure_distances(recorded: Floats, basis: RiskBasis) -> Iterator[Floats]:
     """Yield how many scales from the centre the known values of each measured variable lie."""
-    for position in np.flatnonzero(levels_in(basis)).tolist():
+    for position in np.flatnonzero(first_statistic_columns(basis)).tolist():
         values = recorded[:, position]
         known = values[~np.isnan(values)]
         if len(known) >= FEWEST_VALUES:
             yield np.abs(standardised(basis.columns[position], known))
 
 
-def widened(cohort: Cohort, basis: RiskBasis, most: int = WIDEST_LIMIT) -> tuple[Cohort, RiskBasis]:
+def with_needed_limit(cohort: Cohort, basis: RiskBasis, most: int = WIDEST_LIMIT) -> tuple[Cohort, RiskBasis]:
     """Return the cohort and the basis at the limit that the member needs, or at the `most`."""
     allowed = max(most, basis.limit)  # never narrower than the basis
     wider_basis = replace(basis, limit=min(needed_limit(cohort, basis), allowed))

@@ -70,7 +70,7 @@ class Behind:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Present:
+class PresentCases:
     """The hashes of the cases that a member has now.
 
     Attributes:
@@ -82,14 +82,14 @@ class Present:
     renamed: Mapping[bytes, tuple[bytes, bytes]]
 
     @classmethod
-    def of(cls, cohort: Cohort) -> Present:
+    def of(cls, cohort: Cohort) -> PresentCases:
         """Return the hashes of a cohort's cases."""
         cases = _hash_cases(cohort)
         as_written = _hash_cases(cohort, spell=str)
         renamed = {old.key: (new.unit, new.key) for old, new in zip(as_written, cases, strict=True)}
         return cls(cases, renamed)
 
-    def named(self, earlier: Behind) -> frozenset[Case]:
+    def respell(self, earlier: Behind) -> frozenset[Case]:
         """Return the cases behind an earlier update under the present spelling of their ids."""
         present_keys = {case.key for case in self.cases}
         cases = []
@@ -101,16 +101,16 @@ class Present:
                 cases.append(case)
         return frozenset(_distinguish_repeats(cases))
 
-    def retract(self, earlier: Behind, *, is_log: bool) -> bool:
+    def has_retracted(self, earlier: Behind, *, is_log: bool) -> bool:
         """Return whether a case behind an earlier update has been removed or corrected since."""
-        before = self.named(earlier)
+        before = self.respell(earlier)
 
         # A unit that is gone counts even if another has its values, so that the journal shows it is out.
         removed_units = {case.unit for case in before} - {case.unit for case in self.cases}
         if removed_units:
             return True
 
-        _, gone = changes(frozenset(self.cases), before)
+        _, gone = diff_cases(frozenset(self.cases), before)
         if not is_log:
             return bool(gone)
 
@@ -128,7 +128,7 @@ class Present:
         return hashlib.sha256(Behind(frozenset(self.cases)).to_bytes()).digest()
 
 
-def changes(now: frozenset[Case], before: frozenset[Case]) -> tuple[list[Case], list[Case]]:
+def diff_cases(now: frozenset[Case], before: frozenset[Case]) -> tuple[list[Case], list[Case]]:
     """Return the cases that came and those that are gone, without pairs that cancel."""
     came = sorted(now - before)
     gone = sorted(before - now)
