@@ -6,28 +6,34 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from itertools import pairwise
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.basis_shape import read_shape, rules_for
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.messages import MessagePlan
+from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.network.basis import REFITTED, Training, read_network_basis
 from ledgerfed.protocol.network.model_parts import require_optimizable
 from ledgerfed.protocol.payload import MAX_WIDTH
-from ledgerfed.protocol.privacy import FEWEST_HOLDERS, MOST_HOLDERS
+from ledgerfed.protocol.predecessor import Predecessor
+from ledgerfed.protocol.privacy import FEWEST_HOLDERS, MOST_HOLDERS, SecureSum
 from ledgerfed.protocol.quorum import (
     FEWEST_TOLERANT,
     PAIR,
 )
+from ledgerfed.protocol.reputation import Reputation
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.risk.descent import DEEPEST, FINEST_SCALE
-from ledgerfed.protocol.rule import BY_COORDINATE, NETWORK_RULES
+from ledgerfed.protocol.round_limits import Gates
+from ledgerfed.protocol.rule import BY_COORDINATE, NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.statistics.analysis_plan import MAX_LEVELS_7, MAX_TERMS_7, AnalysisPlan
-from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import (
     MAX_SIZE,
     MAX_SIZE_7,
+    DeclaredSize,
     FixedPlan,
 )
 from ledgerfed.protocol.update import Exchange
@@ -39,14 +45,80 @@ from ledgerfed.protocol.versions import (
     RULES_10,
 )
 
-if TYPE_CHECKING:
-    from ledgerfed.protocol.configuration import FederationConfig
-
 MAX_COMMITTEE = 31
 """The most validators that the contract allows."""
 
 
-def require_consistent(config: FederationConfig) -> None:
+class Configuration(Protocol):
+    """What the checks read of a `FederationConfig`, whose module imports this one."""
+
+    @property
+    def name(self) -> str: ...
+    @property
+    def basis(self) -> bytes: ...
+    @property
+    def width(self) -> int: ...
+    @property
+    def depth(self) -> int: ...
+    @property
+    def committee(self) -> tuple[int, ...]: ...
+    @property
+    def min_updates(self) -> int: ...
+    @property
+    def gates(self) -> Gates: ...
+    @property
+    def genesis_reputation(self) -> Reputation: ...
+    @property
+    def theta_scale(self) -> int: ...
+    @property
+    def precision_scale(self) -> int: ...
+    @property
+    def aggregation(self) -> Aggregation: ...
+    @property
+    def exchange(self) -> Exchange: ...
+    @property
+    def predecessor(self) -> Predecessor | None: ...
+    @property
+    def privacy(self) -> SecureSum | None: ...
+    @property
+    def training(self) -> Training | None: ...
+    @property
+    def rules(self) -> int | None: ...
+    @property
+    def task(self) -> TaskId | None: ...
+    @property
+    def roster(self) -> tuple[DeclaredSize, ...]: ...
+    @property
+    def sizes(self) -> tuple[int, ...]: ...
+    @property
+    def least_rules(self) -> int: ...
+    @property
+    def task_name(self) -> str: ...
+    @property
+    def risk(self) -> RiskBasis | None: ...
+    @property
+    def plan(self) -> FixedPlan | AnalysisPlan | MessagePlan | None: ...
+    @property
+    def has_descent(self) -> bool: ...
+    @property
+    def bounds_cases(self) -> bool: ...
+    @property
+    def summands(self) -> tuple[int, ...]: ...
+    @property
+    def schema(self) -> bytes: ...
+    @property
+    def model_kind(self) -> int: ...
+    @property
+    def capacity(self) -> int: ...
+    @property
+    def faults(self) -> int: ...
+    @property
+    def is_unanimous(self) -> bool: ...
+
+    def genesis_model(self) -> GlobalModel: ...
+
+
+def require_consistent(config: Configuration) -> None:
     """Raise InvalidValueError unless the fields of a configuration fit each other."""
     if not 0 < len(config.name) <= 64:
         raise InvalidValueError(f"the name of a federation has 1 to 64 characters, got {config.name!r}")
@@ -111,7 +183,7 @@ def require_consistent(config: FederationConfig) -> None:
     require_range("the number of agreed sizes", len(config.sizes), 0, config.capacity)
 
 
-def _require_inherited_model(config: FederationConfig) -> None:
+def _require_inherited_model(config: Configuration) -> None:
     """Check that the predecessor's model has the configuration's basis and scales."""
     model = config.genesis_model()
     inherited = model.schema, model.width, model.kind, model.theta.scale, model.precision.scale
@@ -120,7 +192,7 @@ def _require_inherited_model(config: FederationConfig) -> None:
         raise InvalidValueError("the predecessor's model has another basis than the configuration")
 
 
-def _require_network_settings(config: FederationConfig, training: Training) -> None:
+def _require_network_settings(config: Configuration, training: Training) -> None:
     """Check that a neural network's training, basis and aggregation rule fit each other."""
     config.aggregation.require_for_networks()
 
@@ -161,7 +233,7 @@ def _require_network_settings(config: FederationConfig, training: Training) -> N
         )
 
 
-def _require_later_network_settings(config: FederationConfig, training: Training) -> None:
+def _require_later_network_settings(config: Configuration, training: Training) -> None:
     """Check the settings of a network that came with version 10 of the rules."""
     basis = read_network_basis(config.basis)
     needing = [name for name in training.later_fields if name in ("scoring_loss", "exempt")]
@@ -178,7 +250,7 @@ def _require_later_network_settings(config: FederationConfig, training: Training
         raise InvalidValueError("members that distil score by predictions; leave out scoring_loss")
 
 
-def _require_roster(config: FederationConfig) -> None:
+def _require_roster(config: Configuration) -> None:
     """Check the scheme `sum`: its roster, the members whose numbers each sum has, and its plan."""
     if config.exchange is not Exchange.SUM:
         raise InvalidValueError(f"only the scheme sum has a roster; leave it out for {config.exchange}")
@@ -219,7 +291,7 @@ def _require_roster(config: FederationConfig) -> None:
         )
 
 
-def _require_open_messages(config: FederationConfig) -> None:
+def _require_open_messages(config: Configuration) -> None:
     """Check a plan whose rounds record messages between members, and add nothing up."""
     if config.least_rules < RULES_10.version:
         raise InvalidValueError(f"a configuration with a plan of messages names rules {RULES_10.version}")
@@ -229,7 +301,7 @@ def _require_open_messages(config: FederationConfig) -> None:
         raise InvalidValueError("a plan of messages never starts again; leave out allow_restart")
 
 
-def _require_descent(config: FederationConfig) -> None:
+def _require_descent(config: Configuration) -> None:
     """Check a risk model that is fitted by gradient descent on repeated secure sums."""
     if config.exchange is not Exchange.NEWTON or config.rules is None:
         raise InvalidValueError(f"steps of descent are for risk models under rules {RULES_7.version}")
@@ -237,7 +309,7 @@ def _require_descent(config: FederationConfig) -> None:
     require_range("the depth of a fit by descent", config.depth, 0, DEEPEST)
 
 
-def _require_small_committee(config: FederationConfig) -> None:
+def _require_small_committee(config: Configuration) -> None:
     """Check secure aggregation with a committee of two or three, all of whom hold shares."""
     holders = len(config.committee)
     if not config.is_unanimous:
@@ -253,7 +325,7 @@ def _require_small_committee(config: FederationConfig) -> None:
         )
 
 
-def _require_secure_aggregation(config: FederationConfig) -> None:
+def _require_secure_aggregation(config: Configuration) -> None:
     """Check that scheme and committee allow secure aggregation, in which validators hold shares."""
     if config.exchange not in (Exchange.INFORMATION, Exchange.NEWTON, Exchange.SUM):
         raise InvalidValueError(

@@ -93,7 +93,7 @@ class SiteSettings:
 
     def notes_on(self, table: Opened, used: Collection[str | None]) -> Iterator[str]:
         """Yield the notes of a table to which the settings are applied, without those on unused columns."""
-        unused = self.own(*(name for name in table.frame.columns if name not in used))
+        unused = self.headings_for(*(name for name in table.frame.columns if name not in used))
         # A column that selects rows matters even if the plan does not use it.
         selecting = [heading for heading, setting in self.columns.items() if setting.keep]
         left_out = {name for name in unused if name and name not in selecting}

@@ -28,7 +28,7 @@ def column_marks(design: Design, rows: RiskRows, basis: RiskBasis, least: int) -
     # Each case's outcomes as bits. A case that passes an interval before its event has both.
     has_event = rows.events.any(1)
     has_non_event = (rows.at_risk > rows.events).any(1)
-    outcomes = np.where(has_event, EVENTS, 0) | np.where(has_non_event, NON_EVENTS, 0)
+    outcomes: Counts = np.bitwise_or(np.where(has_event, EVENTS, 0), np.where(has_non_event, NON_EVENTS, 0))
 
     present = design.present[:, modality_of_columns(basis)]
     sides_of_flags = dict(_find_sides_of_flags(design.X, present, outcomes, basis, least))
