@@ -204,7 +204,8 @@ def standing_out(gains: Mapping[str, Gain], least: float = 0.0) -> Iterator[str]
     for sign, what, as_note in ((1, "gain", routine), (-1, "loss", decisive)):
         shown = {name: gain for name, gain in gains.items() if gain.shown(len(gains)) == sign}
         if named := [f"{name} ({gain.size()})" for name, gain in shown.items() if abs(gain.percent) >= least]:
-            yield as_note(f"a {what} from joining is shown for {some_of(named)}", f"members' {what}")
+            text = f"allowing for the number of members, a {what} from joining is shown for {some_of(named)}"
+            yield as_note(text, f"members' {what}")
 
 
 def _jackknife(members: Sequence[Losses], method: str, other: str) -> tuple[float, Floats]:

@@ -7,9 +7,11 @@ from pathlib import Path
 
 import pytest
 from support.harness.node_processes import called
+from support.statistics.method_studies import cohort, study_of
 from typer.main import get_command
 
 from ledgerfed.cli import app as command_line
+from ledgerfed.errors import VerificationError
 from ledgerfed.node.runtime.storage.last_audit import RECORD, last_audit
 from ledgerfed.node.runtime.storage.task_files import _WITH_INPUTS
 from ledgerfed.node.runtime.task import task_named
@@ -91,3 +93,18 @@ def test_a_change_of_any_audited_file_is_noticed(demo, tmp_path):
     model.write_bytes(model.read_bytes()[:-1])
     ended = called("results", "--dir", str(workspace))
     assert (ended.code, audited.manifests[0].model.hex() in ended.err) == (4, True)
+
+
+@pytest.mark.ci
+@pytest.mark.slow
+def test_results_refuse_the_federation_file_of_another_workspace(tmp_path):
+    for arm in ("control", "treated"):
+        study_of(cohort(4, 10), workspace=tmp_path / arm).describe(["age"], subset=f"arm == '{arm}'")
+    workspace = tmp_path / "control/describe"
+    assert "arm == 'control'" in called("results", "--dir", str(workspace)).out
+
+    shutil.copy(tmp_path / "treated/describe/founded.json", workspace)
+    for flags in ((), ("--release",)):
+        refused = called("results", "--dir", str(workspace), *flags)
+        assert (refused.code, refused.out) == (VerificationError.exit_code, "")
+        assert "put back the file that belongs to this directory" in refused.err

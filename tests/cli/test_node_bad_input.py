@@ -196,7 +196,7 @@ def test_ctrl_c_while_links_are_opened_leaves_none_half_open(home: Path, seconds
         node.expect(lambda line: line["event"] == "waiting")
         time.sleep(seconds)
         assert node.end() == 130
-    assert node.errors == ["ledgerfed: interrupted; the same command goes on where it stopped\n"]
+    assert node.errors == ["ledgerfed: interrupted; the same command goes on from whatever was saved\n"]
 
 
 def test_a_server_that_is_no_chain_is_not_waited_for(founded: Federation, home: Path) -> None:

@@ -40,7 +40,7 @@ def test_a_second_signal_ends_a_node_whose_shutdown_hangs(how):
         node.expect(lambda line: line["event"] == "closing")
         node.process.send_signal(how)
         assert node.process.wait(PATIENCE) == 130
-    assert node.errors == ["ledgerfed: interrupted; the same command goes on where it stopped\n"]
+    assert node.errors == ["ledgerfed: interrupted; the same command goes on from whatever was saved\n"]
 
 
 def command_that_raises(monkeypatch, error, cause=None):

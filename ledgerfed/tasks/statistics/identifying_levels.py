@@ -32,9 +32,10 @@ def lone_level_notes(plan: AnalysisPlan, sites: Mapping[str, Rows]) -> Iterator[
         lone_levels = [level for level in variable.levels if held.count(level) == 1]
         if not lone_levels:
             continue
+        each_of = "each of " if len(lone_levels) > 1 else ""
         note = (
-            f"only one member has {variable.name!r} = {some_of(lone_levels)}, so a total by such a level is "
-            "that member's own figure, also under secure aggregation"
+            f"only one member has {each_of}{variable.name!r} = {some_of(lone_levels)}, so a total by such a "
+            "level is that member's own figure, also under secure aggregation"
         )
         seems_to_name_sites = len(lone_levels) > 1 and len(lone_levels) == len(sites)
         if seems_to_name_sites:

@@ -239,7 +239,7 @@ def test_a_run_that_was_killed_and_interrupted_ends_in_the_same_models(
     with redirect_stderr(CtrlC()) as terminal:
         assert run(command) == 130
     assert "Traceback" not in terminal.getvalue()
-    assert terminal.getvalue().endswith("interrupted; the same command goes on where it stopped\n")
+    assert terminal.getvalue().endswith("interrupted; the same command goes on from whatever was saved\n")
     resumed = called(*command)
     assert resumed.code == 0, resumed.err
     assert resumed.document["rounds"][0]["model_hash"] == demonstration[1]["rounds"][0]["model_hash"]

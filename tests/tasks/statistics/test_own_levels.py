@@ -14,7 +14,7 @@ def own_figures(result):
 def test_a_simulation_names_the_levels_that_one_member_has():
     study = lf.simulate_statistics(generated([60, 50, 40, 30]), member_col="hospital")
     [note] = own_figures(study.describe(["age"], by="hospital"))
-    assert note.startswith("only one member has 'hospital' = ")
+    assert note.startswith("only one member has each of 'hospital' = ")
     assert not own_figures(study.describe(["age"], by="sex"))
 
 

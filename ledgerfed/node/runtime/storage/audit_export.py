@@ -25,7 +25,7 @@ from ledgerfed.ledger.lag import AT_LENGTH
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.ledger.transactions import observe_transaction
 from ledgerfed.ledger.views import Standing
-from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.federation_file import FOUNDED, FederationFile
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.rounds.history import after, require_deployment
 from ledgerfed.node.runtime.storage.awaited_documents import await_documents, awaiting_repair
@@ -170,8 +170,21 @@ def _head(ledger: LedgerGateway, deployed_in: int) -> tuple[BlockHeader, Standin
 
 
 def read_directory(directory: Path, rpc: str | None) -> FederationHistory:
-    """Read the history of a workspace's federation afresh from its chain."""
-    return read_held(directory, rpc)[0]
+    """Read the history of a workspace's federation afresh from its chain.
+
+    Raises:
+        VerificationError: the directory's federation file is that of another federation.
+    """
+    history, _ = read_held(directory, rpc)
+    # Simulations deploy to the same address, so the file of another one finds a contract here too.
+    expected = require_founded(directory, rpc).genesis_transcript
+    for event in history.events:
+        if isinstance(event, Genesis) and event.transcript != expected:
+            raise VerificationError(
+                f"{directory / FOUNDED} has the genesis {to_hex(expected)}, and its chain "
+                f"{to_hex(event.transcript)}; put back the file that belongs to this directory"
+            )
+    return history
 
 
 def read_held(

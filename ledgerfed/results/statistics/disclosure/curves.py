@@ -269,13 +269,13 @@ def _note_rounding(analysis: Curves, curves: Mapping[str, _Curve], rule: Rule) -
         )
     how_far = f"by up to about {', '.join(largest_moves)}"
     if largest_early_moves != largest_moves:
-        how_far += f"; while half of a group is at risk, by {', '.join(largest_early_moves)}"
+        how_far += f"; while half of a group is shown at risk, by {', '.join(largest_early_moves)}"
     yield Wording(
         f"that rounding can move a curve {how_far}",
         f"counts are rounded, which the intervals allow for; that can move a curve {how_far}",
     )
     if analysis.is_weighted and redacts_first_step:
-        yield "a weighted estimate is redacted while its group's events are"
+        yield "a weighted estimate is redacted until its group has enough events to be shown"
 
 
 def _find_end_of_small_moves(curve: _Curve) -> Cell:

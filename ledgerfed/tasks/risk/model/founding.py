@@ -211,7 +211,10 @@ def basis_of(
         offered, unused = offer_columns(encoding, modality, sources, options, coarse=coarse)
         offers += offered
         if unused:
-            why = f"constant, or fewer than {FEWEST_VALUES} values; give `units` to keep them"
+            constant = "constant within each member" if len(sources) > 1 else "constant"
+            why = (
+                f"{constant}, or fewer than {FEWEST_VALUES} values; a centre and a scale in `units` keep them"
+            )
             notes.append(f"{origin}: left out {_list_names(unused)} ({why})")
 
     # 2. Those of the modalities that only partners have: kept from an earlier study, or described.

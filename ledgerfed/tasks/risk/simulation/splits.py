@@ -78,6 +78,8 @@ class Splits:
     def summary(self) -> list[str]:
         """Return the sentences of the first split, with the mean gain of all."""
         mean, *others = self.each[0].summary(self.gain(), len(self.each))
+        if len(self.each) == 1 and self.is_beyond_doubt():
+            mean += "; one split into folds was enough to put that beyond doubt"
         if (baseline := self.unbeaten_baseline()) is None:
             return [mean, *others]
         no_signal = (

@@ -109,7 +109,7 @@ def weigh_outcomes(plan: AnalysisPlan, analysis: Validation, rows: Rows) -> Weig
     if is_short:  # it has no weights of its own, so all its rows need those of the life table
         is_used = np.zeros(len(rows), np.bool_)
     in_table = np.full(len(rows), is_short)
-    earliest_rows: NDArray[np.intp] = next(runs_by_entry(since_entry), [])
+    earliest_rows = next(runs_by_entry(since_entry), np.zeros(0, np.intp))
     in_table[earliest_rows] = True
 
     time_bin = np.clip(np.ceil(np.round(followed * TIME_BINS, _DIGITS)), 1, TIME_BINS).astype(np.intp) - 1

@@ -42,8 +42,8 @@ def test_a_gain_that_is_shown_comes_with_its_interval_and_members_that_stand_out
     assert said({"north": 0.5, "south": 1.0, "east": 1.458}, noise=0) == [
         "at a horizon of 7 rows, errors are 10 % smaller with the federated model than with the local one "
         "(gain 10.0 to 10.0 % at 95 % confidence), as the geometric mean of 3 members",
-        "a gain from joining is shown for north (50 % smaller)",
-        "a loss from joining is shown for east (46 % larger)",
+        "allowing for the number of members, a gain from joining is shown for north (50 % smaller)",
+        "allowing for the number of members, a loss from joining is shown for east (46 % larger)",
     ]
 
 

@@ -25,6 +25,7 @@ def test_a_clear_gain_takes_one_split_and_says_so(monkeypatch, capsys):
     print_report(fed, Shown(None, None, 95, by_modality=False, details=False, as_json=False), [])
     assert len(fed.splits.each) == 1
     assert "One split into folds was enough" in capsys.readouterr().out
+    assert "one split into folds was enough" in fed.summary()[0]
 
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 12))])
