@@ -67,8 +67,13 @@ def _list_findings(report: AuditReport, name: Names) -> Iterator[str]:
 
 def _list_unchecked(report: AuditReport, config: FederationConfig) -> Iterator[str]:
     """Yield what more facts from outside would let the audit check, unless the verdict says it."""
+    has_block_proofs = report.proved_by is not None
+    if not (report.confirmed or report.trusted):
+        # Without proofs, a block's hash says nothing about the bundle.
+        chain_option = "--block" if has_block_proofs else "--transcript"
+        yield f"that the bundle ends where the chain does; give --genesis and the chain's {chain_option}"
     if not report.located:
-        remedy = "; give --rpc" if report.proved_by is not None else ""
+        remedy = "; give --rpc" if has_block_proofs else ""
         yield f"the events' times and transactions{remedy}"
     if config.predecessor is not None and not report.linked:
         yield "what it took over from its predecessor; give that bundle with --predecessor"
