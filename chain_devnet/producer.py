@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from threading import Event, Thread
 
 from chain_devnet.authority import Authority
@@ -143,7 +143,7 @@ class Sealing:
     """This node's part in a chain with signers: the rules, its key if it signs, its peers' URLs."""
 
     authority: Authority
-    key: bytes | None = None
+    key: bytes | None = field(default=None, repr=False)
     peers: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:

@@ -19,7 +19,7 @@ import hmac
 import json
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError, NewerVersionError, VerificationError, shown_url
@@ -56,13 +56,12 @@ class JoinEndpoint:
 class Invitation:
     """What a partner needs to ask to join: its name, the URL of the inviter's join endpoint, the inviter's
     20-byte address (`founder`), the secret, the join endpoints to try when the inviter's does not answer, and
-    whether
-    the federation opens only sums."""
+    whether the federation opens only sums."""
 
     name: str
     url: str
     founder: bytes
-    secret: bytes
+    secret: bytes = field(repr=False)
     others: tuple[JoinEndpoint, ...] = ()
     is_secure: bool = False
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
@@ -34,7 +34,7 @@ class Invitee:
     members. If it is `passed_on`, another member has invited it, and the secret is the invitation's token.
     """
 
-    secret: bytes
+    secret: bytes = field(repr=False)
     node: Peer | None = None
     approved: bool = False
     replaces: bytes | None = None

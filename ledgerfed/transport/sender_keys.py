@@ -70,7 +70,7 @@ class OwnKey:
 
 @dataclass(slots=True)
 class _Sender:
-    key: bytes = b""
+    key: bytes = field(default=b"", repr=False)
     name: bytes = b""
     asked: float = -inf
     is_asking: bool = False

@@ -8,7 +8,7 @@ from __future__ import annotations
 import hashlib
 import hmac
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 import numpy as np
@@ -29,7 +29,7 @@ class Withdrawn:
     If it `is_compact`, `among` also finds an id by its `compact_mark`, as a task that links ids must.
     """
 
-    salt: bytes = b""
+    salt: bytes = field(default=b"", repr=False)
     marks: frozenset[str] = frozenset()
     is_compact: bool = False
 

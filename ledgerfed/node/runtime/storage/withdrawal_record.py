@@ -14,7 +14,7 @@ import json
 import secrets
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
@@ -53,7 +53,7 @@ class Entry:
 class Record:
     """The `entries`, oldest first, and the `salt` of their marks."""
 
-    salt: bytes
+    salt: bytes = field(repr=False)
     entries: tuple[Entry, ...] = ()
 
     @property
