@@ -140,7 +140,12 @@ def test_the_page_shows_every_figure_and_says_what_they_are(report):
         *("ROC curve", "Calibration plot", "AUROC of each member", "Forest plot of odds ratios"),
         *("Newton step by round", "Held-out log loss by round", "Reputation by round"),
     ]
-    for words in ("self-reported", "binned, held out by subject", "base model", "no certified medical device"):
+    for words in (
+        "self-reported",
+        "binned, held out by subject",
+        "base model",
+        "no certified medical device",
+    ):
         assert words in text
     rows = [["".join(cell.itertext()) for cell in row] for row in root.iter("tr")]
     assert ["xray", "image", "1", "<b>South</b>", WEIGHTS] in rows
