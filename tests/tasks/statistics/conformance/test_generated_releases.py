@@ -15,9 +15,9 @@ from support.statistics.conformance_cases import curves, describe, glm, incidenc
 from support.statistics.conformance_release import release_deviations, withheld
 from support.statistics.pooled_answers import pooled_curve, pooled_incidence, pooled_table
 
-from ledgerfed.results.statistics import text as study_text
 from ledgerfed.results.statistics.disclosure import curves as study_release_curves
-from ledgerfed.results.statistics.disclosure import release as study_release
+from ledgerfed.results.statistics.kinds import curves as curves_kind
+from ledgerfed.results.statistics.kinds import describe as describe_kind
 
 RARE = 4
 """The seed of 77 events among 16,997 rows, with tenfold ranges."""
@@ -120,10 +120,10 @@ def test_a_range_may_be_generous_at_either_end(ends):
     ("analysis", "module", "name", "fault", "quantity"),
     [
         (survival, study_release_curves, "share_decimals", lambda *_: 2, "released curve"),
-        (competing_risks, study_text, "share_decimals", lambda *_: 2, "released printed number"),
+        (competing_risks, curves_kind, "share_decimals", lambda *_: 2, "released printed number"),
         (
             table_one,
-            study_release,
+            describe_kind,
             "with_differences",
             lambda rows: [(*row, 0.316) for row in rows],
             "released SMD",
