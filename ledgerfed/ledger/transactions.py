@@ -194,6 +194,10 @@ def mined_among(rpc: JsonRpc, hashes: Sequence[bytes], *, expected: bool) -> tup
             not_indexed = error
     if expected and not_indexed:
         raise not_indexed
+    # A node that is storing a block can show the new nonce before the receipt. It still has the transaction,
+    # whereas it drops one whose nonce another has used.
+    if expected and any(is_known(rpc, tx_hash) for tx_hash in hashes):
+        raise NotIndexedError(f"{rpc.shown} has a transaction, but not yet its receipt; try again later")
     return None
 
 

@@ -177,12 +177,14 @@ class FaultyProxy:
 
     `lose` names methods whose answer is lost once, after the chain has acted; `complain` names methods that
     the chain acts on and that are answered with this error message nevertheless; `busy` counts requests that
-    are answered with HTTP 503; `seen` lists the methods that arrived, `parameters` those of each last call.
+    are answered with HTTP 503; `late_receipts` counts receipts that exist and are answered with null; `seen`
+    lists the methods that arrived, `parameters` those of each last call.
     """
 
     def __init__(self, target: str) -> None:
         self.lose: list[str] = []
         self.busy = 0
+        self.late_receipts = 0
         self.complain: dict[str, str] = {}
         self.seen: list[str] = []
         self.parameters: dict[str, list[object]] = {}
@@ -211,6 +213,9 @@ class FaultyProxy:
                     error = {"code": -32000, "message": proxy.complain[method]}
                     content = json.dumps({"jsonrpc": "2.0", "id": request["id"], "error": error})
                     return self.reply(200, content.encode())
+                if method == "eth_getTransactionReceipt" and proxy.late_receipts and answer.json()["result"]:
+                    proxy.late_receipts -= 1
+                    return self.reply(200, json.dumps(answer.json() | {"result": None}).encode())
                 return self.reply(answer.status_code, answer.content)
 
             def reply(self, status: int, content: bytes) -> None:

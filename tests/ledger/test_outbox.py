@@ -210,6 +210,21 @@ def test_a_nonce_that_went_elsewhere_supersedes_and_the_call_goes_out_anew(scene
     assert (row.attempt, row.nonce, row.tx_hash) == (1, lost.nonce + 1, mined.hash)
 
 
+@pytest.mark.parametrize("late_receipts", [3, 10])
+def test_a_receipt_that_comes_later_than_the_nonce_is_waited_for(new_scene, proxy, late_receipts):
+    proxy.late_receipts = late_receipts
+    scene = new_scene(proxy.url)  # a deployment
+    assert proxy.late_receipts == 0
+
+    gateway, relayer = ready_to_seal(scene)
+    proxy.late_receipts = late_receipts
+    mined = gateway.seal(relayer, 1, scene.opened_at, ROOT, 3)
+
+    row = scene.row(relayer, "seal")
+    assert proxy.late_receipts == 0
+    assert (row.state, row.attempt, row.tx_hash) == (OutboxState.MINED, 0, mined.hash)
+
+
 @pytest.mark.ci
 def test_a_transaction_that_fails_in_its_block_says_why_and_may_be_tried_again(scene, chain):
     gateway, first = ready_to_seal(scene)
