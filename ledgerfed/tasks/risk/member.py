@@ -276,12 +276,12 @@ class RiskMember(Withdrawing):
             `doubts` names predictors that could not be read, values far from the model's range, and a log
             that is shorter than `needed_history`. `round`, `model` and `model_kind` say which model answered.
         """
-        from ledgerfed.tasks.risk.risk_frame import RiskFrame  # it loads pandas
+        from ledgerfed.tasks.risk.risk_frame import with_risks_printed  # it loads pandas
 
         found = self.predictions(cases, modalities, level, self.certified(round))
         for note in found.notes:
             warnings.warn(note, stacklevel=2)
-        return RiskFrame(found.frame)
+        return with_risks_printed(found.frame)
 
     def coefficients(self, level: float = 95) -> pd.DataFrame:
         """Return the odds ratios of the shared model, with their confidence intervals.

@@ -137,12 +137,12 @@ class TransformerRiskMember(Withdrawing):
         Without `cases`, they are all units at their newest times. Without `modalities`, the member's own
         files are read. Warns of what was not used. `round` chooses that round's model in place of the last.
         """
-        from ledgerfed.tasks.risk.risk_frame import RiskFrame  # it loads pandas
+        from ledgerfed.tasks.risk.risk_frame import with_risks_printed  # it loads pandas
 
         found = self.predictions(cases, modalities, self.blended(round))
         for note in found.notes:
             warnings.warn(note, stacklevel=2)
-        return RiskFrame(found.frame)
+        return with_risks_printed(found.frame)
 
     def compare(self, last: Blended | None = None) -> pd.DataFrame:
         """Return the linear model, the Transformer and their ensemble on the member's held-out cases.

@@ -29,7 +29,7 @@ from ledgerfed.tasks.risk.model.needed_history import history_in_words
 from ledgerfed.tasks.risk.model.predict import doubts, with_round_and_model
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.units import design_of
-from ledgerfed.tasks.risk.risk_frame import RiskFrame
+from ledgerfed.tasks.risk.risk_frame import with_risks_printed
 from ledgerfed.tasks.risk.simulation.by_modality import ByModality, SingleModalities
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.tasks.risk.simulation.defences import defences_of, in_patients
@@ -159,7 +159,9 @@ class RiskSimulation:
         found = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
         rounds = federation.rounds
         frame = with_short_histories(frame.assign(**found), self.basis, tables, asked)
-        return RiskFrame(with_round_and_model(frame, rounds.decided[-1].round, to_hex(rounds.model.hash())))
+        return with_risks_printed(
+            with_round_and_model(frame, rounds.decided[-1].round, to_hex(rounds.model.hash()))
+        )
 
     def compare(
         self,

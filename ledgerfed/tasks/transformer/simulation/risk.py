@@ -49,7 +49,7 @@ from ledgerfed.tasks.risk.model.options import NONE, RiskOptions
 from ledgerfed.tasks.risk.model.predict import doubts, require_round, with_round_and_model
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.units import design_of
-from ledgerfed.tasks.risk.risk_frame import RiskFrame
+from ledgerfed.tasks.risk.risk_frame import with_risks_printed
 from ledgerfed.tasks.risk.simulation.node_needs import node_needs
 from ledgerfed.tasks.risk.simulation.sites import (
     Progress,
@@ -350,7 +350,7 @@ class RiskTransformerSimulation:
         joined = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
         last = self._played.decided[-1]
         frame = with_short_histories(frame.assign(**joined), sites.basis, tables, asked)
-        return RiskFrame(with_round_and_model(frame, last.round, to_hex(last.model)))
+        return with_risks_printed(with_round_and_model(frame, last.round, to_hex(last.model)))
 
     @one_thread()
     def compare(
