@@ -86,7 +86,7 @@ class BlobStore:
 
     def _set_aside(self, digest: bytes) -> None:
         path, aside = self._path(digest), self._directory / DAMAGED
-        _log.warning("the file %s is damaged; the node fetches it again from another member", path)
+        _log.warning("the file %s is damaged; a node fetches such a file again from another member", path)
         with suppress(OSError):  # in a read-only store it stays, and each reading finds it damaged
             aside.mkdir(exist_ok=True)
             replace_file(path, aside / path.name)
@@ -122,7 +122,10 @@ class BlobStore:
             return data
         if keccak(data) != digest:
             self._set_aside(digest)
-            raise DamagedBlobError(f"the blob {digest.hex()} is damaged here; let the node fetch it again")
+            raise DamagedBlobError(
+                f"the blob {digest.hex()} is damaged here; let the node fetch it again, or in a workspace "
+                "put a copy of the file back"
+            )
         self._remember(digest, data)
         return data
 

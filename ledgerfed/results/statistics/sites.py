@@ -251,7 +251,10 @@ def _note_unnamed_sites(
 
     # The members learn which sites are missing, and which ones a release will leave out.
     if without_estimate := sorted(consenting.keys() - {site["member"] for site in sites}):
-        yield f"the rows of {', '.join(consenting[member] for member in without_estimate)} give no estimate"
+        yield (
+            f"there is no estimate for {', '.join(consenting[member] for member in without_estimate)} alone; "
+            "a site may have no rows in the analysis, too few, or too little variation"
+        )
     releasable = _select_releasable_sites(compared, table, line, plan)
     small_sites = ", ".join(consenting[site["member"]] for site in sites if site["is_small"])
     if small_sites and releasable:

@@ -106,7 +106,7 @@ def test_a_release_leaves_out_a_small_site_among_enough_unnamed_ones():
 
 def test_a_release_does_not_leave_the_cross_table_of_a_site_without_an_estimate():
     fit = fit_of(USUAL, USUAL, USUAL, SEPARATED)
-    assert "the rows of site3 give no estimate" in fit.summary()
+    assert "there is no estimate for site3 alone" in fit.summary()
     assert not names_in(fit.release())
     assert len(names_in(fit_of(USUAL, USUAL, USUAL, SEPARATED, formula="y ~ treated + risk").release())) == 3
 
