@@ -18,12 +18,13 @@ _HAVE_RESULTS: Final = ("done", ROUGH)
 def problem_of(analysis: Analysis, table: Table, plan: AnalysisPlan) -> str | None:
     """Return why a finished analysis has no result, with value and remedy; None if it has one."""
     status, kind = table["status"], kind_of(analysis)
-    if status in _HAVE_RESULTS:
-        # Only a plan that opens all cells can be "done" without any row.
-        if table["rows"] or not plan.rule_set.opens_all_cells:
-            return None
+    # Only a plan that opens all cells tells that there is no row. Then there is no event or level either.
+    has_no_row = plan.rule_set.opens_all_cells and table.get("rows") == 0
+    if has_no_row and status in (*_HAVE_RESULTS, "too-few"):
         passes = " and passes the filters" if analysis.subset else ""
         return f"no row is complete{passes}; check its columns"
+    if status in _HAVE_RESULTS:
+        return None
 
     # A propensity model, which gives the rows their weights, is fitted first and has a table of its own. If
     # that has no coefficients (`params`), the failure is the propensity model's.

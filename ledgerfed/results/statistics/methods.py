@@ -28,7 +28,7 @@ from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, AnalysisPlan, 
 from ledgerfed.protocol.statistics.fit_methods import CLUSTER, NONROBUST
 from ledgerfed.results.statistics.curves import chi_square_tail
 from ledgerfed.results.statistics.disclosure.regressions import cells_by_arm
-from ledgerfed.results.statistics.fits import RATIOS
+from ledgerfed.results.statistics.fits import RATIOS, covariance_of
 from ledgerfed.results.statistics.parts import Counter, Part, exactly
 from ledgerfed.results.statistics.weights import note_capped_weights, note_propensity, rows_in_words
 from ledgerfed.results.statistics.words import FIXED_SITES, ROBUST_ERRORS, Z_95, Row, Table, figure
@@ -62,7 +62,8 @@ def parts(fit: Regression, table: Table) -> Iterator[Part]:
         yield Part(VARIANCES, "Variance components", ("component", "variance", "sd"), tuple(components))
     if confounded := tuple(_find_confounded_terms(fit, table)):
         header = ("term", "pooled", "coef", "se")
-        yield Part(WITHIN_SITES, "Coefficients that differ within sites", header, confounded)
+        title = "Coefficients that differ within sites (coef and se are within sites, and approximate)"
+        yield Part(WITHIN_SITES, title, header, confounded)
     if "heterogeneity" in table:
         rows = tuple(_make_heterogeneity_row(fit, entry) for entry in table["heterogeneity"])
         yield Part(HETEROGENEITY, "Heterogeneity between sites", _HETEROGENEITY_HEADER, rows)
@@ -81,7 +82,8 @@ def notes(fit: Regression, table: Table, plan: AnalysisPlan, show_count: Counter
     if table["idle"]:  # rows that their site's own intercept or baseline explains in full
         rows = rows_in_words(show_count, table["idle"])
         same = "the same outcome" if fit.family == BINOMIAL else "no event"
-        yield f"{rows} inform no coefficient: at their sites, all have {same}"
+        inform = "informs" if rows == "1 row" else "inform"
+        yield f"{rows} {inform} no coefficient: at their sites, all have {same}"
     yield from note_capped_weights(table, show_count)
 
     if methods.by_patient and methods.cov_type == NONROBUST and table["patients"] < table["rows"]:
@@ -145,11 +147,11 @@ def _find_confounded_terms(
     They differ if the shift is above the pooled standard error, above a tenth of the coefficient, and above
     what chance explains (Hausman's test).
     """
-    widening = sqrt(float(table["dispersion"])) if is_overdispersed(table) else 1
     for entry in table.get("within", ()):
         name, pooled = fit.terms[entry["term"]].name, float(table["params"][entry["term"]])
         shift, within_variance = float(entry["shift"]), figure(entry["variance"])
         pooled_error = sqrt(max(0, float(entry["pooled"])))
+        widening = _find_widening(fit, table, entry["term"], pooled_error)
         by_chance = 0.0
         if within_variance is not None:
             by_chance = Z_95 * sqrt(max(0, within_variance - pooled_error * pooled_error))
@@ -158,6 +160,18 @@ def _find_confounded_terms(
                 yield name, pooled, None, None
             else:
                 yield name, pooled, pooled + shift, widening * sqrt(max(0, within_variance))
+
+
+def _find_widening(fit: Regression, table: Table, position: int, model_error: float) -> float:
+    """Return the factor on a term's standard errors in `within`, which are always model-based."""
+    cov_type = fit.methods.cov_type
+    # Errors by site hold the differences between the sites, which a model within sites removes. But with
+    # weights they are the only ones that do not depend on the weights' unit.
+    takes_robust_errors = fit.is_weighted if cov_type == CLUSTER else cov_type != NONROBUST
+    if takes_robust_errors and model_error > 0:
+        robust_variance = float(covariance_of(fit, table)[position, position])
+        return sqrt(max(0, robust_variance)) / model_error
+    return sqrt(float(table["dispersion"])) if is_overdispersed(table) else 1.0
 
 
 def _note_confounding_by_site(fit: Regression, table: Table) -> Iterator[str]:

@@ -26,7 +26,9 @@ def rows_in_words(show_count: Counter, count: int) -> str:
     rows = show_count(count)
     if rows is None:
         return "a few rows"
-    return f"{rows:,} rows" if show_count is exactly else f"about {rows:,} rows"
+    if show_count is not exactly:
+        return f"about {rows:,} rows"
+    return "1 row" if rows == 1 else f"{rows:,} rows"
 
 
 def note_capped_weights(table: Table, show_count: Counter) -> Iterator[str]:
@@ -34,7 +36,7 @@ def note_capped_weights(table: Table, show_count: Counter) -> Iterator[str]:
     if table["capped"]:
         yield decisive(
             f"{rows_in_words(show_count, table['capped'])} would weigh more than "
-            f"{LARGEST_PROPENSITY_WEIGHT:,}, and have that weight: the groups hardly overlap there; "
+            f"{LARGEST_PROPENSITY_WEIGHT:,}, and so got that weight: the groups hardly overlap there; "
             "narrow the subset"
         )
 

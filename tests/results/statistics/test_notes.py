@@ -4,6 +4,8 @@ import numpy as np
 import pytest
 from support.statistics.method_studies import cohort, study_of
 
+from ledgerfed.errors import LedgerFedError
+
 WITHIN = "within sites, the coefficient differs materially for arm[T.treated]"
 
 
@@ -32,6 +34,31 @@ def test_confounding_by_site_is_noted_with_its_remedy_and_with_a_figure_only_amo
 def test_a_randomised_trial_has_no_such_note_however_its_sites_differ(members):
     fit = study_of(with_sites_that_differ(members, is_randomised=True)).glm("y ~ arm")
     assert "within sites" not in fit.summary()
+
+
+@pytest.mark.parametrize("is_randomised", [False, True])
+def test_under_robust_errors_the_comparison_within_sites_does_not_depend_on_the_unit_of_weights(
+    is_randomised,
+):
+    rows = with_sites_that_differ(5, is_randomised=is_randomised)
+    rng = np.random.default_rng(3)
+    rows = rows.assign(high=(rows.y + rng.normal(0, 2, len(rows)) > 1.5).astype(int))
+    weights = rng.uniform(0.5, 1.5, len(rows))
+    for unit in (1, 1000):
+        study = study_of(rows.assign(w=unit * weights))
+        options = {"family": "binomial", "var_weights": "w", "cov_type": "HC0"}
+        within = study.glm("high ~ arm", **options)._shown.part("within_sites")
+        if is_randomised:
+            assert within is None
+        else:
+            adjusted = study.glm("high ~ arm", site_effects="fixed", **options)
+            assert within.records()[0]["se"] == pytest.approx(adjusted.bse.iloc[0], rel=0.1)
+
+
+def test_a_filter_that_no_row_passes_is_not_blamed_on_the_outcome():
+    study = study_of(with_sites_that_differ(2, is_randomised=True).assign(high=lambda rows: rows.y > 1.5))
+    with pytest.raises(LedgerFedError, match="no row is complete and passes the filters"):
+        study.glm("high ~ arm", family="binomial", subset="y > 100")
 
 
 def test_overdispersion_is_named_and_no_member_is():
