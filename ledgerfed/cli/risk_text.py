@@ -96,8 +96,8 @@ def doubt_lines(risks: pd.DataFrame) -> Iterator[str]:
     if len(ids):
         named = ", ".join(map(str, ids.unique()[:_NAMED])) + (", ..." if ids.nunique() > _NAMED else "")
         yield (
-            f"doubtful values in {len(ids)} of {len(risks)} cases ({named}): check them, their units and "
-            "how far back their rows go; the column `doubts` of --output names them"
+            f"doubtful values in {len(ids)} of {len(risks)} cases ({named}), such as missing ones, another "
+            "unit or too short a history; the column `doubts` of --output names them"
         )
     if "clipped" in risks and (clipped := int((risks["clipped"] != "").sum())):
         yield (
@@ -122,7 +122,8 @@ def ratio_lines(ratios: pd.DataFrame, level: float, top: int) -> list[str]:
     if (terms["shrinkage"] > 0).any():
         shown = shown.assign(shrinkage=terms["shrinkage"])
     heading = f"the certified model's odds ratios for a rise by `per`, with {level:g}% confidence intervals"
-    return [f"{heading}; the clearest {len(shown)} of {len(terms)}:", *table_lines(shown), FOR_INFERENCE]
+    which = f"{len(shown)} of {len(terms)}, the largest against their standard errors first"
+    return [f"{heading}; {which}:", *table_lines(shown), FOR_INFERENCE]
 
 
 def counted_lines(cases: pd.DataFrame) -> list[str]:

@@ -171,4 +171,6 @@ def _by_member(compared: pd.DataFrame) -> list[str]:
     ]
     if members > FEW_ROWS:
         lines.append(f"the first {FEW_ROWS} of {members:,} members")
+    if None in columns["gain-lo-95"][:FEW_ROWS]:
+        lines.append("a dash stands for an interval that is missing, or too wide to say anything")
     return lines

@@ -78,8 +78,9 @@ def unusable(table: ModalityTable, settings: Mapping[str, Any]) -> dict[str, str
             found[name] = decisive(text, "predictors left out")
         elif not chosen and _identifies(variable):
             found[name] = (
-                f"{table.origin}: left out {name!r}, which seems to hold ids or row numbers; name it with "
-                "--series (`id_col`) if it is the id, or among the predictors if it is one"
+                f"{table.origin}: left out {name!r} as a predictor, since it seems to hold ids or row "
+                "numbers; name it with --series (`id_col`) if it is the id, or among the predictors if it is "
+                "one"
             )
     return found
 

@@ -41,6 +41,7 @@ if TYPE_CHECKING:
 _ARM: Final = re.compile(r"(?P<event>.*?)(?:_arm_(?P<raw>\d+)|_\(arm_(?P<labelled>\d+)\b.*\))?", re.DOTALL)
 _STRAY: Final = 0.1
 _COUNT_ROWS: Final = 'id_col = "" to count rows'
+_KEEP_ROWS: Final = f"cluster_col to keep every row, with errors by patient, or {_COUNT_ROWS} as independent"
 
 
 @dataclass(frozen=True, eq=False)
@@ -173,14 +174,14 @@ class PatientRows:
             return InvalidValueError(
                 f'{said}, and no column of events is known; name it with visit_col = "{instance}" and '
                 f'the event that counts with visit = "{visit or "..."}", for the plan or for {name!r}; or '
-                f"set {_COUNT_ROWS}"
+                f"set {_KEEP_ROWS}"
             )
         lacking = "" if visit is None else f", and no patient has one at {visit!r}"
         example = label(self.keys[self.visit_col].iloc[rows[0]]) or "..."
         return InvalidValueError(
             f"{said}{lacking}; the events in {self.visit_col!r} are {listed(self._events)}. Name the one "
             f'that counts, as in visit = "{example}", for the plan or for {name!r}; or another column of '
-            f"events with visit_col; or set {_COUNT_ROWS}"
+            f"events with visit_col; or set {_KEEP_ROWS}"
         )
 
     def _twice(self, name: str, cells: pd.Series, rows: Codes, visit: str) -> InvalidValueError:
@@ -188,7 +189,7 @@ class PatientRows:
         keep = f", as {toml_key(keys[-1])} = {{keep = [1]}} in the column settings does" if keys else ""
         return InvalidValueError(
             f"{self._example(name, cells, rows)}, both at {visit!r} (rows {rows[0] + 1} and {rows[1] + 1}); "
-            f"keep one row{keep}; or name a column that tells them apart with visit_col; or set {_COUNT_ROWS}"
+            f"keep one row{keep}; or name a column that tells them apart with visit_col; or set {_KEEP_ROWS}"
         )
 
 

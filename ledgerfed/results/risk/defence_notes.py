@@ -399,7 +399,7 @@ def _note_masking(defences: Defences) -> Iterator[str]:
     is_slightly_masked = (facts.hidden > 0) & defences.findings.used & ~is_withheld
     if is_slightly_masked.any():
         yield compose(
-            "{}: {}{} of {}, no more than a tenth of each; these keep their odds ratios",
+            "{}: {}{} of {}. That is at most a tenth of a column's cases, so the odds ratios are still given",
             lead,
             "" if facts.is_exact else "at most ",
             _pluralize(facts.hidden[is_slightly_masked].sum(), "value"),
@@ -540,7 +540,7 @@ def _note_shrinkage(defences: Defences) -> Iterator[str]:
     if defences.is_noisy or max(shrinkages.values(), default=0) < SLIGHT:
         return
     low, high = f"{min(shrinkages.values()):.0%}", f"{max(shrinkages.values()):.0%}"
-    switched_off = int((~defences.findings.used).sum())
+    is_off = ~defences.findings.used
     label = max(shrinkages, key=shrinkages.__getitem__)
     most_shrunk = next(column for column in defences.basis.columns if column.label == label)
     yield compose(
@@ -549,7 +549,7 @@ def _note_shrinkage(defences: Defences) -> Iterator[str]:
         high if low == high else f"{low} to {high}",
         setting_key("`shrinkage`"),
         _quote(column_words(defences.basis, most_shrunk)),
-        f", and it switches {_pluralize(switched_off, 'column')} off" if switched_off else "",
+        compose(", and it switches off {}", _list_columns(defences, is_off)) if is_off.any() else "",
         Wording("ridge = 0", "no ridge penalty"),
         " and open updates" if defences.is_hidden else "",
     )

@@ -129,7 +129,7 @@ class StatisticsResult:
         # An analysis without filters shows no flow. It follows from exact counts, so a release gets none.
         if result.part(FLOW) is None and not self.is_released and result.analysis is not None:
             return _make_frame(flow_of(result.analysis, result.table))
-        return self._require_part(FLOW, "give a subset")
+        return self._require_part(FLOW, "a release has one only if its analysis has a subset")
 
     @property
     def is_released(self) -> bool:

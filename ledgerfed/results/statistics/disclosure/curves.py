@@ -245,8 +245,8 @@ def _note_rounding(analysis: Curves, curves: Mapping[str, _Curve], rule: Rule) -
         return
     redacts_first_step = rule.hides(1)
     method = (
-        f"each group's size, and its events and censored up to each time, are rounded to the middle of steps "
-        f"of {rule.step}, and {estimate_name(analysis)} follows from these. "
+        f"each group's size, and its events and censored up to each time, are each given as the middle of a "
+        f"range of {rule.step} counts, and {estimate_name(analysis)} follows from these. "
     )
     method += f"Counts of 1 to {rule.step} are redacted, and a curve" if redacts_first_step else "A curve"
     method += f" ends where fewer than {rule.fewest_at_risk} seem to be at risk"

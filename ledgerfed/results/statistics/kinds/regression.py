@@ -128,8 +128,8 @@ def _explain_failed_fit(fit: Regression, table: Table, plan: AnalysisPlan) -> st
         # The plan asks for so many rows a term, and any fit needs more rows than it has coefficients.
         rows_needed = max(plan.rows_per_column * terms, terms + site_intercepts + 1)
         return compose(
-            "{} terms need {:,} complete rows, and there are {:,}; drop terms, or lower {}",
-            terms,
+            "{} {:,} complete rows, and there are {:,}; drop terms, or lower {}",
+            "1 term needs" if terms == 1 else f"{terms} terms need",
             rows_needed,
             table["rows"],
             Wording(

@@ -183,8 +183,8 @@ def _note_heterogeneity(table: Table, plan: AnalysisPlan) -> Iterator[str]:
         if not has_mean:
             missing = "prediction interval" if has_test else "test of heterogeneity"
             yield compose(
-                "there is no {}{}: so that no site's own estimate shows, the test needs those of {}{} sites, "
-                "and the interval one more",
+                "there is no {}{}, since it could show a site's own estimate: the test needs {}{} sites "
+                "with an estimate, and the prediction interval one more",
                 missing,
                 of_measures,
                 Wording("min_sites = "),  # a terminal names the setting, and a page only its value
