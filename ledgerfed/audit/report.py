@@ -282,7 +282,7 @@ class AuditReport:
 
     A verification runs numbered steps on a *bundle*, the archive of a federation's history. A field is None,
     empty or False unless the step in its brackets passed; "no failure" means that none of the steps failed.
-    The *transcript* is the contract's running hash of that history. Members are given by their indices.
+    The transcript of that history is defined in `protocol.transcript`. Members are given by their indices.
 
     Attributes
     ----------

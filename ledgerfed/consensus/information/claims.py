@@ -18,8 +18,8 @@ Rules:
 4. That variance is the smallest one stated. With a `misfit_limit` it is the largest of a lag, or the target's
    up to 1: a trend, a level shift or a spike at an edge makes honest columns differ by any factor.
 
-An update's *misfit* is the global model's error on its rows, over the error that it states. It is no gate of
-its own. An honest member that is unlike the others states more noise than its rows have, and so claims less
+An update's misfit, which `protocol.round_limits` defines with its `misfit_limit`, is no gate of its own. An
+honest member that is unlike the others states more noise than its rows have, and so claims less
 weight (`data.regression.random_effects`). The misfit tells gates V7 and V8 whether an update has done so;
 they then do not reject it for being unlike the others.
 

@@ -1,8 +1,8 @@
 """Measures how much worse an update forecasts than the round's median update, and what that costs it.
 
 An update counts here with the median of the validators' scores (`protocol.score`), so 1 - score is the share
-of their hold-out error that is left. Gate V8 and the weights use the *regret*, which compares that with the
-round's other updates. All numbers are Q16 integers, in which ONE, 65536, stands for 1.
+of their hold-out error that is left. Gate V8 and the weights use the regret of `protocol.round_limits`. All
+numbers are Q16 integers, in which ONE, 65536, stands for 1.
 
 Rules:
 1. The regret is the share by which an update's hold-out error exceeds the usual one:

@@ -1,7 +1,7 @@
 """Matches patients with users by an oblivious pseudorandom function: RFC 9497's, on secp256k1.
 
 Rules:
-- a *name* is the bytes that both sides match: a patient's id with its case's time;
+- both sides match the bytes of a row's name (`linked.model.ids`);
 - a hospital keeps no state. A blinding factor follows from its secret and the name, and it finds an answer by
   looking the blinded id up in its own certified list;
 - it fills its declared size with made-up names, and treats them as it treats patients. So neither its list

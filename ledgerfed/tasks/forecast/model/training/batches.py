@@ -1,7 +1,7 @@
 """Cuts a member's series into batches that share no value, for forecasting under secure aggregation.
 
-A member's hidden update in a sum is made from one batch (`consensus.summed_round`), whose values are *spent*
-afterwards: they enter no second sum. Times are in seconds. Rules:
+A member's hidden update in a sum is made from one batch (`consensus.summed_round`), whose values are spent
+afterwards (`node.training.spent`). Times are in seconds. Rules:
 
 1. A batch is a span of time, the same for all series of a member, and later than all that it has spent. So
    corrected rows, and renamed or added series, bring no value back.
