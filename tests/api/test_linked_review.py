@@ -34,7 +34,9 @@ def require_read_as_mapped(sites, rows):
 def test_a_custodian_maps_id_time_and_outcome_and_signs_what_was_checked(tmp_path, data):
     with open_office(tmp_path) as office:
         office.write(rows := be_asked(office.sites))
-        office.confirm(data, NHS={"kind": "id", "codes": {}})
+        office.confirm(data, NHS={"kind": "id", "codes": {}, "listed": False})
+        assert "the study needs 'NHS'" in office.check("alarm", data=data)["problem"]  # ids leave, blinded
+        office.confirm(data, NHS={"kind": "id", "codes": {}, "listed": True})
         page = Page(office.page(f"/studies/alarm?data={data}")).text
         assert "This site's role a hospital" in " ".join(page.split())
         assert [words for words in ("updates", "difference", "secure aggregation") if words in page] == []
