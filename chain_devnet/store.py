@@ -7,10 +7,11 @@ wrote it, hence no earlier block refers to it.
 
 from __future__ import annotations
 
+import os
 import sqlite3
 from collections import OrderedDict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
@@ -20,7 +21,7 @@ from chain_devnet.block import Block, Header, Log, Receipt
 from chain_devnet.pool import PoolDelta, Waiting
 from chain_devnet.transaction import Transaction, decode_transaction
 from ledgerfed.errors import NewerStoreError, StoreError
-from ledgerfed.files import disk_full, is_damage
+from ledgerfed.files import disk_full, is_damage, replace_file, write_whole
 
 STORE_VERSION = 4
 FILE_NAME = "chain.sqlite"
@@ -84,6 +85,25 @@ class LogFilter:
     topics: tuple[tuple[bytes, ...], ...] = ()
 
 
+def _create_if_missing(file: Path) -> None:
+    """Make a database without tables in one step.
+
+    A file that SQLite creates is empty at first. If the process is killed then, it would pass for damaged.
+    """
+    file.parent.mkdir(parents=True, exist_ok=True)
+    draft = file.with_suffix(".new")
+    if not file.exists():
+        with closing(sqlite3.connect(":memory:")) as blank:
+            blank.execute("PRAGMA user_version = 0")  # any write gives it its first page
+            write_whole(draft, blank.serialize())
+        try:
+            os.link(draft, file)  # unlike a rename, it never replaces a file that another process has opened
+        except OSError:
+            if not file.exists():  # the file system has no hard links
+                replace_file(draft, file)
+    draft.unlink(missing_ok=True)
+
+
 class ChainStore:
     """An open chain database; `directory` None keeps it in memory. It is used by one thread at a time."""
 
@@ -102,8 +122,8 @@ class ChainStore:
         if self._is_empty():
             raise self._damaged("its file is empty")
         try:
-            if directory is not None:
-                directory.mkdir(parents=True, exist_ok=True)
+            if self._file is not None:
+                _create_if_missing(self._file)
             self._sql = sqlite3.connect(
                 self._file or ":memory:",
                 isolation_level=None,
@@ -119,10 +139,7 @@ class ChainStore:
             self._prepare()
         except sqlite3.Error as error:
             self._sql.close()
-            failure = self._failed(error, self._explain(error))
-            if self._file is not None and self._is_empty():  # it was made just now, as on a full disk
-                self._file.unlink()
-            raise failure from error
+            raise self._failed(error, self._explain(error)) from error
         except UnicodeDecodeError as error:  # SQLite's complaint quotes the damaged bytes of the schema
             self._sql.close()
             raise self._damaged("its schema cannot be read") from error

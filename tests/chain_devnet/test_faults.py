@@ -139,6 +139,22 @@ def test_a_process_killed_before_any_of_its_statements_loses_nothing(tmp_path: P
     assert heights >= {0, 1, 2, 3, 4, 5, 6, 9}
 
 
+@pytest.mark.parametrize("statement", [1, 4])
+def test_a_process_killed_while_it_creates_the_chain_leaves_no_damaged_file(
+    tmp_path: Path, statement
+) -> None:
+    assert killed_at(statement, tmp_path) == ([], True)
+    assert expect_whole(tmp_path, []) == 0
+
+
+def test_a_file_that_has_lost_all_its_bytes_is_not_taken_for_a_new_chain(tmp_path: Path) -> None:
+    opened(tmp_path).close()
+    assert [file.name for file in tmp_path.iterdir()] == ["chain.sqlite"]
+    (tmp_path / "chain.sqlite").write_bytes(b"")
+    with pytest.raises(StoreError, match="its file is empty"):
+        opened(tmp_path)
+
+
 @pytest.fixture
 def history(tmp_path: Path) -> tuple[Path, Path, list[tuple[int, bytes]]]:
     """Files of a closed chain, those of the same chain when it was open, and what was acknowledged.
