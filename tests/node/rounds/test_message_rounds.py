@@ -129,7 +129,8 @@ class Study:
 
     def log(self, reader=1):
         agent = self.world.agents[reader]
-        return read_log(agent.node.chain.config, agent.view.federation, agent.base_model(), agent.fetch)
+        config, first = agent.node.chain.config, agent.node.archive.config(agent.view.epochs[0].config_hash)
+        return read_log(config, agent.view.federation, agent.base_model(), agent.fetch, first)
 
     def noise_that_left(self, index):
         said = b"".join(message.data for message in self.network.said)
