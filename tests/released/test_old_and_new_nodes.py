@@ -165,6 +165,17 @@ def test_every_task_of_a_release_goes_on_beside_nodes_of_that_release(tmp_path, 
         require_nothing_spent_twice(folder / name, answers(stored)[name]["spent"])
 
 
+def model_of_the_release_alone(folder, stored, program):
+    """Return the hash of the model with which the release's own nodes end a study on this machine."""
+    unpack(folder, stored, midway=True)
+    with running(folder) as clinics:
+        for member in NAMES:
+            clinics.start(member, program)
+        for node in clinics.nodes.values():
+            node.expect(lambda line: line["event"] == "converged", ROUND_SECONDS)
+    return program("results", "--dir", folder / "south")["model"]
+
+
 @pytest.mark.parametrize(
     "stored",
     [
@@ -184,7 +195,11 @@ def test_statistics_that_were_stopped_midway_end_as_their_release_ended_them(tmp
         for node in clinics.nodes.values():
             node.expect(lambda line: line["event"] == "converged", ROUND_SECONDS)
         audited(clinics)
-    require_same_statistics(run("results", "--dir", folder / "south"), answers(stored)["south"]["results"])
+    found, said = run("results", "--dir", folder / "south"), answers(stored)["south"]["results"]
+    # A site computes its own sums in floats, whose last digit can differ from the machine that stored them.
+    if found["model"] != said["model"]:
+        said = said | {"model": model_of_the_release_alone(tmp_path / "alone", stored, program)}
+    require_same_statistics(found, said)
     assert program("audit", "verify", folder / "bundle.zip")["passed"]
     assert refusal(folder / "bundle.zip", TrustInputs()) is None
 
