@@ -63,7 +63,8 @@ def test_a_falsified_model_is_refused_with_the_reason_in_words_and_nobody_else_i
     refused = attacked.refused
     assert set(refused["unique_id"]) == {"west"}
     assert list(refused["round"]) == [1, 2]
-    assert "west was rejected in round 1, 2: it sent a model" in repr(attacked)
+    reason = "it sent an update whose numbers contradict each other"
+    assert f"west was rejected in round 1, 2: {reason}" in repr(attacked)
 
 
 @pytest.mark.slow
