@@ -8,6 +8,7 @@ from support.linked import linked_data
 import ledgerfed as lf
 from benchmarks.linked.conformance_totals import noise_at, reply_in_clear
 from ledgerfed.data.metrics import auroc
+from ledgerfed.tasks.linked import hospital
 from ledgerfed.tasks.linked.exchange import reply
 from ledgerfed.tasks.linked.model.directions import Directions
 from ledgerfed.tasks.linked.model.fit import fit_model
@@ -25,6 +26,7 @@ def simulate(outcomes=DATA.outcomes, **options):
 @pytest.fixture
 def without_noise(monkeypatch):
     monkeypatch.setattr(reply, "draw_noise", lambda _level, count: [0] * count)
+    monkeypatch.setattr(hospital, "dither", lambda scores, _names, _secret: scores)
 
 
 @pytest.mark.slow
