@@ -21,6 +21,7 @@ from support.harness.command_line import FRESH_PROGRAM, PROGRAM
 from support.harness.node_processes import Running
 from support.harness.ports import reserved_port
 from support.harness.processes import finished
+from support.harness.tar_files import extract
 
 ROOT = Path(__file__).parents[2]
 ROUND_SECONDS = 400.0
@@ -65,7 +66,7 @@ def released(commit, place):
         f"{taken.stderr.decode().strip()}"
     )
     with tarfile.open(fileobj=io.BytesIO(taken.stdout)) as archive:
-        archive.extractall(place, filter="data")
+        extract(archive, place)
     _register(place)
     program = Program(place)
     where = (PROGRAM[0], "-P", "-c", "import ledgerfed; print(ledgerfed.__file__)")

@@ -196,7 +196,8 @@ def plants():
 
 def pack(name):
     def plain(entry):
-        return entry.replace(uid=0, gid=0, uname="", gname="", mtime=0, deep=False)
+        entry.uid, entry.gid, entry.uname, entry.gname, entry.mtime = 0, 0, "", "", 0
+        return entry
 
     data = io.BytesIO()
     with tarfile.open(fileobj=data, mode="w:xz", preset=9) as archive:

@@ -17,6 +17,7 @@ from pathlib import Path
 
 from released.clinics import FOUNDER, NAMES, released, running
 from released.stored_clinics import ANSWERS, ARCHIVE, BACKED_UP, MADE_IN, served, signed
+from support.harness.tar_files import without_owner_and_time
 
 STATEMENT = """
 organisation = "South, a generated clinic"
@@ -71,10 +72,6 @@ def ask(program, key, scratch):
     return found
 
 
-def _anonymous(entry):
-    return entry.replace(uid=0, gid=0, uname="", gname="", mtime=0, deep=False)
-
-
 def main():
     MADE_IN.mkdir()
     with tempfile.TemporaryDirectory() as place:
@@ -83,7 +80,7 @@ def main():
         key = play(program, scratch)
         with tarfile.open(ARCHIVE, "w:xz") as archive:
             for path in sorted(MADE_IN.iterdir()):
-                archive.add(path, path.name, filter=_anonymous)
+                archive.add(path, path.name, filter=without_owner_and_time)
         ANSWERS.write_text(json.dumps(ask(program, key, scratch), indent=1) + "\n")
     shutil.rmtree(MADE_IN)
 

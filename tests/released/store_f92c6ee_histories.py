@@ -47,6 +47,11 @@ def fault_in_a_spoilt_round(world):
     world.run(5)
 
 
+def plain(entry):
+    entry.uid, entry.gid, entry.uname, entry.gname, entry.mtime = 0, 0, "", "", 0
+    return entry
+
+
 series = tuple(
     nodes.prepare(panel, nodes.split(panel, holdout=40, train=80, test=30), nodes.BASIS)
     for panel in map(nodes.panel, range(5))
@@ -68,5 +73,4 @@ with tempfile.TemporaryDirectory() as scratch, DevnetServer(fund=rich) as chain:
         bundle.with_suffix(".json").write_text(json.dumps(report.document()["rounds"]))
         world.close()
     with tarfile.open(output / "histories.tar.xz", "w:xz") as archive:
-        anonymous = {"uid": 0, "gid": 0, "uname": "", "gname": "", "mtime": 0, "deep": False}
-        archive.add(folder, "histories", filter=lambda entry: entry.replace(**anonymous))
+        archive.add(folder, "histories", filter=plain)

@@ -26,6 +26,7 @@ from released.plans import (
     STATISTICS,
     Plan,
 )
+from support.harness.tar_files import extract
 from support.harness.waiting import PATIENCE, until
 
 MADE_IN = Path("/tmp/clinics")
@@ -96,7 +97,7 @@ def answers(stored=FIRST):
 def unpack(folder, stored=FIRST, *, midway=False):
     """Unpack the federation as if it had been made in `folder`, on ports that are ours; return the first."""
     with tarfile.open(stored.midway_archive if midway else stored.archive) as archive:
-        archive.extractall(folder, filter="tar")
+        extract(archive, folder)
     port = founder_port()
     relocate(folder, port, stored)
     return port

@@ -24,6 +24,7 @@ from released.stored_clinics import (
     signed,
     spendings,
 )
+from support.harness.tar_files import without_owner
 
 
 def leave_copies(program, folder, scratch):
@@ -66,10 +67,8 @@ def ask(program, plan, folder, key, scratch):
 
 
 def pack(folder, path):
-    anonymous = {"uid": 0, "gid": 0, "uname": "", "gname": "", "deep": False}
-
     def kept(entry):
-        return None if entry.name.endswith("__pycache__") else entry.replace(**anonymous)
+        return None if entry.name.endswith("__pycache__") else without_owner(entry)
 
     path.parent.mkdir(exist_ok=True)
     with tarfile.open(path, "w:xz", preset=9) as archive:
