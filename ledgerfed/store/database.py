@@ -3,17 +3,25 @@
 SQLite runs in write-ahead mode and a writer begins IMMEDIATE: a transaction that starts to read and then
 writes fails when another writer is active, instead of waiting. `synchronous` is NORMAL, which survives the
 death of the process; durable transactions raise it to FULL, which survives the loss of power too.
+
+Before SQLite 3.51.3, a checkpoint that meets another connection's write can corrupt the file
+(https://sqlite.org/wal.html#walresetbug). A commit makes its checkpoint after it has given up SQLite's write
+lock. So a process has its own lock for each file, which a writer holds until its commit has returned. Closing
+needs no lock: it makes a checkpoint only when no other connection is open.
 """
 
 from __future__ import annotations
 
+import os
 import sqlite3
+import threading
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from functools import cache
 from importlib import import_module
 from pathlib import Path
+from weakref import WeakValueDictionary
 
 from sqlalchemy import URL, Connection, Engine, Insert, Table, create_engine, event, make_url
 from sqlalchemy.exc import ArgumentError, DBAPIError, NoSuchModuleError
@@ -27,6 +35,9 @@ from ledgerfed.store.study_folders import consortium_home
 
 BUSY_MILLISECONDS = 30_000
 _POOL = {"pool_size": 8, "max_overflow": 40}  # a FastAPI thread pool has 40 threads
+_WRITE_LOCKS: WeakValueDictionary[str, threading.Lock] = WeakValueDictionary()
+"""The lock of each open SQLite file, by its real path; several `Database`s may have the same file."""
+_WRITE_LOCKS_GUARD = threading.Lock()
 
 
 def sqlite_url(path: Path) -> URL:
@@ -55,6 +66,7 @@ class Database:
             StoreError: the URL is not one, names another engine, or its driver is not installed.
         """
         self.engine = _engine(url)
+        self._write_lock = _write_lock_of(self.engine.url) if self.is_sqlite else None
 
     @property
     def is_sqlite(self) -> bool:
@@ -75,11 +87,13 @@ class Database:
     def write(self, *, durable: bool = False) -> Iterator[Connection]:
         """Yield a connection in a transaction that commits at the end, or rolls back on any exception.
 
-        `durable`: the commit survives a power failure, not just the death of the process.
+        `durable`: the commit survives a power failure, not just the death of the process. Writes to one
+        SQLite file do not nest: the inner one waits for the outer one, and fails after `BUSY_MILLISECONDS`.
         """
         with _explained(self.engine), self.engine.connect() as connection:
             connection = connection.execution_options(durable=durable)
-            with connection.begin():
+            # The lock comes after the connection, so that its holder never waits for the pool.
+            with self._only_writer(), connection.begin():
                 yield connection
 
     @contextmanager
@@ -91,6 +105,29 @@ class Database:
     def close(self) -> None:
         """Close every pooled connection."""
         self.engine.dispose()
+
+    @contextmanager
+    def _only_writer(self) -> Iterator[None]:
+        """Keep the process's other threads from writing to the SQLite file; PostgreSQL needs no lock."""
+        if self._write_lock is None:
+            yield
+            return
+        seconds = BUSY_MILLISECONDS / 1000
+        if not self._write_lock.acquire(timeout=seconds):
+            raise StoreError(
+                f"the database {self.engine.url.database} is busy: other writes have taken over {seconds:g} "
+                "seconds; try again"
+            )
+        try:
+            yield
+        finally:
+            self._write_lock.release()
+
+
+def _write_lock_of(url: URL) -> threading.Lock:
+    path = os.path.realpath(url.database or "")
+    with _WRITE_LOCKS_GUARD:
+        return _WRITE_LOCKS.setdefault(path, threading.Lock())
 
 
 def insert_new(connection: Connection, table: Table, values: Mapping[str, object]) -> bool:
