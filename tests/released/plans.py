@@ -239,3 +239,4 @@ PLANS_OF_177D5A9E = {
         visits=1,
     ),
 }
+PLANS_OF_4D1742FF = {"risk": PLANS["risk"]}

@@ -2,10 +2,9 @@
 
     PYTHONPATH=tests python -m released.store_177d5a9e [NAME ...]
 
-The script says how the files came about, and is a pattern for the next release; the files themselves never
-change. The keys in them are made on the spot, and open nothing but these files. The plans of risk models have
-the tutorial's liver patients (ledgerfed/data/datasets/data/liver.md has their source and licence). All other
-patients are generated.
+The script says how the files came about; the files themselves never change. The keys in them are made on the
+spot, and open nothing but these files. The plans of risk models have the tutorial's liver patients
+(ledgerfed/data/datasets/data/liver.md has their source and licence). All other patients are generated.
 """
 
 from __future__ import annotations

@@ -19,6 +19,7 @@ from released.plans import (
     NAMES,
     PLANS,
     PLANS_OF_2E47C226,
+    PLANS_OF_4D1742FF,
     PLANS_OF_177D5A9E,
     PLANS_OF_13704274,
     PLANS_OF_D8BC4538,
@@ -55,7 +56,7 @@ class Stored:
     @property
     def plan(self):
         plans = PLANS | PLANS_OF_2E47C226 | PLANS_OF_13704274 | PLANS_OF_D8BC4538 | PLANS_OF_177D5A9E
-        return plans.get(self.name, Plan())
+        return (plans | PLANS_OF_4D1742FF).get(self.name, Plan())
 
     @property
     def made_in(self):
@@ -81,11 +82,16 @@ CONSORTIUM = Stored("2e47c226", "consortium")
 TASKS_OF_13704274 = {f"13704274-{name}": Stored("13704274", name) for name in PLANS_OF_13704274}
 TASKS_OF_D8BC4538 = {f"d8bc4538-{name}": Stored("d8bc4538", name) for name in PLANS_OF_D8BC4538}
 TASKS_OF_177D5A9E = {f"177d5a9e-{name}": Stored("177d5a9e", name) for name in PLANS_OF_177D5A9E}
+TASKS_OF_4D1742FF = {f"4d1742ff-{name}": Stored("4d1742ff", name) for name in PLANS_OF_4D1742FF}
 WITH_SITE = Stored("d8bc4538", "consortium")
 WITH_CODEBOOK = Stored("177d5a9e", "consortium")
-CONSORTIA = (CONSORTIUM, Stored("13704274", "consortium"), WITH_SITE, WITH_CODEBOOK)
+WITH_COPIES = Stored("4d1742ff", "consortium")
+"""Its partners have checked copies of the embedded chain in `founders-chain`."""
+CONSORTIA = (CONSORTIUM, Stored("13704274", "consortium"), WITH_SITE, WITH_CODEBOOK, WITH_COPIES)
 FURTHER_STUDIES = Stored("177d5a9e", "studies")
 """The consortium that `stored_studies` describes."""
+WITH_HORIZON = Stored("4d1742ff", "horizon")
+"""The consortium that `stored_horizon` describes."""
 ARCHIVE, ANSWERS = FIRST.archive, FIRST.answers
 
 

@@ -18,6 +18,7 @@ from released.stored_clinics import (
     LATER_TASKS,
     PASSPHRASE,
     TASKS,
+    TASKS_OF_4D1742FF,
     TASKS_OF_177D5A9E,
     TASKS_OF_13704274,
     TASKS_OF_D8BC4538,
@@ -143,7 +144,9 @@ EVERY_TASK = [
     pytest.param(
         stored, id=name, marks=[pytest.mark.torch] * stored.plan.is_transformer + IN_CI.get(name, [])
     )
-    for name, stored in (TASKS | TASKS_OF_13704274 | TASKS_OF_D8BC4538 | TASKS_OF_177D5A9E).items()
+    for name, stored in (
+        TASKS | TASKS_OF_13704274 | TASKS_OF_D8BC4538 | TASKS_OF_177D5A9E | TASKS_OF_4D1742FF
+    ).items()
     if stored.name in (*PLANS, "risk-rules", "network-sizes")  # the others have finished
 ]
 
@@ -209,6 +212,7 @@ VERSION_AND_RULES = {
     "13704274": ("0.1.0", 8),
     "d8bc4538": ("0.2.0", 9),
     "177d5a9e": ("0.3.0", 10),
+    "4d1742ff": ("0.4.0", 11),
 }
 
 

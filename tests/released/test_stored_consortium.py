@@ -12,6 +12,8 @@ from released.stored_clinics import (
     CONSORTIA,
     CONSORTIUM,
     PASSPHRASE,
+    WITH_COPIES,
+    WITH_SITE,
     answers,
     relocate,
     signed,
@@ -26,9 +28,13 @@ from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 
 pytestmark = pytest.mark.integration
 
+QUICK = (CONSORTIUM, WITH_SITE, WITH_COPIES)
+"""The others are like one of these, and run only in the full suite."""
+
 
 @pytest.fixture(
-    params=[CONSORTIUM, pytest.param(CONSORTIA[1], marks=pytest.mark.slow), *CONSORTIA[2:]], ids=str
+    params=[pytest.param(stored, marks=() if stored in QUICK else pytest.mark.slow) for stored in CONSORTIA],
+    ids=str,
 )
 def stored(request):
     return request.param
@@ -80,6 +86,15 @@ def test_a_studys_bundle_verifies_in_both_verifiers_and_is_exported_again(tmp_pa
     require_same_audit(run("audit", "verify", bundle), said)
     assert refusal(bundle, TrustInputs()) is None
     run("audit", "export", "--study", study, "--dir", tmp_path / FOUNDER, "-o", again)
+    require_same(run("audit", "verify", again), {key: said[key] for key in ("passed", "rounds", "members")})
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("stored", [WITH_COPIES], ids=str)
+def test_a_partner_exports_a_study_from_its_copy_of_the_chain(tmp_path, stored, port):
+    shutil.rmtree(tmp_path / FOUNDER)
+    again, said = tmp_path / "again.zip", answers(stored)[f"verify {FINISHED}"]
+    run("audit", "export", "--study", FINISHED, "--dir", tmp_path / "west", "-o", again)
     require_same(run("audit", "verify", again), {key: said[key] for key in ("passed", "rounds", "members")})
 
 

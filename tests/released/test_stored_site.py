@@ -11,7 +11,15 @@ from ledgerfed_api import Settings, create_app
 from released.agreement import require_same, run
 from released.clinics import TODAY, running
 from released.plans import FOUNDER
-from released.stored_clinics import PASSPHRASE, WITH_CODEBOOK, WITH_SITE, answers, relocate, unpack
+from released.stored_clinics import (
+    PASSPHRASE,
+    WITH_CODEBOOK,
+    WITH_COPIES,
+    WITH_SITE,
+    answers,
+    relocate,
+    unpack,
+)
 from released.stored_consortium import WAITING, hear
 from released.stored_site import CODEBOOK_PATH, DRAFT, SITE, bearer, page_client
 from support.harness.ports import reserved_port
@@ -22,11 +30,13 @@ pytestmark = pytest.mark.integration
 
 KEYS = answers(WITH_SITE)["keys"]
 DRAFT_PATH = f"/v1/drafts/{DRAFT['name']}"
+WITH_CODEBOOKS = [
+    pytest.param(WITH_CODEBOOK, marks=pytest.mark.slow),
+    pytest.param(WITH_COPIES, marks=pytest.mark.ci),
+]
 
 
-@pytest.fixture(
-    scope="module", params=[WITH_SITE, pytest.param(WITH_CODEBOOK, marks=pytest.mark.ci)], ids=str
-)
+@pytest.fixture(scope="module", params=[WITH_SITE, *WITH_CODEBOOKS], ids=str)
 def stored(request):
     return request.param
 
@@ -56,13 +66,14 @@ def test_the_data_sets_have_their_columns(custodian, stored):
 
 
 @pytest.mark.ci
-@pytest.mark.parametrize("stored", [WITH_CODEBOOK], ids=str, indirect=True)
+@pytest.mark.parametrize("stored", WITH_CODEBOOKS, ids=str, indirect=True)
 def test_the_codebook_stays_confirmed_and_shows_researchers_only_its_listed_columns(custodian, stored):
     said = served_by_release(stored, CODEBOOK_PATH)
     assert said["confirmed_by"]
     require_same(custodian.get(CODEBOOK_PATH).json(), said)
     shown = custodian.get("/v1/datasets/coded", headers=bearer(answers(stored)["keys"]["researcher"]))
-    assert {entry["name"] for entry in shown.json()["codebook"]} == {"days", "dead", "arm"}
+    listed = {WITH_CODEBOOK: {"days", "dead", "arm"}, WITH_COPIES: {"days", "dead", "arm", "half_years"}}
+    assert {entry["name"] for entry in shown.json()["codebook"]} == listed[stored]
 
 
 @pytest.mark.parametrize(

@@ -22,6 +22,7 @@ from released.stored_clinics import (
     LATER_TASKS,
     PASSPHRASE,
     TASKS,
+    TASKS_OF_4D1742FF,
     TASKS_OF_177D5A9E,
     TASKS_OF_13704274,
     TASKS_OF_D8BC4538,
@@ -59,8 +60,14 @@ NOTE_TODAY = (
 )
 
 
-EVERY = TASKS | LATER_TASKS | TASKS_OF_13704274 | TASKS_OF_D8BC4538 | TASKS_OF_177D5A9E
-NOT_IN_CI = ("13704274-network", "13704274-risk", "13704274-risk-descent", "d8bc4538-network")
+EVERY = TASKS | LATER_TASKS | TASKS_OF_13704274 | TASKS_OF_D8BC4538 | TASKS_OF_177D5A9E | TASKS_OF_4D1742FF
+NOT_IN_CI = (
+    "13704274-network",
+    "13704274-risk",
+    "13704274-risk-descent",
+    "d8bc4538-network",
+    "177d5a9e-risk",
+)
 """CI has these plans from an earlier release and from a later one."""
 
 
@@ -163,7 +170,11 @@ def test_member_and_auditor_export_the_weights_of_its_release(tmp_path, stored, 
 
 @pytest.mark.parametrize(
     "stored",
-    [EVERY["d8bc4538-risk-rules"], pytest.param(EVERY["177d5a9e-risk"], marks=pytest.mark.ci)],
+    [
+        EVERY["d8bc4538-risk-rules"],
+        pytest.param(EVERY["177d5a9e-risk"], marks=pytest.mark.slow),
+        pytest.param(EVERY["4d1742ff-risk"], marks=pytest.mark.ci),
+    ],
     ids=str,
 )
 def test_a_risk_model_is_exported_as_by_its_release(tmp_path, stored, port):
