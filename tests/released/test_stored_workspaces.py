@@ -15,8 +15,15 @@ from ledgerfed.audit.verify import verify_bundle
 
 pytestmark = pytest.mark.integration
 
+NOT_IN_CI = ("177d5a9e",)
+"""CI has a workspace of the same formats from an earlier release and from a later one."""
 
-@pytest.fixture(params=RELEASES)
+
+@pytest.fixture(
+    params=[
+        pytest.param(release, marks=pytest.mark.slow if release in NOT_IN_CI else ()) for release in RELEASES
+    ]
+)
 def workspace(request, tmp_path):
     found = unpacked(request.param, "demo", tmp_path)
     (found / "chain.url").unlink(missing_ok=True)  # a port of the machine that made it

@@ -11,7 +11,7 @@ from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from released.archives import unpacked
 from released.lister.session import Session
-from released.stored_clinics import CONSORTIA, FURTHER_STUDIES, unpack
+from released.stored_clinics import CONSORTIA, FURTHER_STUDIES, WITH_CODEBOOK, unpack
 
 WITHOUT_A_NODE = (
     *("status", "peers", "forecast", "accuracy", "model", "results", "motions", "terms", "policy", "upgrade"),
@@ -114,6 +114,16 @@ def later_exit_codes(session: Session) -> None:
     _, *later_lines = record.read_text().splitlines(keepends=True)
     record.write_text("".join(later_lines))
     session.note_exit_code("site record --dir south")
+
+
+def refused_proposals(session: Session) -> None:
+    """Proposals that 4d1742ff began to refuse: a column that the codebook does not list, a large delta."""
+    unpack(session.folder / "coded", WITH_CODEBOOK)
+    unlisted = "coded/coded-south.csv --task risk --target dead --predictors HALF_YEARS"
+    session.note_exit_code(f"study propose again {unlisted} --purpose Again --dir coded/south")
+    unpack(session.folder, FURTHER_STUDIES)
+    large_delta = "linked/users.csv --task linked --modality vitals=linked/vitals.csv --delta 0.001"
+    session.note_exit_code(f"study propose again {large_delta} --purpose Again --dir north")
 
 
 def status_codes(session: Session) -> None:

@@ -12,10 +12,11 @@ from functools import partial
 
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
+from released import stored_horizon
 from released.lister.session import Session
 from released.lister.site_scenarios import require_success
 from released.lister.task_scenarios import NORTH, SOUTH
-from released.stored_clinics import FURTHER_STUDIES, WITH_CODEBOOK, answers, unpack
+from released.stored_clinics import FURTHER_STUDIES, WITH_CODEBOOK, WITH_HORIZON, answers, unpack
 from released.stored_site import CODEBOOK_ENTRIES, CODEBOOK_PATH, DRAFT, bearer
 from released.stored_studies import DRIFTED, LAX, LINKED, LINKED_WAITING, SHORT, VALIDATION, final_bundle
 from support.linked import linked_data
@@ -76,6 +77,14 @@ def validating(session: Session) -> None:
     validation = ledgerfed.validate_model(session.folder / export, session.folder / outcomes)
     for name in ("table", "calibration", "net_benefit"):
         session.note_table(f"validate_model().{name}", getattr(validation, name))
+
+
+def horizons(session: Session) -> None:
+    """A risk model with a horizon, and its validation with censoring weights from all sites."""
+    unpack(session.folder, WITH_HORIZON)
+    session.run("model", "--study", stored_horizon.SURVIVAL, *SOUTH)
+    session.run("results", "--study", stored_horizon.VALIDATION, *SOUTH)
+    session.run("validate", "model.json", "outcomes-south.csv")
 
 
 def checking(session: Session) -> None:

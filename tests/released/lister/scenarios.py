@@ -234,6 +234,8 @@ SCENARIOS = (
     Scenario(linked_scenarios.codebooks, "route POST /v1/datasets/{}/codebook", is_slow=True),
     Scenario(linked_scenarios.cross_site, "command ledgerfed study cross-site", is_slow=True),
     Scenario(code_scenarios.later_exit_codes, "command ledgerfed site check", is_slow=True),
+    Scenario(linked_scenarios.horizons, "command ledgerfed validate", is_slow=True),
+    Scenario(code_scenarios.refused_proposals, "route POST /v1/datasets/{}/codebook", is_slow=True),
 )
 
 
