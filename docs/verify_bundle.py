@@ -368,12 +368,19 @@ def quorum(who, committee, removed, what):
 
 
 def follow(events, home):
-    """Return the rounds whose certificate stands, the epochs, and the last transcript; check quorums."""
+    """Return the rounds whose certificate stands, the epochs, and the last transcript; check quorums.
+
+    A dispute gets the key `convicted`. An epoch's opening gets `seated` if the owner alone changed the keys
+    of the committee.
+    """
     rounds, epochs, now, since, t, given_up = [], [], None, [], EMPTY, 0
     members, removed, faulted = [], set(), set()
-    nonces = dict.fromkeys(DECISIONS, 0)
+    nonces, owner, previous = dict.fromkeys(DECISIONS, 0), None, None
     for event, following in pairwise([*events, None]):
         name, before = event["name"], t
+        has_quorum, previous = previous == "QuorumSigned", name
+        if name in (*DECISIONS, "OwnershipProposed") and owner == home[-20:]:
+            need(has_quorum, f"{name} has no quorum, while the contract is its own owner")
         if name == "MemberRegistered" and t == EMPTY:
             members.append(event["member"])
         elif name == "Genesis":
@@ -384,7 +391,9 @@ def follow(events, home):
             need(least <= len(members), f"{least} updates are demanded of {len(members)} members")
             epochs.append((rules, committee, least))
         elif name == "EpochProposed":
-            change = event["change"]
+            change, is_voted = event["change"], has_quorum
+        elif name == "OwnershipTransferred":
+            owner = event["owner"]
         elif name == "QuorumSigned":
             kind = following["name"]
             same("the nonce of a quorum's decision", event["nonce"], nonces[kind])
@@ -404,6 +413,7 @@ def follow(events, home):
         elif name == "Disputed":
             seats = [index for seat, index in enumerate(committee) if event["culprits"] >> seat & 1]
             culprits = seats if event["fault"] == 7 else [event["culprits"]]
+            event["convicted"] = culprits
             removed, faulted = removed | {*culprits} & {*committee}, faulted | {*culprits}
             if event["contested"]:
                 now = rounds.pop()
@@ -422,16 +432,38 @@ def follow(events, home):
             now, since = None, []
         elif name == "EpochOpened":
             same("the change of an epoch", H(change), event["change_hash"])
+            holders = [members[index] for index in committee]
             starts = [32 + number(change[k : k + 32]) for k in (96, 128, 160)]
             lists = [chunks(change[k + 32 :], 32)[: number(change[k : k + 32])] for k in starts]
             for index, member in zip(map(number, lists[1]), lists[2], strict=True):
                 members[index : index + 1] = [member[12:]]
             committee, least, rules = [*map(number, lists[0])], number(change[64:96]), event["config_hash"]
             removed, since = set(), []
+            if not is_voted and holders != [members[index] for index in committee]:
+                event["seated"] = committee
             epochs.append((rules, committee, least))
         else:
             now["steps"].append(event)
     return rounds, epochs, t
+
+
+def told_of_unsigned(events):
+    """Yield the convictions after the last certificate, and the committees for which no quorum has voted."""
+    certificates = [place for place, event in enumerate(events) if event["name"] == "Certified"]
+    for event in events[max(certificates, default=0) :]:
+        if event["name"] == "Disputed":
+            culprits = ", ".join(f"member {index}" for index in event["convicted"])
+            said = f"UNCONFIRMED: no quorum has signed the conviction of {culprits}"
+            if event["contested"]:
+                said += f", or that the certificate of round {event['round']} is overturned"
+            yield "NOTE", said
+    for event in events:
+        if "seated" in event:
+            seated = ", ".join(f"member {index}" for index in event["seated"])
+            yield (
+                "NOTE",
+                f"NO VOTE: the owner alone seated the committee of epoch {event['epoch']} ({seated})",
+            )
 
 
 def check_evidence(turn, evidence, depth, home, blobs):
@@ -4765,11 +4797,6 @@ def check_charter(config, chain, charter, later):
         same("the first agreed sizes", sizes, agreed if any(agreed) else [])
     owners = [event["owner"] for event in events if event["name"] == "OwnershipTransferred"]
     same("the first owner", owners[0], chain["contract"])
-    owner = None
-    for before, event in pairwise(events):
-        is_owners = event["name"] in (*DECISIONS, "OwnershipProposed") and owner == chain["contract"]
-        need(not is_owners or before["name"] == "QuorumSigned", f"{event['name']} has no quorum")
-        owner = event["owner"] if event["name"] == "OwnershipTransferred" else owner
     same("the keys of answers.json", sorted(later), ["answers"])
     order = []
     for answer in (signed_part(one, "answer", "study answer", proposal) for one in later["answers"]):
@@ -4789,8 +4816,8 @@ def check_charter(config, chain, charter, later):
         yield "NOTE", f"member {members.index(answer['author'])} later signed {answer['stance']!r:.20}"
     for event in (event for event in registered if event["epoch"]):
         yield "NOTE", f"the key of member {event['index']} since epoch {event['epoch']} has not signed it"
-    if owner != chain["contract"]:
-        yield "NOTE", f"a quorum has handed the contract to the owner 0x{owner.hex()}"
+    if owners[-1] != chain["contract"]:
+        yield "NOTE", f"a quorum has handed the contract to the owner 0x{owners[-1].hex()}"
     yield from (("SKIPPED", question) for question in LEFT_OPEN_OF_CHARTERS)
 
 
@@ -4935,6 +4962,7 @@ def verify(path, genesis="", block="", code="", transcript="", checkpoint=""):
         result = "its messages" if has_messages(config) else result
         yield "SKIPPED", f"task {plug_in} is a plug-in; the meaning of {result} is not verified"
     yield from (("SKIPPED", question) for question in LEFT_OPEN)
+    yield from told_of_unsigned(events)
     if "lacking.json" in files:
         yield "NOTE", check_lacking(document(files["lacking.json"]), rounds[-1]["number"] if rounds else 0)
 

@@ -10,7 +10,7 @@ Rules:
 3. The configuration has the plan and the privacy mode of the signed settings (`audit.approved`).
 4. The members' sizes in the configuration follow from the stakes.
 5. The contract began as its own owner, so that no member rules it alone. Until a quorum of the committee
-   names another owner, only a quorum changes members or configuration.
+   names another owner, only a quorum changes members or configuration (`protocol.replay.governance`).
 6. Later answers, such as a member's leaving, are signed by founders. No round covers them, so whoever exports
    the audit bundle can leave one out.
 
@@ -22,7 +22,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from itertools import pairwise
 from typing import Any, Final
 
 from ledgerfed.audit.approved import require_as_approved
@@ -35,14 +34,7 @@ from ledgerfed.protocol.document import plain
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.network.sizes import founding_sizes
 from ledgerfed.protocol.replay import FederationState
-from ledgerfed.protocol.replay.events import (
-    EpochProposed,
-    LedgerEvent,
-    MemberRegistered,
-    OwnershipProposed,
-    OwnershipTransferred,
-    QuorumSigned,
-)
+from ledgerfed.protocol.replay.events import MemberRegistered, OwnershipTransferred
 from ledgerfed.protocol.versions import rules_of
 
 _PAST_TENSE: Final = {
@@ -208,7 +200,7 @@ def check_charter(
         approved_sizes = founding_sizes(stakes, rules_of(config))
         same("the first agreed sizes, which follow from the approvals,", configured_sizes, approved_sizes)
 
-    # Rule 5, at the deployment; `_check_ownership` follows the later events.
+    # Rule 5, at the deployment; step 6 has replayed the later events.
     if not founded.contract.quorum_governs:
         raise VerificationError(f"no quorum can govern a study on contract {founded.contract.version}")
     same("the first owner, which must be the contract itself,", founded.owner, study.contract)
@@ -222,12 +214,13 @@ def check_charter(
 
     # An epoch is a run of rounds with the same members; the founders' keys are those of epoch 0.
     later_keys = (event for event in history.events if isinstance(event, MemberRegistered) and event.epoch)
+    owners = [event.owner for event in history.events if isinstance(event, OwnershipTransferred)]
     return CharterSummary(
         charter=charter,
         later=tuple(signed.answer for signed in answers),
         deployed=history.events[0].at.timestamp,
         unsigned=tuple(later_keys),
-        owner=_check_ownership(history.events, study.contract),
+        owner=None if owners[-1] == study.contract else owners[-1],
     )
 
 
@@ -253,26 +246,6 @@ def later_answers(charter: Charter, answers: Iterable[SignedAnswer]) -> tuple[Si
 def in_utc(seconds: int) -> str:
     """Return a Unix time to the minute."""
     return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%d %H:%M UTC")
-
-
-def _check_ownership(events: Sequence[LedgerEvent], contract: bytes) -> bytes | None:
-    """Check rule 5 on all events; return the last owner, or None if that is the `contract`'s own address.
-
-    The contract never calls itself, so while it is its own owner, each of an owner's acts must come right
-    after a quorum's signatures. If one does not, somebody else owns it: a constructor of another's making
-    could have stored another owner than it announced.
-    """
-    owner = None
-    for before, event in pairwise(events):
-        is_act_of_owner = isinstance(event, EpochProposed | OwnershipProposed | OwnershipTransferred)
-        if is_act_of_owner and owner == contract and not isinstance(before, QuorumSigned):
-            raise VerificationError(
-                f"{type(event).__name__} in block {event.at.block_number} has no quorum, while the contract "
-                "was its own owner"
-            )
-        if isinstance(event, OwnershipTransferred):
-            owner = event.owner
-    return None if owner == contract else owner
 
 
 def _describe_answer(answer: Answer, proposal: StudyProposal) -> str:

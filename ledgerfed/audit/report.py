@@ -32,6 +32,7 @@ from ledgerfed.audit.statements import StatementSummary
 from ledgerfed.audit.task_words import words_of
 from ledgerfed.audit.weights import CertifiedWeights
 from ledgerfed.errors import VerificationError
+from ledgerfed.limits import some_of
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, plain
 from ledgerfed.protocol.federation import Federation
@@ -178,7 +179,7 @@ class RoundSummary(Record):
 
 @dataclass(frozen=True, slots=True)
 class DisputeSummary(Record):
-    """A fault that was proved to the contract, the members that committed it, and the consequences.
+    """A fault that the ledger records as proved, the members that it convicts, and the consequences.
 
     Attributes:
         block: the block with the proof.
@@ -190,6 +191,8 @@ class DisputeSummary(Record):
         aborted: the round was aborted, because too few committee members were left.
         proof: the hash of the proof.
         transcript: the transcript after the dispute.
+        unconfirmed: no certificate follows, so no quorum has signed a transcript that includes the dispute.
+            Whoever produces the chain's blocks could have invented it.
     """
 
     block: int
@@ -201,6 +204,7 @@ class DisputeSummary(Record):
     aborted: bool
     proof: bytes
     transcript: bytes
+    unconfirmed: bool = False
 
     def consequence(self, name: Callable[[int], str] = "node {}".format) -> str:
         """Return the consequences of the dispute in words; `name` gives a member's for its index."""
@@ -212,6 +216,8 @@ class DisputeSummary(Record):
             removed += ", and the round aborts because too few of the committee are left"
         elif self.contested:
             removed += ", and the round is decided again"
+        if self.unconfirmed:
+            removed += " (unconfirmed: no quorum has signed this)"
         return removed
 
 
@@ -231,6 +237,8 @@ class EpochSummary(Record):
         rekeyed: those that have a new key.
         config_hash: the hash of its configuration.
         change_hash: the hash of the change that opened it; None for the first epoch.
+        seated_by_owner: its committee has other keys than the one before, and the owner announced that
+            without a quorum's votes.
     """
 
     number: int
@@ -244,6 +252,7 @@ class EpochSummary(Record):
     rekeyed: tuple[int, ...]
     config_hash: bytes
     change_hash: bytes | None
+    seated_by_owner: bool = False
 
     @property
     def changes(self) -> str:
@@ -295,7 +304,7 @@ class AuditReport:
     rounds : tuple of RoundSummary
         A summary of each round (step 6).
     disputes : tuple of DisputeSummary
-        The faults that were proved to the contract (step 6).
+        The faults that the ledger records as proved (step 6).
     epochs : tuple of EpochSummary
         The runs of rounds with the same members and rules (step 6).
     pinned : bool
@@ -576,6 +585,7 @@ class AuditReport:
         clauses = [
             f"VERIFIED: {len(self.rounds)} rounds, {certified} certified",
             self.on_lacking,
+            *unsigned_clauses(self),
             self.on_harm,
             self.on_messages,
             "" if has_private_scores else self.on_scores,
@@ -742,6 +752,24 @@ def lacking_words(rounds: tuple[int, ...]) -> str:
         return ""
     noun = "round" if len(rounds) == 1 else "rounds"
     return f"INCOMPLETE: it lacks {len(rounds)} certified {noun}, from round {rounds[0]} on"
+
+
+def unsigned_clauses(report: AuditReport, name: Names = by_index) -> Iterator[str]:
+    """Yield what the verdict says of the convictions and committees that no quorum has signed."""
+    if disputes := [dispute for dispute in report.disputes if dispute.unconfirmed]:
+        culprits = sorted({culprit for dispute in disputes for culprit in dispute.culprits})
+        clause = f"UNCONFIRMED: no quorum has signed the conviction of {some_of([*map(name, culprits)])}"
+        for dispute in disputes:
+            if dispute.contested:
+                clause += f", or that the certificate of round {dispute.round} is overturned"
+        yield clause
+    committees = [
+        f"epoch {epoch.number} ({some_of([*map(name, epoch.committee)])})"
+        for epoch in report.epochs
+        if epoch.seated_by_owner
+    ]
+    if committees:
+        yield f"NO VOTE: the owner alone seated the committee of {' and of '.join(committees)}"
 
 
 def _describe_round(summary: RoundSummary, opened: SumSummary | None, results: str) -> str:

@@ -41,7 +41,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import pairwise, takewhile
 from pathlib import Path
 
 from ledgerfed.audit import steps
@@ -68,7 +68,6 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.replay.events import Certified
-from ledgerfed.protocol.replay.rounds import DisputeTrace
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.task import RISK
 from ledgerfed.protocol.transition import Fault
@@ -255,7 +254,7 @@ def _build_report(case: Case, results: Sequence[StepResult]) -> AuditReport:
         federation=case.archive.federation if has_archive else None,
         steps=tuple(results),
         rounds=_summarize_rounds(case) if has_rounds else (),
-        disputes=tuple(map(_summarize_dispute, case.replay.state.disputes)) if has_rounds else (),
+        disputes=_summarize_disputes(case) if has_rounds else (),
         epochs=_summarize_epochs(case.replay) if has_rounds else (),
         pinned=trust.pins_origin,
         config=case.newest_config() if has_rounds else None,
@@ -366,20 +365,29 @@ def _summarize_members(case: Case) -> tuple[MemberSummary, ...]:
     return tuple(summaries)
 
 
-def _summarize_dispute(dispute: DisputeTrace) -> DisputeSummary:
-    """Return the summary of a fault that was proved to the contract."""
-    event = dispute.event
-    return DisputeSummary(
-        block=event.at.block_number,
-        epoch=dispute.epoch.number,
-        round=event.round,
-        fault=Fault(event.fault).name.lower().replace("_", " "),
-        culprits=tuple(sorted(dispute.culprits)),
-        contested=event.contested,
-        aborted=dispute.aborted,
-        proof=event.proof,
-        transcript=event.transcript,
-    )
+def _summarize_disputes(case: Case) -> tuple[DisputeSummary, ...]:
+    """Return the summary of each conviction on the ledger."""
+    # An event holds only the hash of its proof. A quorum vouches for it with the next certificate, whose
+    # transcript includes the event, even if that certificate is overturned in its turn.
+    unsigned = set(takewhile(lambda event: not isinstance(event, Certified), reversed(case.history.events)))
+    summaries = []
+    for dispute in case.replay.state.disputes:
+        event = dispute.event
+        summaries.append(
+            DisputeSummary(
+                block=event.at.block_number,
+                epoch=dispute.epoch.number,
+                round=event.round,
+                fault=Fault(event.fault).name.lower().replace("_", " "),
+                culprits=tuple(sorted(dispute.culprits)),
+                contested=event.contested,
+                aborted=dispute.aborted,
+                proof=event.proof,
+                transcript=event.transcript,
+                unconfirmed=event in unsigned,
+            )
+        )
+    return tuple(summaries)
 
 
 def _summarize_epochs(replay: Replay) -> tuple[EpochSummary, ...]:
@@ -403,6 +411,8 @@ def _summarize_epochs(replay: Replay) -> tuple[EpochSummary, ...]:
                 rekeyed=tuple(index for index in changed if epoch.members[index] != VACANT),
                 config_hash=epoch.config_hash,
                 change_hash=None if epoch.change is None else epoch.change.hash(),
+                # Keys are compared, since a new key gives a seat to somebody else, too.
+                seated_by_owner=not epoch.signers and epoch.holders != before.holders,
             )
         )
     return tuple(summaries)

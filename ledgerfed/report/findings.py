@@ -98,12 +98,13 @@ def main_limits(report: AuditReport) -> str:
 
 
 def convicted(report: AuditReport) -> set[int]:
-    """Return the members of whose breach of the protocol the ledger holds proof."""
+    """Return the members of whose breach of the protocol the ledger holds proof that a quorum confirmed."""
     culprits: set[int] = set()
     if report.privacy:  # under secure aggregation, a round's own messages can prove a fault
         culprits.update(fault.node for _, fault in report.privacy.faults)
     for dispute in report.disputes:
-        culprits.update(dispute.culprits)
+        if not dispute.unconfirmed:
+            culprits.update(dispute.culprits)
     return culprits
 
 
@@ -137,8 +138,10 @@ def _describe_breaches(report: AuditReport, name: Names) -> Iterator[str]:
     if culprits := convicted(report):
         who = _join_names(culprits, name)
         yield f"The ledger holds proof that {who} broke the protocol; see “Rejected updates”."
-    else:
+    elif not report.disputes:
         yield "Nobody was convicted of breaking the protocol."
+    if any(dispute.unconfirmed for dispute in report.disputes):
+        yield "The chain's host could have invented an unconfirmed conviction; ask another member about it."
     if liars := report.false_scorers:
         yield f"{_join_names(liars, name)} signed scores that do not follow from the updates (section 3)."
 

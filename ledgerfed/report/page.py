@@ -19,7 +19,7 @@ from markupsafe import Markup
 from ledgerfed.audit.charter import in_utc
 from ledgerfed.audit.claims import in_rounds, ranges
 from ledgerfed.audit.model_validations import ModelValidations
-from ledgerfed.audit.report import AuditReport
+from ledgerfed.audit.report import AuditReport, unsigned_clauses
 from ledgerfed.audit.task_words import words_of
 from ledgerfed.consensus.intersection.layout import PROTOCOL
 from ledgerfed.display.wording import join
@@ -136,6 +136,7 @@ def report_page(
         harm_findings=harm_findings(report, name),
         unseen=main_limits(report),
         convicted=convicted(report),
+        unsigned=[*unsigned_clauses(report, name)],
         some_members=some_of([name(member.index) for member in report.members]),
         refusals=left_out(report, is_refusal),
         withheld=not_arrived(report),

@@ -171,7 +171,8 @@ def test_a_contract_with_an_owner_is_refused_also_if_its_first_event_hides_that(
     refused(verify(StudyWalk(owner=ADDRESSES[0]).history()), "the first owner")
     walk = StudyWalk()
     walk.propose(walk.change(leaves=[3], committee=(0, 1, 2)))
-    refused(verify(walk.history()), "EpochProposed in block 4 has no quorum")
+    failure = verify(walk.history()).failure
+    assert (failure.number, "EpochProposed in block 4: it has no quorum" in failure.found) == (6, True)
 
 
 def test_a_roster_has_the_stakes_that_were_signed(verify):

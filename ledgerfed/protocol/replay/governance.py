@@ -7,7 +7,9 @@ Rules, for an event in block b:
   them, in the same transaction; then end = b, and all removed committee members are allowed again;
 - ownership passes to the successor that the owner named, when that one accepts;
 - since contract 3, if there is an owner, a quorum of the committee can announce a change, which the owner
-  cannot replace, and choose another owner. Its signatures stand directly before, in the same transaction.
+  cannot replace, and choose another owner. Its signatures stand directly before, in the same transaction;
+- no version of the contract calls itself. So while it is its own owner, only a quorum announces a change or
+  chooses an owner. A change that an earlier owner has announced still opens.
 """
 
 from __future__ import annotations
@@ -38,6 +40,10 @@ MAX_EPOCH = (1 << 16) - 1
 
 def apply_governance(state: FederationState, event: LedgerEvent) -> FederationState:
     """Return the state after an event that does not extend the transcript; VerificationError: impossible."""
+    is_act_of_owner = isinstance(event, EpochProposed | OwnershipProposed | OwnershipTransferred)
+    if is_act_of_owner:
+        is_own_owner = state.owner == state.federation.contract
+        require(event, not is_own_owner, "it has no quorum, while the contract is its own owner")
     if isinstance(event, EpochProposed):
         require(event, not state.proposed_by, "a quorum has announced a change")
         return _propose(state, event)
