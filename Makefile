@@ -49,6 +49,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: bench-accuracy bench-network bench-rounds bench-studies bench-traffic bench-crowd test-locks lowest-imports
 .PHONY: test-ci ci-with-torch ci-without-torch test-changed bench-ratios bench-years
 .PHONY: docs bench-flower bench-drift bench-lines bench-reputation system-programs chromium test-faults fault-programs
+.PHONY: test-model spin
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -71,7 +72,7 @@ test-changed: lint $(CLIENTS)
 	test ! -s build/reached.txt || $(PYTEST) @build/reached.txt || test $$? = 5
 
 # What CI runs after `make test`. Tests that have failed run once more, one at a time.
-test-ci: chromium
+test-ci: chromium spin
 	$(MAKE) --jobs 2 $(CLIENTS) $(TORCH)/installed $(FLOWER)/installed docs analyse
 	rm -f $(CI_RECORD)
 	$(MAKE) --jobs 2 --keep-going ci-without-torch ci-with-torch || \
@@ -85,7 +86,7 @@ ci-with-torch:
 		$$(grep -rl --include 'test_*.py' mark.torch tests)
 
 # The same command goes on after a stop or a failure. The run after a complete one begins anew.
-test-all: chromium system-programs lint analyse docs $(CLIENTS) $(HARDHAT) $(BROWSER) $(R) $(API_CLIENTS) $(FLOWER)/installed
+test-all: chromium spin system-programs lint analyse docs $(CLIENTS) $(HARDHAT) $(BROWSER) $(R) $(API_CLIENTS) $(FLOWER)/installed
 	$(ON_DISK) $(PYTEST) -n 2 -m "not torch" --hypothesis-profile "more examples" --continue-from=$(RECORD)
 	mv $(RECORD) $(RECORD).complete
 
@@ -96,6 +97,17 @@ chromium:
 	test -z "$$missing" || { echo "installing$$missing; as another user than root: sudo make chromium"; \
 		apt-get update --quiet > /dev/null && DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet \
 		--no-install-recommends chromium chromium-driver fonts-dejavu-core nginx openssl > /dev/null; }
+
+# The model of finality, docs/adr/0081-finality.pml, with the large case that test-ci leaves out.
+test-model: spin $(VENV)/installed-test
+	$(BIN)/pytest -m "" tests/test_finality_model.py
+
+# Debian's model checker, which writes its search as a C program. Only root can install them.
+spin:
+	@for name in spin gcc; do command -v $$name > /dev/null || missing="$$missing $$name"; done; \
+	test -z "$$missing" || { echo "installing$$missing; as another user than root: sudo make spin"; \
+		apt-get update --quiet > /dev/null && DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet \
+		--no-install-recommends spin gcc libc6-dev > /dev/null; }
 
 # Ten random faults on four real nodes: `make test-faults SEED=7`. FAULTS="snapshot:0 kill:2" plays named ones.
 # Full disks and packet faults need root, for namespaces of the run's own. ARGS=--help lists the kinds.
