@@ -317,6 +317,15 @@ class Chain:
             )
             self._snapshots.clear()
 
+    def reload(self) -> None:
+        """Go on from the store's newest block, after another process or a rollback may have changed it."""
+        with self.lock:
+            head = self.store.head()
+            if head is not None and head.hash != self._head.hash:
+                self.store.forget_nodes()
+                self._head, self._head_root = head, self.state_root(head.header)
+                self._mempool.follow(self._head_root)
+
     def close(self) -> None:
         """Release the store."""
         with self.lock:

@@ -27,6 +27,7 @@ STORE_VERSION = 4
 FILE_NAME = "chain.sqlite"
 NODES_REMEMBERED = 16_384
 NO_CHANGE = PoolDelta((), ())
+SHARED_WAIT_SECONDS = 30.0
 
 _SCHEMA = """
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;
@@ -107,14 +108,18 @@ def _create_if_missing(file: Path) -> None:
 class ChainStore:
     """An open chain database; `directory` None keeps it in memory. It is used by one thread at a time."""
 
-    def __init__(self, directory: Path | None, *, durable: bool = False) -> None:
+    def __init__(self, directory: Path | None, *, durable: bool = False, shared: bool = False) -> None:
         """Open or create the database; a `durable` one keeps what it has written through a power cut, too.
+
+        Several processes may open a `shared` one, and read it in a `transaction_scope`. They must take turns
+        to open, write and close it. Its pages are not checked here, so damage shows when they are read.
 
         Raises:
             NewerVersionError: a later release wrote it; it is left as it is.
             StoreError: in use by another process, of an unknown version, damaged, or not a chain database.
         """
         self._where = "memory" if directory is None else str(directory)
+        self._is_shared = shared
         self._durable, self._file = durable, None if directory is None else directory / FILE_NAME
         # The upper nodes of the state trie are read for every block.
         self._nodes: OrderedDict[bytes, bytes] = OrderedDict()
@@ -128,7 +133,7 @@ class ChainStore:
                 self._file or ":memory:",
                 isolation_level=None,
                 check_same_thread=False,
-                timeout=0.2,
+                timeout=SHARED_WAIT_SECONDS if shared else 0.2,
                 cached_statements=256,
             )
         except (OSError, sqlite3.Error) as error:
@@ -149,7 +154,8 @@ class ChainStore:
 
     def _prepare(self) -> None:
         # Exclusive: a second process on the same directory must fail at once, not interleave blocks.
-        self._sql.execute("PRAGMA locking_mode = EXCLUSIVE")
+        if not self._is_shared:
+            self._sql.execute("PRAGMA locking_mode = EXCLUSIVE")
         self._require_not_newer()
         self._sql.execute("PRAGMA journal_mode = WAL")
         # In WAL mode NORMAL keeps every acknowledged transaction when the process is killed.
@@ -168,7 +174,7 @@ class ChainStore:
             )
         self._sql.execute("COMMIT")
         # Else a damaged page would show only as a failure of whichever request reads it first.
-        if self._sql.execute("PRAGMA quick_check(1)").fetchall() != [("ok",)]:
+        if not self._is_shared and self._sql.execute("PRAGMA quick_check(1)").fetchall() != [("ok",)]:
             raise self._damaged("SQLite's check of its pages fails")
 
     def _is_empty(self) -> bool:
@@ -188,10 +194,10 @@ class ChainStore:
         return disk_full(error, self._file) or StoreError(otherwise)
 
     def _damaged(self, finding: object) -> StoreError:
-        return StoreError(
-            f"the chain in {self._where} is damaged ({finding}); move that folder away: the members of a "
-            "federation give their host the blocks back, and any other chain begins anew"
-        )
+        then = "the members of a federation give their host the blocks back, and any other chain begins anew"
+        if self._is_shared:
+            then = "a member's node copies the chain again"
+        return StoreError(f"the chain in {self._where} is damaged ({finding}); move that folder away: {then}")
 
     def _explain(self, error: sqlite3.Error) -> str:
         if "locked" in str(error):
@@ -202,6 +208,27 @@ class ChainStore:
         """Release the file. Nothing is lost: every append was already committed."""
         self._sql.close()
 
+    def sync(self) -> None:
+        """Let all that was written survive a power cut."""
+        with self._explaining("written"):
+            self._sql.execute("PRAGMA synchronous = FULL")
+            # SQLite waits for the disk only in a commit that changes something.
+            self.set_meta({"synced": str(int(self.meta("synced") or 0) + 1)})
+            self._sql.execute(f"PRAGMA synchronous = {'FULL' if self._durable else 'NORMAL'}")
+
+    def copy_to(self, other: ChainStore) -> None:
+        """Replace all that another store has by this one's content, in one step.
+
+        The file of an open store must never be copied: closing it would drop SQLite's lock on POSIX.
+        """
+        with other._explaining("written"):
+            self._sql.backup(other._sql)
+        other.forget_nodes()
+
+    def forget_nodes(self) -> None:
+        """Empty the cache of trie nodes, after blocks have left the chain."""
+        self._nodes.clear()
+
     # Meta
 
     def meta(self, key: str) -> str | None:
@@ -211,7 +238,7 @@ class ChainStore:
 
     def set_meta(self, values: Mapping[str, str]) -> None:
         """Keep `values` beside the chain, all or none."""
-        with self._transaction():
+        with self.transaction_scope():
             self._write_meta(values)
 
     # Nodes
@@ -244,7 +271,7 @@ class ChainStore:
         waiting: PoolDelta = NO_CHANGE,
     ) -> None:
         """Add `blocks` to the head, the trie nodes of the first one, `meta` and what waits, all or none."""
-        with self._transaction():
+        with self.transaction_scope():
             self._insert_blocks(blocks, nodes)
             self._write_meta(meta)
             self._write_waiting(waiting)
@@ -259,7 +286,7 @@ class ChainStore:
     ) -> None:
         """Forget every block after `number`; add `branch`, each block with its trie nodes; all or none."""
         extends = number == self.newest_number()
-        with self._transaction():
+        with self.transaction_scope():
             self._delete_after(number)
             for block, nodes in branch:
                 self._insert_blocks([block], nodes)
@@ -281,7 +308,7 @@ class ChainStore:
 
         `edited_root` is the state after block `number` if it differs from what the header says.
         """
-        with self._transaction():
+        with self.transaction_scope():
             self._delete_after(number)
             if edited_root is None:
                 self._sql.execute("DELETE FROM edit WHERE block = ?", (number,))
@@ -318,7 +345,7 @@ class ChainStore:
 
     def write_waiting(self, delta: PoolDelta) -> None:
         """Keep what waits for a block, all or none."""
-        with self._transaction():
+        with self.transaction_scope():
             self._write_waiting(delta)
 
     def waiting(self) -> tuple[Waiting, ...]:
@@ -330,7 +357,7 @@ class ChainStore:
         self, number: int, state_root: bytes, nodes: Mapping[bytes, bytes], meta: Mapping[str, str]
     ) -> None:
         """Put another state behind block `number`, the head, with its trie nodes and `meta`, all or none."""
-        with self._transaction():
+        with self.transaction_scope():
             self._sql.executemany("INSERT OR IGNORE INTO node (hash, value) VALUES (?, ?)", nodes.items())
             # The nodes belong to the head now, so that going back to it keeps them.
             self._sql.execute(
@@ -458,9 +485,16 @@ class ChainStore:
         )
 
     @contextmanager
-    def _transaction(self) -> Iterator[None]:
-        try:
-            self._sql.execute("BEGIN IMMEDIATE")
+    def transaction_scope(self, *, writes: bool = True) -> Iterator[None]:
+        """Let all calls meanwhile see one state of the file, and keep all of their writes or none.
+
+        A scope within another is a part of that one.
+        """
+        if self._sql.in_transaction:
+            yield
+            return
+        with self._explaining("written" if writes else "read"):
+            self._sql.execute("BEGIN IMMEDIATE" if writes else "BEGIN")
             try:
                 yield
                 self._sql.execute("COMMIT")
@@ -469,8 +503,13 @@ class ChainStore:
                 if self._sql.in_transaction:
                     self._sql.execute("ROLLBACK")
                 raise
+
+    @contextmanager
+    def _explaining(self, done: str) -> Iterator[None]:
+        try:
+            yield
         except sqlite3.Error as error:
-            raise self._failed(error, f"the chain in {self._where} could not be written: {error}") from error
+            raise self._failed(error, f"the chain in {self._where} could not be {done}: {error}") from error
 
 
 @lru_cache(maxsize=256)  # all members ask for the same recent blocks

@@ -10,6 +10,7 @@ from ledgerfed.node.runtime.health.concerns import (
     CHAIN_AWAY,
     DISK_FULL,
     HOST_WAITS,
+    INVALID_BLOCK,
     LINK_FAILS,
     MAIL_FAILS,
     NODE_STOPPED,
@@ -28,6 +29,7 @@ from ledgerfed_api.view import Desk, View
 OF_THE_NODE: Final = (
     DISK_FULL,
     NODE_STOPPED,
+    INVALID_BLOCK,
     ROUNDS_LACKING,
     HOST_WAITS,
     CHAIN_AWAY,

@@ -103,6 +103,15 @@ def answer(
     return b"[%b]" % b",".join(encoded) if encoded else None
 
 
+def respond(chain: Chain, name: str, params: Sequence[object]) -> Response:
+    """The response to one call of FOR_READERS by this process; an error that nobody foresaw is raised."""
+    request = {"id": 1, "method": name, "params": [*params]}
+    try:
+        return {"result": _call(chain, request, NO_SESSION, FOR_READERS)}
+    except LedgerFedError as error:
+        return _failure(1, name, error)
+
+
 def labelled(methods: Mapping[str, Method], label: str) -> Mapping[str, Method]:
     """`methods`, with `label` as the last part of the client's version."""
 

@@ -60,7 +60,7 @@ def move(
         THERE: [f"the chain is with {name} already"],
         WITHDRAWN: [f"the chain is with {name}; this member's vote for another host is withdrawn"],
         NO_SEAT: [f"this member has no seat on the committee; the chain moves once {needed} have voted"],
-        GIVEN_UP: [f"this member gives up its certified rounds that the chain of {name} lacks"],
+        GIVEN_UP: ["this member gives up its certified rounds that the chain lacks"],
     }[cast.state]
     if cast.at is not None:
         verb = f"dials {name}" if cast.listen is None else "listens"
@@ -68,7 +68,7 @@ def move(
     if cast.listen is not None and (cast.state == VOTED or listen is not None):
         lines.append(f"after a move, the others must be able to reach this machine at {cast.listen}")
     if cast.state == GIVEN_UP:
-        lines.append("its node records them, keeps their blocks, and goes on; `ledgerfed status` names them")
+        lines.append("its node records them, and goes on; `ledgerfed status` names them")
     elif cast.without:
         names = ", ".join(cast.without)
         lines.append(f"the node goes on without the copies of {names}; rounds that only they have are lost")

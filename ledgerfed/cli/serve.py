@@ -295,7 +295,7 @@ def _following(app: FastAPI, indexing: Indexing, file: FederationFile, *, of_nod
     desk.chain, desk.pending, desk.trouble = indexing.watch.sight, indexing.pending, indexing.trouble
 
     def asked() -> JsonRpc:
-        return JsonRpc(indexing.source.url, attempts=1, timeout=ASK_SECONDS)
+        return indexing.source.for_one_question(ASK_SECONDS)
 
     def observed(transaction: bytes) -> ObservedTransaction:
         with store.database.read() as connection:

@@ -142,13 +142,14 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "node.runtime.chain.hosting": {"node.runtime.chain.tempo": "IDLE_SECONDS"},
     "node.runtime.chain.move": {"node.runtime.chain.move": "Cast=HostVote"},
     "node.runtime.chain.recovery": {
+        "compat.python.raw_copies": "replay set_aside",
         "compat.python.runtime": "CLOCKS_DIFFER_SECONDS",
         "node.runtime.chain.member_copies": (
             "ATTEMPTS LOOK_SECONDS=POLL_SECONDS NO_BLOCK PROGRESS_SECONDS TELL_SECONDS WAITING"
         ),
         "node.runtime.chain.trials": "SCRATCH catch_up",
     },
-    "node.runtime.chain.replica": {"node.runtime.chain.chain_copy": "AT_ONCE ChainCopy"},
+    "node.runtime.chain.replica": {"compat.python.raw_copies": "AT_ONCE ChainCopy"},
     "node.runtime.founding": {
         "membership.objections": "FORCE_SECONDS CHALLENGE_SECONDS",
         "node.runtime.founding": "LOOK_SECONDS=POLL_SECONDS",

@@ -36,8 +36,9 @@ from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.outbox import RECEIPT_TIMEOUT, Outbox
 from ledgerfed.ledger.outbox_file import OutboxFile
+from ledgerfed.ledger.reader import LedgerReader
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, data
-from ledgerfed.ledger.transactions import MinedTransaction, block_gas_limit, call_request
+from ledgerfed.ledger.transactions import MinedTransaction, block_gas_limit, call_request, receipt_of
 from ledgerfed.ledger.views import NOBODY
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.federation import Federation, require_address
@@ -131,7 +132,7 @@ def deploy(
 
 
 def deploy_self_owned(
-    url: str,
+    url: str | JsonRpc,
     signer: Signer,
     config: FederationConfig,
     members: tuple[bytes, ...],
@@ -150,7 +151,7 @@ def deploy_self_owned(
     """
     # The owner is left open: it is the contract's address, which is known only with the nonce.
     payload_at = partial(creation_payload, config, members, config.genesis_model().hash(), reputations)
-    rpc = JsonRpc(url)
+    rpc = JsonRpc(url) if isinstance(url, str) else url
     with _explain_refusals(rpc, signer):
         outbox_for = partial(Outbox, rpc, store, receipt_timeout=RECEIPT_TIMEOUT, sleep=pause)
         return _send(rpc, signer, "the study's deployment", payload_at, store, kept, outbox_for)
@@ -190,6 +191,24 @@ def require_self_owned(
             f"the contract {to_hex(contract)} of {config.name!r} was not made by this release's constructor "
             "with the approved values; nothing runs on your data. Leave the study, and ask for a successor"
         )
+
+
+def require_released_constructor(ledger: LedgerReader, deployed_in: int) -> None:
+    """Raise VerificationError unless a release's constructor has made a contract, in that block.
+
+    Another one can emit the same events, and store keys that they do not name.
+    """
+    block = ledger.rpc.call("eth_getBlockByNumber", hex(deployed_in), True)
+    creation_code = round_ledger(ledger.contract).creation_code
+    for transaction in () if block is None else block["transactions"]:
+        if transaction.get("to") is None and data(transaction["input"]).startswith(creation_code):
+            receipt = receipt_of(ledger.rpc, data(transaction["hash"]))
+            if receipt is not None and receipt.contract == ledger.federation.contract:
+                return
+    raise VerificationError(
+        f"the contract {to_hex(ledger.federation.contract)} was not made in block {deployed_in} by a "
+        "release's constructor, so its founder may hold keys that no member can see; leave this federation"
+    )
 
 
 @contextmanager

@@ -48,7 +48,6 @@ _GET_BLOCK = (
     "eth_getBlockByNumber"  # its parameters: a number or "latest", and whether transactions are whole
 )
 _GET_RECEIPT = "eth_getTransactionReceipt"
-_GET_RAW_BLOCK = "debug_getRawBlock"
 _GET_CODE = "eth_getCode"
 _RANGE_FILTER_KEYS: Final = frozenset({"address", "fromBlock", "toBlock"})
 _Block = dict[str, Any]
@@ -125,13 +124,6 @@ class SharedRpc(JsonRpc):
 
     def batch(self, calls: Sequence[tuple[str, Sequence[object]]]) -> list[Any]:
         """Return the results of many calls: from the cache if it has them all, else from the chain."""
-        head = self._live_head()
-        if head is not None and all(method == _GET_RAW_BLOCK for method, _ in calls):
-            numbers = [quantity(str(params[0])) for _, params in calls]
-            blocks = [self._walk_back(number, head) for number in numbers]
-            streamed_numbers = [_number_of(block) for block in blocks if "raw" in block]
-            if streamed_numbers == numbers:
-                return [block["raw"] for block in blocks]
         answers = [self._answer_from_cache(method, params) for method, params in calls]
         if calls and None not in answers:
             return answers

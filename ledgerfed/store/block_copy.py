@@ -1,4 +1,7 @@
-"""Keeps raw blocks of somebody else's chain by number, packed, in a SQLite file of its own."""
+"""Raw blocks by number, packed, in a SQLite file: a member's copy of the chain in releases up to 0.4.0.
+
+`node.runtime.chain.executed_copy` executes such a copy once, and replaces it.
+"""
 
 from __future__ import annotations
 

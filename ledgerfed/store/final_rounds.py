@@ -1,4 +1,4 @@
-"""The file in which a node keeps which certified rounds the embedded chain must have, and which it gave up.
+"""The file in which a node keeps which certified rounds its chain must have, and which it gave up.
 
 The node writes it. A command only sets `may_give_up`, and only while the node has stopped for `lacking`.
 
@@ -39,7 +39,7 @@ class NewestRound:
     Attributes:
         certificate: names the contract and the round.
         transcript: the contract's running hash after that certificate; it covers all earlier rounds.
-        is_settled: the node has seen the challenge window end.
+        is_settled: the node has seen the challenge window end, in a block that no reorganisation reaches.
         deployed_in: the contract's first block.
         block: the number of a block whose chain has all that.
         block_hash: that block's hash.
@@ -63,6 +63,14 @@ class GivenUp:
 
 
 @dataclass(frozen=True, slots=True)
+class InvalidBlock:
+    """The `number` of a block that came out different when it was executed, and the address of its `host`."""
+
+    number: int
+    host: bytes
+
+
+@dataclass(frozen=True, slots=True)
 class FinalRounds:
     """The content of the file.
 
@@ -71,12 +79,14 @@ class FinalRounds:
         lacking: the certificates that the chain lacks; while there are any, the node has stopped.
         may_give_up: the site's people have decided to go on without those.
         given_up: all such decisions that took effect, oldest first.
+        invalid_block: why the node has stopped, if the embedded chain has one.
     """
 
     newest: tuple[NewestRound, ...] = ()
     lacking: tuple[Certificate, ...] = ()
     may_give_up: bool = False
     given_up: tuple[GivenUp, ...] = ()
+    invalid_block: InvalidBlock | None = None
 
 
 def read_final_rounds(directory: Path) -> FinalRounds:
@@ -94,6 +104,7 @@ def read_final_rounds(directory: Path) -> FinalRounds:
                 lacking=tuple(map(_certificate, document["lacking"])),
                 may_give_up=bool(document["may_give_up"]),
                 given_up=tuple(map(_given_up, document["given_up"])),
+                invalid_block=_invalid_block(document.get("invalid_block")),
             )
     except FileNotFoundError:
         return FinalRounds()
@@ -143,3 +154,7 @@ def _newest_round(fields: dict[str, Any]) -> NewestRound:
 
 def _given_up(fields: dict[str, Any]) -> GivenUp:
     return GivenUp(int(fields["time"]), str(fields["what"]), tuple(map(_certificate, fields["certificates"])))
+
+
+def _invalid_block(fields: dict[str, Any] | None) -> InvalidBlock | None:
+    return None if fields is None else InvalidBlock(int(fields["number"]), bytes.fromhex(fields["host"]))

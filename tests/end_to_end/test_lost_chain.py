@@ -17,11 +17,11 @@ from support.harness.waiting import PATIENCE, until
 from chain_devnet import ChainConfig, DevnetServer, open_chain
 from chain_devnet.pyevm import PyEvmBackend
 from ledgerfed.cli.progress import TerminalReporter
+from ledgerfed.compat.python.raw_copies import ChainCopy
 from ledgerfed.ledger.funding import fund
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.node.runtime.chain.chain_copy import ChainCopy
 from ledgerfed.node.runtime.chain.recovery import bring_back
 from ledgerfed.node.runtime.chain.replica import BLOCKS, Part, question
 from ledgerfed.node.runtime.chain.trials import SCRATCH, catch_up

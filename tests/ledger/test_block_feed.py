@@ -28,16 +28,15 @@ def _fed(chain):
     return rpc
 
 
-def test_head_ancestors_and_raw_blocks_cost_no_call_and_are_the_chains(chain):
+def test_head_and_ancestors_cost_no_call_and_are_the_chains(chain):
     rpc, woken, plain = _fed(chain), threading.Event(), JsonRpc(chain.url)
     rpc.watch(0, 3, woken.set)
     chain.chain.mine(3)
     assert woken.wait(PATIENCE)
-    raws = [("debug_getRawBlock", [hex(number)]) for number in (1, 2, 3)]
 
     def told(one):
         blocks = one.call(*LATEST), one.call("eth_getBlockByNumber", "0x2", False)
-        return [block | {"raw": 0} for block in blocks], one.call("eth_blockNumber"), one.batch(raws)
+        return [block | {"raw": 0} for block in blocks], one.call("eth_blockNumber")
 
     expected = told(plain)
     with patch.object(JsonRpc, "_connected", side_effect=AssertionError("a call")):

@@ -25,6 +25,7 @@ _ASK_THEM: Final = "Ask those sites to check their nodes; the study then goes on
 _REMEDIES: Final = {
     kinds.DISK_FULL: "Ask your IT to make room on it.",
     kinds.NODE_STOPPED: "Ask your IT to start it again.",
+    kinds.INVALID_BLOCK: "Its certified results stay. Tell your IT and the other sites.",
     kinds.ROUNDS_LACKING: "Its certified results stay. Tell your IT.",
     kinds.HOST_WAITS: "Ask the other sites to start their nodes, and tell your IT.",
     kinds.CHAIN_AWAY: "No study can go on without it. Ask your IT to find out who runs it.",
@@ -55,6 +56,7 @@ _REMEDIES: Final = {
 }
 _OF_NAMES_AND_NUMBERS: Final = (
     kinds.NODE_STOPPED,
+    kinds.INVALID_BLOCK,
     kinds.ROUNDS_LACKING,
     kinds.HOST_WAITS,
     kinds.QUORUM_MISSING,

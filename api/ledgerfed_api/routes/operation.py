@@ -59,8 +59,8 @@ def get_node_health(request: Request, desk: DeskOf, studies: StudiesOf) -> Respo
     """200 caught up, 206 syncing, 503 failing.
 
     The checks node-stopped, chain-away, disk-full, quorum-missing, rules-missing and too-few-updates fail it.
-    So do rounds-lacking and host-waits, rounds-abort from the second round in a row, and terms-changed once
-    the terms are in force.
+    So do invalid-block, rounds-lacking and host-waits, rounds-abort from the second round in a row, and
+    terms-changed once the terms are in force.
     The checks members-sit-out, node-sits-out, data-unreadable and change-waits do not.
     A study that is held up is listed under `studies`, and fails only /studies/NAME/v1/node/health.
     """

@@ -22,16 +22,27 @@ class Finality(Protocol):
     """What an agent needs of `node.runtime.chain.finality`, which guards all contracts of a node."""
 
     times_given_up: int
+    fork_depth: int
+    """How many of its newest blocks the chain may replace; 0 for the embedded one."""
 
     def require(self, view: FederationState) -> None:
         """Raise a LedgerFedError if the node may not act on this state of a contract."""
 
 
+def is_embedded(finality: Finality | None) -> bool:
+    """Return whether a node with this guard is on the embedded chain."""
+    return finality is not None and finality.fork_depth == 0
+
+
 class SignedBranch:
-    """Binds a validator to the branch on which it first signs in a round; without `finality`, to none."""
+    """Binds a validator to the branch on which it first signs in a round, on the embedded chain alone.
+
+    Any other chain has reorganisations, and each would cost a round.
+    """
 
     def __init__(self, chain: ChainView, signing: Signing, finality: Finality | None) -> None:
-        self._chain, self._signing, self._finality = chain, signing, finality
+        self._chain, self._signing = chain, signing
+        self._finality = finality if is_embedded(finality) else None
 
     def bind(self) -> None:
         """Write the present transcript to the journal, unless this round has one; call it before signing."""

@@ -9,11 +9,12 @@ from dataclasses import dataclass, replace
 from functools import cache, partial
 from pathlib import Path
 
-from ledgerfed.errors import ChainUnreachableError, LedgerFedError
+from ledgerfed.errors import ChainUnreachableError, ConfigurationError, ConflictError, LedgerFedError
 from ledgerfed.ledger.anchors import AnchorChain
 from ledgerfed.ledger.block_feed import Polling
+from ledgerfed.ledger.deployment import require_released_constructor
 from ledgerfed.ledger.keys import require_key_fits_chain
-from ledgerfed.ledger.rpc import pausing_by
+from ledgerfed.ledger.rpc import RpcError, pausing_by
 from ledgerfed.membership.endpoint_note import FILE as NOTE
 from ledgerfed.membership.endpoint_note import read_endpoint_note
 from ledgerfed.membership.federation_file import (
@@ -148,7 +149,15 @@ class _NodeProcess:
         setup = replace(setup, rpc=stack.enter_context(self.chain.reached(setup, polling)))
         ledger = ledger_of(setup, self.run, self.control, store.outbox, self.chain.rpc)
         index, peers = roster.seat(ledger, store)
-        ledger.reconcile(setup.signer.address)
+        if self.chain.has_copy:
+            require_released_constructor(ledger, setup.file.deployed_in)
+        try:
+            ledger.reconcile(setup.signer.address)
+        except (ConfigurationError, ConflictError, RpcError) as error:
+            if not self.chain.has_copy:
+                raise
+            # The host's refusal must not end a node that may have to vote; its next transaction asks again.
+            self.control.tell("warning", str(error))
         links = stack.enter_context(_transport(setup, index, peers))
         links.require_sound(MEET_SECONDS)
         connected = Connected(

@@ -46,10 +46,7 @@ from ledgerfed.transport.node_transport import NodeTransport
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Connected:
-    """The member `index` of the contract of the directory `home`, with its store, chain and links open.
-
-    Only an embedded chain has `finality`.
-    """
+    """The member `index` of the contract of the directory `home`, with its store, chain and links open."""
 
     home: Path
     setup: NodeSetup

@@ -9,36 +9,28 @@ from support.transport.lossy_network import LossyTransport
 
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.node.rounds.messages import EVIDENCE
-from ledgerfed.node.runtime.chain.chain_copy import ChainCopy
 from ledgerfed.node.runtime.chain.finality import ChainDiffersError, FinalityGuard
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.storage.directory import KEY
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.tasks.forecast.model.training.update import honest_update
 from ledgerfed.transport import Peer
 
 
 def guard_all(world):
-    """Give each node a copy of the chain and its guard; return the guards."""
+    """Give each node its guard, which trusts the chain to execute its blocks; return the guards."""
     peers = tuple(Peer(world.key(index).address, name=f"m{index}") for index in range(4))
     file, guards = FederationFile(world.federation, world.deployed_in, EMPTY, world.config, peers), {}
     for index in range(4):
         home = world.store(index).directory
         write_federation_file(home / FOUNDED, file)
         (home / KEY).write_text(json.dumps({"address": peers[index].address.hex()}))
-        ticks = iter(range(0, 1 << 30, 100))  # the host's grace is over at the next look
-        guards[index] = guard = FinalityGuard(home, CallbackReporter(lambda _: None), ticks.__next__)
-        guard.copy = ChainCopy(world.rpc, BlockCopy(home / FOLDER))
-        assert guard.admits(world.rpc, guard.copy)
+        guards[index] = FinalityGuard(home, CallbackReporter(lambda _: None))
+        assert guards[index].admits(world.rpc)
     world.wrap = lambda index, ports: replace(ports, finality=guards[index])
     return guards
-
-
-def follows(world, guard):
-    return guard.admits(world.rpc, guard.copy) or guard.admits(world.rpc, guard.copy)
 
 
 @pytest.mark.integration
@@ -57,7 +49,7 @@ def test_a_host_that_serves_a_rewritten_longer_chain_gets_no_signature(new_world
     for index, guard in guards.items():
         with pytest.raises(ChainDiffersError):
             world.agents[index].step()
-        assert not follows(world, guard)
+        assert not guard.admits(world.rpc)
         world.start(index)
         with pytest.raises(ChainDiffersError):
             world.agents[index].step()
@@ -85,7 +77,7 @@ def test_a_round_whose_certificate_only_one_member_was_shown_gets_no_other_resul
 
     world.rpc.call("evm_revert", before)
     world.rpc.call("anvil_mine", hex(1))
-    assert [index for index, guard in guards.items() if follows(world, guard)] == others
+    assert [index for index, guard in guards.items() if guard.admits(world.rpc)] == others
     world.stop(shown)
     for index in others:  # nobody brings the first member's leaf up again
         world.store(index).heard.path.unlink()

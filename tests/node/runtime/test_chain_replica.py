@@ -10,10 +10,10 @@ import rlp
 
 from chain_devnet import DevnetServer
 from chain_devnet.block import encode_block
+from ledgerfed.compat.python.raw_copies import ChainCopy
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.node.runtime.chain import replica
-from ledgerfed.node.runtime.chain.chain_copy import ChainCopy
 from ledgerfed.node.runtime.chain.replica import Part, question
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.store.block_copy import BlockCopy

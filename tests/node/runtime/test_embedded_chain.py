@@ -14,6 +14,7 @@ from support.harness.ports import reserved_port
 from support.harness.waiting import until
 
 from chain_devnet import DevnetServer, dev_accounts
+from ledgerfed.compat.python.raw_copies import ChainCopy, replay, set_aside
 from ledgerfed.errors import ChainUnreachableError
 from ledgerfed.ledger.chain import block_number
 from ledgerfed.ledger.deployment import deploy
@@ -22,17 +23,15 @@ from ledgerfed.ledger.keys import LocalSigner
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.ledger.transactions import next_nonce, receipt_of, sign
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.node.runtime.chain.chain_copy import ChainCopy
 from ledgerfed.node.runtime.chain.embedded import (
     EARLIER_ID,
     EMBEDDED_ID,
     first_place,
-    is_current,
     known_place,
     move_at,
 )
 from ledgerfed.node.runtime.chain.hosting import Hosting
-from ledgerfed.node.runtime.chain.recovery import clear_for_founding, replay, set_aside
+from ledgerfed.node.runtime.chain.recovery import clear_for_founding
 from ledgerfed.node.runtime.storage.workspace import chain_of, connect
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, to_hex
@@ -122,7 +121,7 @@ def test_a_resting_chain_wakes_for_those_who_count_blocks() -> None:
 
 
 @pytest.mark.ci
-def test_a_member_reads_its_copy_alone_and_nobody_takes_it_for_the_chain(tmp_path: Path, caplog) -> None:
+def test_a_member_reads_its_copy_alone_and_sends_nothing_to_it(tmp_path: Path, caplog) -> None:
     partner = tmp_path / "partner"
     with hosted(tmp_path / "founder") as hosting, closing(BlockCopy(partner / FOLDER)) as copy:
         addresses = tuple(key.address for key in KEYS)
@@ -136,7 +135,10 @@ def test_a_member_reads_its_copy_alone_and_nobody_takes_it_for_the_chain(tmp_pat
         ChainCopy(rpc, copy).follow(block_number(rpc))
         count = len(copy)
         with chain_of(partner, None, or_copy=True) as url:
-            assert url == hosting.url
+            assert JsonRpc(url).call("debug_getRawBlock", hex(count - 1)) == to_hex(
+                copy.read(count - 1, 1)[0]
+            )
+            count = block_number(JsonRpc(url)) + 1
         keep(partner, replace(first_place(file), number=1, host=KEYS[2].address))  # that host is a former one
         with pytest.raises(ChainUnreachableError, match="ledgerfed chain move"), chain_of(partner, None):
             pass
@@ -147,12 +149,11 @@ def test_a_member_reads_its_copy_alone_and_nobody_takes_it_for_the_chain(tmp_pat
         for ask in (lambda: rpc.call("evm_mine"), lambda: rpc.batch([("eth_sendRawTransaction", [raw])] * 2)):
             with pytest.raises(RpcError, match="switched off"):
                 ask()
-        assert (block_number(rpc), is_current(url, first_place(file))) == (count - 1, False)
-    assert f"executing the chain's blocks again: 1 of {count}" in caplog.text
-    assert [path.name for path in (partner / FOLDER).iterdir()] == ["blocks.sqlite"]
+        assert block_number(rpc) == count - 1
+    assert f"reading this member's copy, which ends at block {count - 1}" in caplog.text
 
 
-def test_a_former_host_keeps_its_chain_aside_and_its_copy_follows_the_new_one(tmp_path: Path) -> None:
+def test_the_released_calls_set_a_former_hosts_chain_aside_and_follow_the_new_one(tmp_path: Path) -> None:
     place = {"chain_id": EMBEDDED_ID, "free": True}
     with DevnetServer(tmp_path / OWN_CHAIN, **place) as old, DevnetServer(**place) as new:
         for server in (old, new):

@@ -1,4 +1,4 @@
-"""How a node reaches its chain: it runs the embedded one, or waits for an endpoint and keeps a copy.
+"""How a node reaches its chain: it runs the embedded one, or waits for an endpoint and executes a copy.
 
 Rules for the embedded chain, whose host a quorum can replace (`runtime.chain.votes`):
 - a node that learns of a move leaves the former host's chain for good. Only then does it hand its copy to the
@@ -6,8 +6,11 @@ Rules for the embedded chain, whose host a quorum can replace (`runtime.chain.vo
 - a former host stops its chain, keeps it aside, and goes on with a copy like any member;
 - a host makes no block before it has asked the members for their copies (`runtime.chain.recovery`). It does
   that again when one of them appeals;
-- no node takes part on a chain that lacks one of its certified rounds (`runtime.chain.finality`). It stays
-  among the others meanwhile, hands out its copy, and can vote.
+- a member reads only its own copy, which executes every block (`runtime.chain.full_node`);
+- no node takes part on a chain that has an invalid block, or lacks one of its certified rounds
+  (`runtime.chain.finality`). It stays among the others meanwhile, hands out its copy, and can vote.
+
+On any other chain, a node that misses a final round stays connected, and compares until that is back.
 """
 
 from __future__ import annotations
@@ -36,7 +39,7 @@ from ledgerfed.ledger.shared_rpc import SharedRpc
 from ledgerfed.membership.federation_file import name_of, own_index
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.node.runtime.chain.appeals import APPEAL, Appeals, appeal
-from ledgerfed.node.runtime.chain.chain_copy import ChainCopy
+from ledgerfed.node.runtime.chain.differences import InvalidBlockError
 from ledgerfed.node.runtime.chain.embedded import (
     ANSWER_SECONDS,
     BLOCK_SECONDS,
@@ -50,6 +53,7 @@ from ledgerfed.node.runtime.chain.embedded import (
 from ledgerfed.node.runtime.chain.finality import FinalityGuard
 from ledgerfed.node.runtime.chain.move import ChainNotes, chain_address
 from ledgerfed.node.runtime.chain.replica import BLOCKS, Blocks, after_move, hand_out
+from ledgerfed.node.runtime.chain.stopped import reserved
 from ledgerfed.node.runtime.chain.waiver_links import exchanging
 from ledgerfed.node.runtime.chain.waiving import Waiving
 from ledgerfed.node.runtime.control import Control, Pause
@@ -66,7 +70,6 @@ from ledgerfed.node.runtime.storage.directory import (
     require_founded,
 )
 from ledgerfed.released import keep_released
-from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import (
     OWN_CHAIN,
     ChainPlace,
@@ -82,11 +85,15 @@ from ledgerfed.transport.tunnel.session import last_failure
 from ledgerfed.transport.zenoh_transport import ZenohTransport
 
 if TYPE_CHECKING:
+    from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
+    from ledgerfed.node.runtime.chain.full_node import FullNode
     from ledgerfed.node.runtime.chain.hosting import Hosting
 
 POLL_SECONDS: Final = 0.5
 COMPARE_SECONDS: Final = 2.0
 """Between two looks at a chain that lacks blocks of this node."""
+ENDPOINT_SECONDS: Final = 15.0
+"""Between two looks at whether another chain than the embedded one still has the final rounds."""
 AWAKE: Final = "chain awake"
 """Asks the host not to let the chain rest; it does not say for which study."""
 
@@ -97,21 +104,26 @@ class ChainAccess:
     def __init__(self, home: Path, control: Control) -> None:
         self._home, self._control = home, control
         self._hosting: Hosting | None = None
-        self._copy: BlockCopy | None = None
+        self._copy: ExecutedCopy | None = None
         self._place: ChainPlace | None = None
         self._notes: ChainNotes | None = None
         self._url_tried = ""
         self._addresses: AddressWatch | None = None
         self._guard: FinalityGuard | None = None
         self._appeals = Appeals()
-        self._rpc: SharedRpc | None = None
+        self._rpc: SharedRpc | FullNode | None = None
+        self._full_node: FullNode | None = None
+        self._compared_at = -inf
+        self._reservation = ExitStack()
         self.waiving = Waiving()
 
     def __enter__(self) -> Self:
+        self._reservation.enter_context(reserved(self._home))
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._stop_hosting()
+        with self._reservation:
+            self._stop_hosting()
 
     def host(self, founder: Founder, public: str | None = None) -> tuple[str, str]:
         """Run the founder's chain; return its URL for this node, and for partners, who are told `public`.
@@ -153,23 +165,42 @@ class ChainAccess:
         """
         port = opened_port(self._home, setup.signer, setup.url, "give another --listen, or --bind")
         with port, self._awaited(setup) as url:
-            self._rpc = SharedRpc(url, may_feed=self._place is not None, polling=polling)
-            if self._guard is not None:
-                self._guard.copy = self._chain_copy(self._rpc)
+            self._rpc = rpc = self._connection(url, setup, polling)
             try:
                 yield url
             finally:
-                self._rpc.close_feed()
+                rpc.close_feed()
 
     @property
-    def rpc(self) -> SharedRpc | None:
-        """The one connection of all contracts to an embedded chain that was `reached`; else None."""
+    def rpc(self) -> JsonRpc | None:
+        """The one connection of all contracts to the chain; None before that is `reached`."""
         return self._rpc
 
     @property
+    def has_copy(self) -> bool:
+        """Whether the chain that was `reached` is the embedded one of another member."""
+        return self._full_node is not None
+
+    @property
     def finality(self) -> FinalityGuard | None:
-        """What guards the certified rounds of an embedded chain that was `reached`; else None."""
+        """What guards the final rounds; None before the chain is `reached`."""
         return self._guard
+
+    def _connection(self, url: str, setup: NodeSetup, polling: Polling | None) -> SharedRpc | FullNode:
+        self._full_node = None
+        if self._place is None:
+            fork_depth = max(1, setup.file.config.windows.challenge)
+            self._guard = self._guard or FinalityGuard(self._home, self._control.tell, fork_depth=fork_depth)
+            rpc = SharedRpc(url, polling=polling)
+            rpc.expect(setup.file.federation.chain_id)
+            self._compare(partial(self._guard.admits, rpc))  # if it does not, the agents wait
+            return rpc
+        if self._hosting is not None:
+            return SharedRpc(url, may_feed=True, polling=polling)
+        from ledgerfed.node.runtime.chain.full_node import FullNode
+
+        self._full_node = FullNode(url, self._opened_copy(), polling or Polling())
+        return self._full_node
 
     @contextmanager
     def _awaited(self, setup: NodeSetup) -> Iterator[str]:
@@ -196,22 +227,16 @@ class ChainAccess:
         place, hosting = self._place, self._hosting
         remember_chain(self._home, setup.rpc)
         if place is None:
-            yield lambda: None
+            yield self._look_at_endpoint
             return
         self._answer_on(running.transport, agent.index, place)
         self._notes = ChainNotes(
             self._home, setup.signer, running.transport, index=agent.index, tell=self._control.tell
         )
 
-        looked_at = -1
-
         def look() -> None:
-            nonlocal looked_at
             if hosting is not None:
                 hosting.look(agent, has_released_member=running.transport.has_released_member)
-            elif self._guard is not None and looked_at == agent.view.block:
-                self._guard.require_length(running.ledger.rpc)
-            looked_at = agent.view.block
             self._follow_moves(away=False)
 
         try:
@@ -261,7 +286,15 @@ class ChainAccess:
 
     def while_away(self) -> None:
         """Is called in the node's own thread after each step in which the chain did not answer."""
-        self._follow_moves(away=True)
+        if self._place is not None:
+            self._follow_moves(away=True)
+        elif self._guard is not None and self._guard.is_in_doubt:
+            self._look_at_endpoint(COMPARE_SECONDS)
+
+    def _look_at_endpoint(self, seconds: float = ENDPOINT_SECONDS) -> None:
+        """Compare another chain than the embedded one with the final rounds, once in so many seconds."""
+        if self._guard is not None and self._rpc is not None and self._is_comparison_due(seconds):
+            self._compare(partial(self._guard.look_again, self._rpc))
 
     def _follow_moves(self, *, away: bool) -> None:
         """Raise Again if the chain has moved or lacks blocks, or if it or the node has another address."""
@@ -274,7 +307,11 @@ class ChainAccess:
             raise Again
         if away and self._place.url != self._url_tried:
             raise Again
-        if self._appeals.are_due or (self._guard is not None and self._guard.is_in_doubt):
+        difference = None if self._full_node is None else self._full_node.difference
+        if isinstance(difference, InvalidBlockError) and self._guard is not None:
+            self._guard.note_invalid_block(difference.number)  # the host may not hand it out a second time
+        is_in_doubt = self._guard is not None and self._guard.is_in_doubt
+        if self._appeals.are_due or is_in_doubt or difference is not None:
             raise Again
         self._follow_addresses()
 
@@ -301,7 +338,7 @@ class ChainAccess:
         be waiting for just that.
         """
         guard = self._guard = self._guard or FinalityGuard(self._home, self._control.tell)
-        compared_at = -inf
+        self._compared_at = -inf
         with ExitStack() as network:
             meeting: _Meeting | None = None
             while True:
@@ -322,11 +359,10 @@ class ChainAccess:
                 if url is None:
                     for why in filter(None, map(last_failure, dict.fromkeys((setup.rpc, place.url)))):
                         self._control.tell.once("waiting", why)
-                elif time.monotonic() - compared_at >= COMPARE_SECONDS:
+                elif self._is_comparison_due(COMPARE_SECONDS):
                     if self._admits(guard, url):
                         self._follow(place)
                         return url
-                    compared_at = time.monotonic()
                     if meeting is not None and self._hosting is None:
                         appeal(meeting.transport, place.host, self._opened_copy())
 
@@ -342,12 +378,23 @@ class ChainAccess:
 
     def _admits(self, guard: FinalityGuard, url: str) -> bool:
         """Return whether the chain at a URL has this node's certified rounds; False if it does not say."""
-        rpc = JsonRpc(url)
+        if self._hosting is not None:
+            return self._compare(partial(guard.admits, JsonRpc(url)))
+        from ledgerfed.node.runtime.chain.follower import Follower
+
+        return self._compare(partial(guard.admits_host, Follower(JsonRpc(url), self._opened_copy())))
+
+    def _is_comparison_due(self, seconds: float) -> bool:
+        return time.monotonic() - self._compared_at >= seconds
+
+    def _compare(self, admits: Callable[[], bool]) -> bool:
         try:
-            return guard.admits(rpc, self._chain_copy(rpc))
+            return admits()
         except (ChainUnreachableError, InvalidValueError, NotFoundError, RpcError) as error:
             self._control.tell.once("waiting", f"the chain cannot be compared with this node's yet: {error}")
             return False
+        finally:
+            self._compared_at = time.monotonic()
 
     def _follow(self, place: ChainPlace) -> None:
         """Note that the node follows the chain at a place from now on."""
@@ -366,7 +413,7 @@ class ChainAccess:
         """Ask the members and run the chain: one that a move has brought here, or again after an appeal."""
         from ledgerfed.node.runtime.chain.hosting import Hosting
         from ledgerfed.node.runtime.chain.member_copies import HEARING_SECONDS
-        from ledgerfed.node.runtime.chain.recovery import bring_back
+        from ledgerfed.node.runtime.chain.recovery import bring_back, discard_copy
 
         home, tell = self._home, self._control.tell
         ask = partial(
@@ -387,6 +434,7 @@ class ChainAccess:
         name = name_of(setup.file, place.host)
         hosting.require_port(f"name another with `ledgerfed chain move {name} --listen HOST:PORT`")
         ask()
+        discard_copy(home, setup.file.federation.chain_id)
         hosting.start()
         self._hosting = hosting
         place = replace(place, url=hosting.url)
@@ -397,9 +445,9 @@ class ChainAccess:
     def _retire(self, place: ChainPlace) -> None:
         """Turn a chain that this node ran before a move into its copy, and keep it aside."""
         if (self._home / OWN_CHAIN).exists():
-            from ledgerfed.node.runtime.chain.recovery import set_aside
+            from ledgerfed.node.runtime.chain.recovery import retire
 
-            aside = set_aside(self._home, place.number, self._opened_copy())
+            aside = retire(self._home, place.number, self._opened_copy())
             self._control.tell("moving", f"this node's chain has stopped, and is kept in {aside}")
 
     def _tell_waiting(self, setup: NodeSetup, place: ChainPlace) -> None:
@@ -411,13 +459,12 @@ class ChainAccess:
         elif place.host != setup.signer.address:
             self._control.tell("waiting", f"waiting until {name_of(setup.file, place.host)} runs the chain")
 
-    def _chain_copy(self, rpc: JsonRpc) -> ChainCopy | None:
-        """Return what keeps the copy up with an endpoint; None at the host, which has the chain itself."""
-        return ChainCopy(rpc, self._opened_copy()) if self._hosting is None else None
-
-    def _opened_copy(self) -> BlockCopy:
+    def _opened_copy(self) -> ExecutedCopy:
         if self._copy is None:
-            self._copy = BlockCopy(self._home / FOLDER)
+            from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
+
+            self._copy = ExecutedCopy(self._home, require_founded(self._home).federation.chain_id)
+            self._copy.migrate(self._control.pause, is_node=True)
         return self._copy
 
     def _close_copy(self) -> None:
@@ -452,7 +499,7 @@ class _Meeting:
         self.transport = network.enter_context(transport)
         self._notes = ChainNotes(home, signer, self.transport, index=self.index, tell=control.tell)
 
-    def step(self, place: ChainPlace, copy: Callable[[], BlockCopy]) -> ChainPlace:
+    def step(self, place: ChainPlace, copy: Callable[[], Blocks]) -> ChainPlace:
         """Exchange notes once, or take the chain over if it is this node's; return where it is then."""
         self.transport.require_sound()
         if place.host != self._setup.signer.address or place.built:

@@ -9,26 +9,36 @@ from __future__ import annotations
 import re
 from contextlib import closing
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from ledgerfed.errors import ChainUnreachableError
 from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.store.block_copy import FOLDER, BlockCopy
-from ledgerfed.store.chain_place import ChainPlace, read_place
+from ledgerfed.store.block_copy import FILE, FOLDER, BlockCopy
+from ledgerfed.store.chain_place import OWN_CHAIN, ChainPlace, read_place
 from ledgerfed.transport.crowd import slack
+
+if TYPE_CHECKING:
+    from chain_devnet import ChainConfig
 
 EMBEDDED_ID: Final = int.from_bytes(b"LFED", "big")
 EARLIER_ID: Final = 31337
 EARLIER_GENESIS: Final = bytes.fromhex("782132ecb044898f3ec958993ba05ef32f35c2643f4cd34f44fcea49e9ef9caa")
 """The keccak-256 of the whole first block of the earlier kind."""
 BLOCK_SECONDS: Final = {EMBEDDED_ID: 0.25, EARLIER_ID: 1.0}
-COPY: Final = "federation-copy"
-"""The label of a member's copy that is served for reading."""
 ANSWER_SECONDS: Final = 5.0
 _LABEL: Final = re.compile(r"chain_devnet/.*/federation-(?:move-(\d{1,16})|copy)")
+EXECUTED_FILE: Final = Path(FOLDER, "chain.sqlite")
+"""A member's copy, in its directory."""
+
+
+def genesis_of(chain_id: int) -> ChainConfig:
+    """Return what fixes the first block of an embedded chain of either kind."""
+    from chain_devnet import ChainConfig
+
+    return ChainConfig(chain_id, free=chain_id == EMBEDDED_ID)
 
 
 def label(number: int) -> str:
@@ -66,10 +76,15 @@ def known_place(home: Path, file: FederationFile, url: str = "") -> ChainPlace |
     """Return where the chain is, from a directory's files alone; None unless they show an embedded one."""
     if (place := read_place(home)) is not None:
         return place
-    if file.federation.chain_id == EMBEDDED_ID:
+    if file.federation.chain_id == EMBEDDED_ID or (home / EXECUTED_FILE).exists():
         return first_place(file, url)
-    if not (home / FOLDER).exists():
+    if not (home / FOLDER / FILE).exists():
         return None
     with closing(BlockCopy(home / FOLDER)) as copy:
         is_embedded = keccak(b"".join(copy.read(0, 1))) == EARLIER_GENESIS
     return first_place(file, url) if is_embedded else None
+
+
+def is_host(home: Path, place: ChainPlace) -> bool:
+    """Return whether the embedded chain at a place lives in this directory."""
+    return place.built and (home / OWN_CHAIN).exists()

@@ -1,15 +1,19 @@
-"""Keeps a node from giving up a certified round of the embedded chain, whatever its host serves (ADR 81).
+"""Keeps a node from giving up a final round, whatever its host or its endpoint serves (ADR 81).
+
+On the embedded chain a round is written down when its certificate is read. On any other, that is when the
+certificate is `fork_depth` blocks deep, so that no reorganisation within that depth concerns these rules.
 
 Rules:
-1. An agent acts on a state of its contract only if the copy has that block, and if the state has the newest
-   certificate that the node has read of that contract. A newer certificate is written down first.
-2. If either fails, no agent of the node acts any more. The node leaves its rounds and compares the chain.
-3. It follows the chain again if that has every certificate of the copy, and all that are written down.
-   Otherwise it keeps its copy, and writes down what is lacking, for `status`.
-4. Before it gives up any transaction, the host gets GRACE_SECONDS to take the blocks (`chain.appeals`).
-5. It gives up certificates only on its own people's word, and only those that they were shown.
-
-The host has no copy. For it, these rules cover what is written down.
+1. An agent acts on a state of its contract only if that has the newest round that is written down. A newer
+   one is written down first.
+2. If that fails, no agent of the node acts any more, and the node compares the chain.
+3. It follows the chain again if that has all rounds that are written down. Otherwise it writes down what is
+   lacking, for `status`.
+4. A member's copy of the embedded chain takes another branch only after executing it on trial. The branch
+   must also have the copy's founding, every certificate of it, and the end of each challenge window.
+5. Before the copy gives up any transaction, the host gets GRACE_SECONDS to take the blocks (`chain.appeals`).
+6. A node gives up certificates only on its own people's word, and only those that they were shown.
+7. An invalid block is written down with its host, for `status`, until the chain is followed again.
 
 Internal: it may change in any release.
 """
@@ -18,58 +22,73 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from ledgerfed.errors import ChainAwayError
-from ledgerfed.ledger.chain import block_number
+from ledgerfed.files import write_whole
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.node.runtime.chain.chain_copy import ChainCopy, Fork
-from ledgerfed.node.runtime.chain.lacking_rounds import lack_in_words, remedy_for_lack, rounds_in_words
-from ledgerfed.node.runtime.chain.round_check import has_round, replayed, unproven
+from ledgerfed.node.runtime.chain.differences import ChainDiffersError, InvalidBlockError
+from ledgerfed.node.runtime.chain.lacking_rounds import (
+    host_of,
+    invalid_block_in_words,
+    lack_in_words,
+    remedy_for_invalid_block,
+    remedy_for_lack,
+    rounds_in_words,
+)
+from ledgerfed.node.runtime.chain.raw_blocks import has_transactions, hash_of
+from ledgerfed.node.runtime.chain.replica import PART_BLOCKS
+from ledgerfed.node.runtime.chain.round_check import (
+    has_round,
+    is_window_open_again,
+    newest_round,
+    replayed,
+    unproven,
+)
 from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.replay import FederationState
-from ledgerfed.store.block_copy import FOLDER
 from ledgerfed.store.final_rounds import (
     Certificate,
+    InvalidBlock,
     NewestRound,
     read_final_rounds,
     record_given_up,
     write_final_rounds,
 )
 
+if TYPE_CHECKING:
+    from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
+    from ledgerfed.node.runtime.chain.follower import Follower, Fork
+
 GRACE_SECONDS: Final = 20.0
 """Long enough to link to the host, and for the host to ask all members."""
-
-
-class ChainDiffersError(ChainAwayError):
-    """The chain is not the one that this node has followed; until it is compared, it counts as away."""
-
-    def __init__(self) -> None:
-        super().__init__(
-            "the chain lacks blocks that this node has seen; it signs nothing, and compares them"
-        )
+_States = Mapping[bytes, FederationState | None]
+"""By contract, its state on a chain; None if the chain lacks the contract."""
 
 
 class FinalityGuard:
-    """The certified rounds of the node in the directory `home`. Any thread may call `require`.
+    """The final rounds of the node in the directory `home`. Any thread may call `require`.
 
     Attributes:
-        copy: follows the endpoint that the node uses; None at the host.
+        fork_depth: so many of its newest blocks the chain may replace; 0 for the embedded one.
         is_in_doubt: rule 2 holds.
         times_given_up: how often the site's people have given up rounds that it had.
     """
 
-    def __init__(self, home: Path, tell: Reporter, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self, home: Path, tell: Reporter, clock: Callable[[], float] = time.monotonic, *, fork_depth: int = 0
+    ) -> None:
         self._home, self._tell, self._clock = home, tell, clock
         self._lock = threading.Lock()
         rounds = read_final_rounds(home)
         self._newest = {newest.certificate.contract: newest for newest in rounds.newest}
         self._contradicted: set[bytes] = set()  # contracts whose events lacked a round, whatever the blocks
         self._forked_at: float | None = None
-        self.copy: ChainCopy | None = None
+        self.fork_depth = fork_depth
         self.is_in_doubt = True
         self.times_given_up = len([decision for decision in rounds.given_up if decision.certificates])
 
@@ -77,83 +96,163 @@ class FinalityGuard:
         """Raise ChainDiffersError unless an agent may act on this state (rules 1 and 2)."""
         with self._lock:
             contract = view.federation.contract
-            newest = self._newest.get(contract)
-            if not self.is_in_doubt and newest is not None and not has_round(view, newest):
+            before = self._newest.get(contract)
+            if not self.is_in_doubt and before is not None and not has_round(view, before):
                 self._contradicted.add(contract)
                 self.is_in_doubt = True
-            if not self.is_in_doubt and self.copy is not None:
-                is_copied = self.copy.follow(view.block) and self.copy.hash_at(view.block) == view.block_hash
-                self.is_in_doubt = not is_copied
             if self.is_in_doubt:
                 raise ChainDiffersError
 
             # A new block alone is not worth a write.
-            now = _newest_round(view)
-            if now is None or newest is None:
-                has_changed = now != newest
+            now = newest_round(view, before, self.fork_depth)
+            if now is None or before is None:
+                has_changed = now != before
             else:
-                is_same_round = now.transcript == newest.transcript
-                has_changed = not is_same_round or (now.is_settled and not newest.is_settled)
+                has_changed = (now.transcript, now.is_settled) != (before.transcript, before.is_settled)
             if has_changed:
                 self._write_down({contract: now})
 
-    def require_length(self, rpc: JsonRpc) -> None:
-        """Raise ChainDiffersError if the chain has become shorter than the copy; an agent sees only lag."""
-        copied = 0 if self.copy is None else len(self.copy)
-        # The shared connection's head can be a moment older than a block that another thread has copied.
-        if block_number(rpc) + 1 < copied and block_number(JsonRpc(rpc.url)) + 1 < copied:
-            self.is_in_doubt = True
-            raise ChainDiffersError
+    def look_again(self, rpc: JsonRpc) -> bool:
+        """Return whether an endpoint still has all rounds, also of contracts that no agent reads (rule 2).
 
-    def admits(self, rpc: JsonRpc, copy: ChainCopy | None) -> bool:
-        """Return whether the node may follow the chain behind `rpc`; its `copy` then does (rules 3 to 5)."""
+        An agent takes a chain that has become shorter for one that lags. Agents go on while this asks.
+        """
+        if not self.is_in_doubt:
+            states = self._replay_doubted(rpc)
+            if not self._lacking_in(states):
+                self._adopt(states)
+                return True
+        return self.admits(rpc)
+
+    def admits(self, rpc: JsonRpc) -> bool:
+        """Return whether the node may follow the chain behind an endpoint that it trusts (rules 3 and 6)."""
         self.is_in_doubt = True
-        fork = Fork(0) if copy is None else copy.fork()
-        states = {contract: replayed(rpc, self._newest[contract]) for contract in self._doubted(rpc)}
-        lacking = set(fork.lacking)
-        for contract, state in states.items():
-            if state is None or not has_round(state, self._newest[contract]):
-                lacking.add(self._newest[contract].certificate)
-
-        rounds = read_final_rounds(self._home)
-        is_given_up = rounds.may_give_up and lacking.issubset(rounds.lacking)
-        if lacking and not is_given_up:
-            self._note_lacking(lacking)
+        states = self._replay_doubted(rpc)
+        if not self._goes_on_without(self._lacking_in(states)):
             return False
-        if not lacking and fork.dropped and self._awaits_host():
-            self._note_lacking(())
-            return False
-
-        # The decision is on disk before anything is given up.
-        if lacking:
-            what = f"gave up {rounds_in_words(self._home, lacking)}, which the chain lacks"
-            record_given_up(self._home, what, lacking)
-            self.times_given_up += 1
-            self._tell("rounds given up", f"this site {what}")
-        if copy is not None:
-            self._align(copy, fork)
-        with self._lock:
-            self._write_down({contract: _newest_round(state) for contract, state in states.items()})
-            self._note_lacking(())
-            self._contradicted, self._forked_at, self.is_in_doubt = set(), None, False
+        self._adopt(states)
+        if (rounds := read_final_rounds(self._home)).invalid_block is not None:
+            write_final_rounds(self._home, replace(rounds, invalid_block=None))
+        self._forked_at, self.is_in_doubt = None, False
         return True
 
-    def _doubted(self, rpc: JsonRpc) -> set[bytes]:
+    def admits_host(self, follower: Follower) -> bool:
+        """Return whether the node may follow the embedded chain's host; its copy then does (rules 3 to 7)."""
+        self.is_in_doubt = True
+        try:
+            fork = follower.fork()
+            if fork is not None and not self._switch(follower.copy, fork):
+                return False
+            follower.follow()
+        except InvalidBlockError as error:
+            self.note_invalid_block(error.number)
+            return False
+        return self.admits(follower.copy)
+
+    def note_invalid_block(self, number: int) -> None:
+        """Write down that the present host has handed out an invalid block, and say so (rule 7)."""
+        with self._lock:
+            rounds, invalid = read_final_rounds(self._home), InvalidBlock(number, host_of(self._home))
+            if rounds.invalid_block != invalid:
+                write_final_rounds(self._home, replace(rounds, invalid_block=invalid))
+        what = invalid_block_in_words(self._home, invalid)
+        self._tell.once("invalid block", f"{what} {remedy_for_invalid_block(self._home)}")
+
+    def _switch(self, copy: ExecutedCopy, fork: Fork) -> bool:
+        """Let the copy take the host's branch if that is allowed; return whether it did (rules 4 and 5)."""
+        file = require_founded(self._home)
+        is_founded = copy.call("eth_getCode", to_hex(file.federation.contract), "latest") != "0x"
+        if is_founded and fork.shared <= file.deployed_in:  # a consortium may have no certificate yet
+            raise ChainDiffersError("lacks the federation's founding")
+
+        # 1. What the copy would give up. It may have rounds, or the ends of windows, that no agent has read.
+        held = copy.certificates_from(fork.shared)
+        self._write_down_copy(copy, {certificate.contract for certificate in held})
+        dropped: list[bytes] = []
+        for first in range(fork.shared, len(copy), PART_BLOCKS):
+            dropped += filter(has_transactions, copy.read(first, PART_BLOCKS))
+        newest = hash_of(copy.read(len(copy) - 1, 1)[0])
+        aside = copy.folder / f"dropped-from-{fork.shared}-{newest.hex()[:8]}.rlp"
+
+        # 2. What the branch has of that, by this member's own execution.
+        def is_acceptable() -> bool:
+            states = self._replay_doubted(copy)
+            lacking = self._lacking_in(states) | (held - copy.certificates_from(fork.shared))
+            reopened = {
+                self._newest[contract].certificate
+                for contract, state in states.items()
+                if state is not None and is_window_open_again(state, self._newest[contract])
+            }
+            if not lacking and (dropped or reopened) and self._awaits_host():
+                self._note_lacking(())
+                return False
+            if not self._goes_on_without(lacking | reopened):
+                return False
+            if dropped:
+                write_whole(aside, b"".join(dropped))
+            self._adopt(states, given_up=reopened)
+            return True
+
+        has_switched = copy.switch(fork.shared, fork.blocks, is_acceptable)
+        if has_switched and dropped:
+            kept = f"the chain lacks {len(dropped)} blocks with transactions; they are kept in {aside}"
+            self._tell("note", kept)
+        return has_switched
+
+    def _write_down_copy(self, copy: ExecutedCopy, changed: Collection[bytes]) -> None:
+        """Write down what the copy has of the contracts that have `changed`, or have an open window."""
+        for contract, before in self._newest.items():
+            if contract in changed or not before.is_settled:
+                state = replayed(copy, before)
+                if state is not None and has_round(state, before):
+                    now = newest_round(state, before, self.fork_depth)
+                    with self._lock:
+                        self._write_down({contract: now})
+
+    def _replay_doubted(self, rpc: JsonRpc) -> _States:
         """Return the contracts whose newest rounds are not shown to stand by the hash of a block."""
-        return self._contradicted | {newest.certificate.contract for newest in unproven(rpc, self._home)}
+        doubted = self._contradicted | {newest.certificate.contract for newest in unproven(rpc, self._home)}
+        rounds = self._newest.items()
+        return {contract: replayed(rpc, newest) for contract, newest in rounds if contract in doubted}
+
+    def _lacking_in(self, states: _States) -> set[Certificate]:
+        return {
+            newest.certificate
+            for contract, newest in self._newest.items()
+            if contract in states and ((state := states[contract]) is None or not has_round(state, newest))
+        }
+
+    def _goes_on_without(self, lacking: set[Certificate]) -> bool:
+        """Return whether no round lacks, or the site's people have given these up (rules 3 and 6)."""
+        if not lacking:
+            return True
+        rounds = read_final_rounds(self._home)
+        if not rounds.may_give_up or not lacking.issubset(rounds.lacking):
+            self._note_lacking(lacking)
+            return False
+        # The decision is on disk before anything is given up.
+        what = f"gave up {rounds_in_words(self._home, lacking)}, which the chain lacks"
+        record_given_up(self._home, what, lacking)
+        self.times_given_up += 1
+        self._tell("rounds given up", f"this site {what}")
+        return True
+
+    def _adopt(self, states: _States, given_up: Collection[Certificate] = ()) -> None:
+        """Write down the rounds of a chain that the node follows from now on."""
+        changes: dict[bytes, NewestRound | None] = {}
+        with self._lock:
+            for contract, state in states.items():
+                before = self._newest.get(contract)
+                kept = None if before is None or before.certificate in given_up else before
+                changes[contract] = None if state is None else newest_round(state, kept, self.fork_depth)
+            self._write_down(changes)
+            self._note_lacking(())
+            self._contradicted -= states.keys()
 
     def _awaits_host(self) -> bool:
         if self._forked_at is None:
             self._forked_at = self._clock()
         return self._clock() - self._forked_at < GRACE_SECONDS
-
-    def _align(self, copy: ChainCopy, fork: Fork) -> None:
-        name = f"dropped-from-{fork.shared}-{copy.hash_at(len(copy) - 1).hex()[:8]}.rlp"
-        aside = self._home / FOLDER / name
-        if dropped := copy.align(aside, fork):
-            self._tell(
-                "note", f"the chain lacks {dropped} blocks with transactions; they are kept in {aside}"
-            )
 
     def _note_lacking(self, lacking: Collection[Certificate]) -> None:
         """Write down what the chain lacks, and say so; a decision on other rounds lapses."""
@@ -180,17 +279,3 @@ class FinalityGuard:
         newest = {contract: found for contract, found in (self._newest | changes).items() if found}
         write_final_rounds(self._home, replace(read_final_rounds(self._home), newest=(*newest.values(),)))
         self._newest = newest
-
-
-def _newest_round(view: FederationState | None) -> NewestRound | None:
-    if view is None or not view.certified or view.genesis is None:
-        return None
-    certified = view.certified[-1]
-    return NewestRound(
-        certificate=Certificate(view.federation.contract, certified.round, certified.manifest),
-        transcript=certified.transcript,
-        is_settled=view.contestable(view.block + 1) is None,
-        deployed_in=view.genesis.at.block_number,
-        block=view.block,
-        block_hash=view.block_hash,
-    )

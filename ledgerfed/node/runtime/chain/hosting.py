@@ -38,7 +38,7 @@ class Hosting:
     """The chain of the directory `home` after the move `number`, at `address`: HOST:PORT, or a one port.
 
     `file` is None before the founding. `own_url` is for this node and `url` for the others; both pin the
-    node's TLS key in a private directory. Its length and `read` are those of a `BlockCopy`.
+    node's TLS key in a private directory. Its length and `read` are those of `replica.Blocks`.
     A node that has a one port offers the chain there in either case, to members only.
     """
 

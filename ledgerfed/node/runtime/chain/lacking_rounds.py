@@ -1,4 +1,4 @@
-"""Says which certified rounds the embedded chain lacks, and what a site's people can do.
+"""Says which certified rounds the chain lacks, or which block is invalid, and what a site's people can do.
 
 Internal: it may change in any release.
 """
@@ -11,11 +11,12 @@ from pathlib import Path
 from ledgerfed.display.wording import Wording
 from ledgerfed.membership.federation_file import name_of
 from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.node.runtime.chain.embedded import known_place
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.roles import own_address
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.store.chain_place import read_place
-from ledgerfed.store.final_rounds import Certificate
+from ledgerfed.store.block_copy import FOLDER
+from ledgerfed.store.final_rounds import Certificate, InvalidBlock
 
 
 def rounds_in_words(home: Path, certificates: Collection[Certificate]) -> str:
@@ -36,16 +37,25 @@ def rounds_in_words(home: Path, certificates: Collection[Certificate]) -> str:
 
 def lack_in_words(home: Path, lacking: Collection[Certificate]) -> str:
     """Return the sentences that say why a node has stopped."""
-    return (
-        f"The chain of {_host_name(home)} lacks {rounds_in_words(home, lacking)}, which this site has as "
-        "certified. This node keeps its copy, and signs nothing in any study."
-    )
+    rounds = f"{rounds_in_words(home, lacking)}, which this site has as certified"
+    if (host := _host_name(home)) is None:
+        return f"The chain at this node's endpoint lacks {rounds}. This node signs nothing in any study."
+    return f"The chain of {host} lacks {rounds}. This node keeps its copy, and signs nothing in any study."
 
 
 def remedy_for_lack(home: Path) -> Wording:
     """Return what brings the rounds back, and how to go on without them."""
     host = _host_name(home)
     own = name_of(require_founded(home), own_address(home))
+    if host is None:
+        return Wording(
+            "If the endpoint only lags, the node goes on by itself. Otherwise ask who runs the chain to "
+            "bring the blocks back, or name an endpoint that has them with `ledgerfed up --rpc URL`. Only if "
+            f"they are lost everywhere, keep this site's bundles as proof, and run `ledgerfed chain move "
+            f"{own} --without {own}` here: this site then loses these rounds and their results for good.",
+            "Tell your IT and the other sites.",
+            is_for_it=True,
+        )
     give_up = (
         f"export a bundle as proof, and run `ledgerfed chain move {host} --without {own}` here: this site "
         "then loses these rounds and their results for good."
@@ -66,6 +76,32 @@ def remedy_for_lack(home: Path) -> Wording:
     )
 
 
-def _host_name(home: Path) -> str:
-    file, place = require_founded(home), read_place(home)
-    return name_of(file, file.addresses[0] if place is None else place.host)
+def invalid_block_in_words(home: Path, invalid: InvalidBlock) -> str:
+    """Return the sentences that name the host of an invalid block."""
+    host = name_of(require_founded(home), invalid.host)
+    return (
+        f"The host {host} has handed out an invalid block {invalid.number}: executing it gives another. This "
+        "node keeps its copy, and signs nothing in any study."
+    )
+
+
+def remedy_for_invalid_block(home: Path) -> Wording:
+    """Return how the members get away from such a host."""
+    return Wording(
+        "Tell the other members, and vote for another host with `ledgerfed chain move NAME`; this node keeps "
+        "running for that. If only this site finds such a block, its copy may be damaged: move "
+        f"{home / FOLDER} away, and restart the node.",
+        "Tell your IT and the other sites: they can vote for another host.",
+        is_for_it=True,
+    )
+
+
+def host_of(home: Path) -> bytes:
+    """Return the address of the member that runs the embedded chain; empty on any other chain."""
+    place = known_place(home, require_founded(home))
+    return b"" if place is None else place.host
+
+
+def _host_name(home: Path) -> str | None:
+    host = host_of(home)
+    return name_of(require_founded(home), host) if host else None

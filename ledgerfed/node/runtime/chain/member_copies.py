@@ -29,12 +29,11 @@ from ledgerfed.errors import InvalidValueError, WaitTimeoutError
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.node.runtime.chain.awaited import Awaited
 from ledgerfed.node.runtime.chain.forks import Entry, RivalsError
-from ledgerfed.node.runtime.chain.replica import BLOCKS, Ask, Part, hand_out, question, still_missing
+from ledgerfed.node.runtime.chain.replica import BLOCKS, Ask, Blocks, Part, hand_out, question, still_missing
 from ledgerfed.node.runtime.chain.trials import catch_up
 from ledgerfed.node.runtime.control import Pause
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.protocol.quorum import corroborated
-from ledgerfed.store.block_copy import BlockCopy
 from ledgerfed.store.chain_place import BEHIND, WAIT, HostWait, keep
 from ledgerfed.store.final_rounds import record_given_up
 from ledgerfed.transport.zenoh_transport import ZenohTransport
@@ -80,7 +79,7 @@ class MemberCopies:
     patience: float
     tell: Reporter
     pause: Pause
-    own_copy: BlockCopy | None = None
+    own_copy: Blocks | None = None
     _found: dict[int, Part] = field(default_factory=dict)
     _first_asked: dict[int, float] = field(default_factory=dict)
     _noted_at: float = -inf
@@ -118,6 +117,7 @@ class MemberCopies:
                     copies,
                     ask,
                     host=self.index,
+                    is_copy=self.own_copy is not None,
                     started=self._awaited.started,
                     on_studies=self._require_all_heard,
                     on_dropped=dropped.extend,

@@ -100,7 +100,8 @@ def vote_for_host(
 
     `listen` is where that member serves it, as HOST:PORT; only it may say so. At `at`, that member's node
     listens from now on, and another member's dials it. It alone may go on `without` some members' copies.
-    A member that names the present host, and goes on without itself, gives up the rounds that it lacks.
+    A member that names the present host, and goes on without itself, gives up the rounds that it lacks. On
+    a chain without a host it names itself twice.
     Raises:
         ConfigurationError: the chain is not embedded, or the new host cannot listen.
         NotFoundError: no member has that name.
@@ -116,6 +117,10 @@ def vote_for_host(
     with locked(home / f"{BALLOT}.lock"):
         place = known_place(home, file)
         last = read_ballot(home)
+        if left_out == (signer.address,) and host == (signer.address if place is None else place.host):
+            _give_up_lacking_rounds(home)
+            own, number = name_of(file, signer.address), 0 if place is None else place.number
+            return HostVote(GIVEN_UP, host=name, number=number, quorum=file.config.quorum, without=(own,))
         if place is None:
             raise ConfigurationError(
                 f"the federation of {home} is not on an embedded chain, so there is none to move; name other "
@@ -123,12 +128,6 @@ def vote_for_host(
             )
         if listen is not None and not is_own:
             raise ConfigurationError(f"only {name} says where it listens; leave out --listen")
-        if left_out == (signer.address,) and host == place.host:
-            _give_up_lacking_rounds(home)
-            own = name_of(file, signer.address)
-            return HostVote(
-                GIVEN_UP, host=name, number=place.number, quorum=file.config.quorum, without=(own,)
-            )
         if left_out:
             _require_waiting(home, place, host, signer.address, left_out)
         last = last or Ballot(0, place.host, b"", None)

@@ -1,4 +1,4 @@
-"""Makes the embedded chain from copies: at each start of its host, after a move, and to read it.
+"""Makes the embedded chain from copies: at each start of its host, and after a move.
 
 A host cannot tell whether its disk has gone back in time, so it asks the members at every start.
 `runtime.chain.member_copies` says for whom it waits, and `runtime.chain.trials` which blocks it takes.
@@ -8,35 +8,27 @@ from __future__ import annotations
 
 import shutil
 import time
-from collections.abc import Callable
-from contextlib import closing
+from contextlib import closing, suppress
 from itertools import count
 from pathlib import Path
 from typing import Final
 
-from chain_devnet import ChainConfig, open_chain
-from chain_devnet.pyevm import PyEvmBackend
+from chain_devnet import ChainConfig
 from chain_devnet.store import FILE_NAME, ChainStore
 from ledgerfed.errors import NotFoundError
 from ledgerfed.files import sync_directory
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.node.runtime.chain.embedded import BLOCK_SECONDS, EMBEDDED_ID
-from ledgerfed.node.runtime.chain.member_copies import MemberCopies, with_progress
-from ledgerfed.node.runtime.chain.replica import (
-    BLOCKS,
-    PART_BLOCKS,
-    PATIENCE_SECONDS,
-    Part,
-    after_move,
-    shared_blocks,
-)
+from ledgerfed.node.runtime.chain.embedded import BLOCK_SECONDS, EMBEDDED_ID, EXECUTED_FILE
+from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
+from ledgerfed.node.runtime.chain.member_copies import MemberCopies
+from ledgerfed.node.runtime.chain.raw_blocks import hash_of
+from ledgerfed.node.runtime.chain.replica import BLOCKS, PATIENCE_SECONDS, Blocks, after_move
 from ledgerfed.node.runtime.chain.trials import History
 from ledgerfed.node.runtime.control import Pause
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.directory import founded, listening
 from ledgerfed.released import keep_released
-from ledgerfed.store.block_copy import BlockCopy
 from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN, WAIVER
 from ledgerfed.transport import Links
 from ledgerfed.transport.crowd import new_session
@@ -110,7 +102,7 @@ def bring_back(
 def take_over(
     home: Path,
     number: int,
-    copy: BlockCopy,
+    copy: Blocks,
     file: FederationFile,
     index: int,
     network: ZenohTransport,
@@ -135,7 +127,12 @@ def take_over(
     tell("catching up", "asking the members for their copies of the chain")
     arriving = home / ARRIVING
     shutil.rmtree(arriving, ignore_errors=True)  # of a process that was killed
-    blocks, rounds = members.make(arriving)
+    place = file.federation
+    with closing(ExecutedCopy(home, place.chain_id)) as executed:
+        executed.copy_to(arriving)
+    members.make(arriving)
+    with closing(History(arriving, place.contract, place.chain_id)) as made:
+        blocks, rounds = len(made) - 1, made.rounds(file)
     if blocks < file.deployed_in:
         raise NotFoundError(
             f"the members' copies agree on {blocks:,} blocks, and the federation was founded in block "
@@ -147,47 +144,40 @@ def take_over(
     tell("caught up", f"blocks from the members' copies: {blocks:,}; certified rounds in them: {rounds}")
 
 
-def set_aside(home: Path, number: int, copy: BlockCopy) -> Path:
-    """Put the chain that a node ran before the move `number` into its `copy`; return where it is kept."""
-    with closing(open_chain(home / OWN_CHAIN, _stored_config(home), PyEvmBackend())) as chain:
-        length = chain.head.header.number + 1
-        shared = shared_blocks(copy, length, chain.raw_block)
-        if shared < length:
-            copy.cut(shared)
-        for first in range(shared, length, PART_BLOCKS):
-            copy.append([*map(chain.raw_block, range(first, min(length, first + PART_BLOCKS)))])
-    aside = _move_away(home, f"{FORMER_CHAIN}{number}")
+def retire(home: Path, number: int, copy: ExecutedCopy) -> Path:
+    """Make the chain that a node ran before the move `number` its `copy`; return where it is kept too."""
+    copy.take_from(home / OWN_CHAIN)
+    aside = move_away(home, f"{FORMER_CHAIN}{number}")
     (home / BEHIND).unlink(missing_ok=True)
     return aside
 
 
+def discard_copy(home: Path, chain_id: int) -> None:
+    """Delete a new host's copy, unless it has blocks that its chain lacks; neither may be open."""
+    if not (home / EXECUTED_FILE).exists():
+        return
+    with closing(ExecutedCopy(home, chain_id)) as copy, closing(ChainStore(home / OWN_CHAIN)) as chain:
+        if chain.block_by_hash(hash_of(copy.read(len(copy) - 1, 1)[0])) is None:
+            return
+    with suppress(PermissionError):  # on Windows, while a reader has it open; then the next start does it
+        for ending in ("", "-wal", "-shm"):
+            (home / f"{EXECUTED_FILE}{ending}").unlink(missing_ok=True)
+
+
 def clear_for_founding(home: Path) -> None:
     """Set aside a chain of the earlier kind on which nothing was founded."""
-    if (home / OWN_CHAIN / FILE_NAME).exists() and _stored_config(home).chain_id != EMBEDDED_ID:
-        _move_away(home, f"{FORMER_CHAIN}0")
+    if (home / OWN_CHAIN / FILE_NAME).exists() and stored_config(home).chain_id != EMBEDDED_ID:
+        move_away(home, f"{FORMER_CHAIN}0")
 
 
-def replay(copy: BlockCopy, directory: Path, file: FederationFile, tell: Callable[[str], None]) -> None:
-    """Make a chain in an empty directory by executing a member's own copy again."""
-    length = len(copy)
-
-    def read(_member: int, first: int) -> Part:
-        return Part(length, b"", tuple(copy.read(first, 200)))
-
-    ask = with_progress(read, tell, pause=lambda _: None)
-    place = file.federation
-    with closing(History(directory, place.contract, place.chain_id)) as chain:
-        while len(chain) < length and (blocks := ask(0, len(chain)).blocks):
-            chain.extend(blocks)
-
-
-def _stored_config(home: Path) -> ChainConfig:
+def stored_config(home: Path) -> ChainConfig:
+    """Return the parameters of the chain that a directory hosts."""
     with closing(ChainStore(home / OWN_CHAIN)) as store:
         text = store.meta("config")
     return ChainConfig() if text is None else ChainConfig.from_json(text)
 
 
-def _move_away(home: Path, name: str) -> Path:
+def move_away(home: Path, name: str) -> Path:
     """Rename a directory's chain, replacing nothing; return its new path."""
     aside = next(path for n in count() if not (path := home / (f"{name}.{n}" if n else name)).exists())
     (home / OWN_CHAIN).rename(aside)

@@ -101,7 +101,7 @@ def shared_blocks(copy: Blocks, count: int, block: Callable[[int], bytes]) -> in
 
 
 class Trial(Protocol):
-    """A copy of the founder's chain on which a history is tried (`runtime.chain.recovery.History`).
+    """A copy of the founder's chain on which a history is tried (`runtime.chain.trials.History`).
 
     `certificates` are the numbers of the blocks in which rounds were certified, ascending. `extend` raises a
     LedgerFedError if a block does not follow, or if executing it gives another.

@@ -5,6 +5,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 from ledgerfed.errors import ChainAwayError, ChainUnreachableError, ConfigurationError, VerificationError
@@ -18,17 +19,55 @@ from ledgerfed.store.final_rounds import Certificate, NewestRound, read_final_ro
 
 def has_round(view: FederationState, newest: NewestRound) -> bool:
     """Return whether a contract's state has a certificate, or a challenge that overturned it in time."""
-    standing = view.certificate(newest.certificate.round)
-    if standing is not None and standing.transcript == newest.transcript:
+    if _stands(view, newest):
         return True
     overturned = [dispute.fell.transcript for dispute in view.disputes if dispute.fell is not None]
     return not newest.is_settled and newest.transcript in overturned
 
 
+def newest_round(view: FederationState, before: NewestRound | None, fork_depth: int) -> NewestRound | None:
+    """Return what to write down of a state, after `before`; None if it has no certificate that is final.
+
+    A certificate is final under `fork_depth` later blocks, and so is the end of its challenge window. What
+    was final `before` stays so while the state has it, also on a branch that is shorter for a moment.
+    """
+    final_block = view.block - fork_depth
+    certified = next((one for one in reversed(view.certified) if one.block <= final_block), None)
+    now = None
+    if certified is not None and view.genesis is not None:
+        now = NewestRound(
+            certificate=Certificate(view.federation.contract, certified.round, certified.manifest),
+            transcript=certified.transcript,
+            is_settled=certified.block + view.windows.challenge <= final_block,
+            deployed_in=view.genesis.at.block_number,
+            block=view.block,
+            block_hash=view.block_hash,
+        )
+    if before is None or not _stands(view, before):
+        return now
+    if now is not None and (now.certificate.round, now.is_settled) > (
+        before.certificate.round,
+        before.is_settled,
+    ):
+        return now
+    return replace(before, block=view.block, block_hash=view.block_hash)
+
+
+def is_window_open_again(view: FederationState, newest: NewestRound) -> bool:
+    """Return whether a state lets a certificate be challenged whose window the node has seen end."""
+    contestable = view.contestable(view.block + 1)
+    return newest.is_settled and contestable is not None and contestable.number == newest.certificate.round
+
+
+def _stands(view: FederationState, newest: NewestRound) -> bool:
+    standing = view.certificate(newest.certificate.round)
+    return standing is not None and standing.transcript == newest.transcript
+
+
 def unproven(rpc: JsonRpc, directory: Path) -> list[NewestRound]:
     """Return a directory's newest rounds whose blocks the chain lacks; it may have them in other blocks."""
     rounds = read_final_rounds(directory).newest
-    if not rounds:  # as on every chain but the embedded one
+    if not rounds:
         return []
     told = rpc.batch([("eth_getBlockByNumber", [hex(newest.block), False]) for newest in rounds])
     pairs = zip(rounds, told, strict=True)

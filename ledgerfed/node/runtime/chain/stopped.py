@@ -1,31 +1,36 @@
-"""Runs a member's embedded chain, or its copy, for a command while no node serves it."""
+"""Runs a host's embedded chain for a command while its node is stopped, and only then."""
 
 from __future__ import annotations
 
-import logging
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
-from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
-from ledgerfed.node.runtime.chain.embedded import COPY, EMBEDDED_ID, label
-from ledgerfed.store.block_copy import FOLDER, BlockCopy
+from ledgerfed.errors import ChainUnreachableError
+from ledgerfed.node.runtime.chain.embedded import EMBEDDED_ID, label
 from ledgerfed.store.chain_place import OWN_CHAIN, remember_chain
+from ledgerfed.store.lock import locked
 from ledgerfed.store.privacy import is_private
+from ledgerfed.store.workspace import LOCKS
 
 if TYPE_CHECKING:
     from ledgerfed.membership.federation_file import FederationFile
 
-_log = logging.getLogger(__name__)
+RESERVED: Final = Path(LOCKS, "chain.lock")
 
 
 @contextmanager
 def stopped_chain(directory: Path, file: FederationFile, number: int) -> Iterator[str]:
-    """Yield the URL of the embedded chain whose host's node is stopped; `number` is that of its last move."""
+    """Yield the URL of the embedded chain whose host's node is stopped; `number` is that of its last move.
+
+    Raises:
+        ChainUnreachableError: that node runs.
+    """
     from chain_devnet import DevnetServer
 
+    _require_unreserved(directory)
     chain_id = file.federation.chain_id
     members = set(file.addresses)
     is_closed = is_private(directory) or chain_id == EMBEDDED_ID
@@ -44,17 +49,17 @@ def stopped_chain(directory: Path, file: FederationFile, number: int) -> Iterato
         yield server.url
 
 
-@contextmanager
-def copied_chain(directory: Path, file: FederationFile, copy: BlockCopy) -> Iterator[str]:
-    """Yield a URL at which a member's copy can be read; it takes no transaction and makes no block."""
-    from chain_devnet import DevnetServer
-    from ledgerfed.node.runtime.chain.recovery import replay
+def reserved(home: Path) -> AbstractContextManager[None]:
+    """Keep commands from opening a directory's chain meanwhile: its node may replace or run it."""
+    (home / LOCKS).mkdir(exist_ok=True)
+    return locked(home / RESERVED)
 
-    _log.warning(
-        "the chain does not answer, or lacks rounds; reading this member's copy, which ends at block %d",
-        len(copy) - 1,
-    )
-    with TemporaryDirectory(prefix="replayed-", dir=directory / FOLDER) as scratch:
-        replay(copy, Path(scratch), file, _log.warning)
-        with DevnetServer(scratch, chain_id=file.federation.chain_id, read_only=True, label=COPY) as server:
-            yield server.url
+
+def _require_unreserved(home: Path) -> None:
+    try:
+        with suppress(FileNotFoundError), locked(home / RESERVED, wait=False):
+            return
+    except BlockingIOError as error:
+        raise ChainUnreachableError(
+            f"the node of {home} runs, but does not serve its chain now; `ledgerfed status` says why"
+        ) from error

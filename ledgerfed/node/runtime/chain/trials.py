@@ -15,19 +15,19 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Callable, Collection, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from itertools import count
 from pathlib import Path
 from typing import Final
 
-from chain_devnet import CHAIN_ID, ChainConfig, open_chain
+from chain_devnet import CHAIN_ID, open_chain
 from chain_devnet.pyevm import PyEvmBackend
-from chain_devnet.store import FILE_NAME, LogFilter
-from ledgerfed.errors import InvalidValueError, StoreError
+from chain_devnet.store import FILE_NAME, ChainStore, LogFilter
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.files import sync_directory
 from ledgerfed.ledger.events import certificate_topic
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.node.runtime.chain.embedded import EMBEDDED_ID
+from ledgerfed.node.runtime.chain.embedded import genesis_of
 from ledgerfed.node.runtime.chain.forks import Entry, Kind, Told, judge
 from ledgerfed.node.runtime.chain.raw_blocks import hash_of, parent_of
 from ledgerfed.node.runtime.chain.replica import PART_BLOCKS, Ask, Part, best_history, held_by, reach_on
@@ -47,9 +47,8 @@ class History:
     def __init__(self, directory: Path, contract: bytes, chain_id: int = CHAIN_ID, until: int = 0) -> None:
         del until
         self.directory, self._contract = directory, contract
-        config = ChainConfig(chain_id, free=chain_id == EMBEDDED_ID)
         # With any clock at all, the times of the blocks that it takes do not shift those of later ones.
-        self._chain = open_chain(directory, config, PyEvmBackend(), clock=lambda: 0)
+        self._chain = open_chain(directory, genesis_of(chain_id), PyEvmBackend(), clock=lambda: 0)
         self.knows, self.extend, self.close = self._chain.knows, self._chain.extend, self._chain.close
         self.untouched = len(self)
 
@@ -74,6 +73,16 @@ class History:
         """Return the events of a federation's contract and of its studies."""
         return tuple(entries_in(self._chain.store, file.federation, file.deployed_in))
 
+    def rounds(self, file: FederationFile) -> int:
+        """Return how many rounds a federation's contract and its studies have certified."""
+        of_studies = [entry for entry in self.entries(file) if entry.kind is Kind.CERTIFICATE]
+        return len(self.certificates()) + len(of_studies)
+
+    def copy_to(self, directory: Path) -> None:
+        """Make a chain with the same blocks in another directory."""
+        with closing(ChainStore(directory)) as target:
+            self._chain.store.copy_to(target)
+
     def cut(self, count: int) -> None:
         """Forget all but the first `count` blocks."""
         self._chain.cut(count - 1)
@@ -88,6 +97,7 @@ def catch_up(
     until: int = 0,
     *,
     host: int | None = None,
+    is_copy: bool = False,
     started: Collection[tuple[bytes, int]] = (),
     on_studies: Callable[[], None] = lambda: None,
     on_dropped: Callable[[Collection[Entry]], None] = lambda _: None,
@@ -96,7 +106,7 @@ def catch_up(
 
     The rounds include those of studies. If a history has any, `on_studies` is called before one is chosen,
     and `on_dropped` with the certificates that are not taken. `host` and `started` are as in `forks.judge`;
-    `until` has no effect.
+    `until` has no effect. A chain that `is_copy`, a new host's, is ranked like any other history.
 
     Raises:
         RivalsError: people must decide between histories; the chain is as it was.
@@ -105,6 +115,8 @@ def catch_up(
     committee = file.config.committee
 
     def may_replace(trial: History) -> bool:
+        if is_copy:  # the former host may have shown it a branch of its own
+            return True
         fork = trial.untouched
         followed = range(fork, held_by(corroborated(committee), present, copies))
         return present.outcomes_from(fork) <= trial.outcomes_from(fork) and not present.has_events(followed)
@@ -124,10 +136,6 @@ def catch_up(
         positions = list(allowed)
         return {positions[number]: kept for number, kept in verdict.kept.items()}
 
-    def rounds(history: History) -> int:
-        of_studies = [entry for entry in history.entries(file) if entry.kind is Kind.CERTIFICATE]
-        return len(history.certificates()) + len(of_studies)
-
     def shared(member: int) -> int:
         return _shared_blocks(present, copies[member].count, lambda first: ask(member, first))
 
@@ -141,15 +149,18 @@ def catch_up(
             return history
 
         def begin() -> History:
-            try:
-                return opened(shutil.copytree(chain, scratch / str(next(numbers))))
-            except OSError as error:
-                raise StoreError(f"cannot copy {chain}: {error}; make room and start again") from error
+            directory = scratch / str(next(numbers))
+            present.copy_to(directory)
+            return opened(directory)
 
         numbers = count()
         present = opened(chain)
         best = best_history(present, copies, file.config, ask, begin, narrow, shared)
-        gained = (0, 0) if best is present else (len(best) - best.untouched, rounds(best) - rounds(present))
+        gained = (
+            (0, 0)
+            if best is present
+            else (len(best) - best.untouched, best.rounds(file) - present.rounds(file))
+        )
     if best is not present:
         (best.directory / FILE_NAME).replace(chain / FILE_NAME)
         sync_directory(chain)

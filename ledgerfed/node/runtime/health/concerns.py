@@ -21,7 +21,13 @@ from ledgerfed.membership.ballot_box import in_words, open_motions
 from ledgerfed.membership.consent import open_offers
 from ledgerfed.membership.studies.policy import read_policy
 from ledgerfed.membership.studies.waiting import HOUR, Awaits, Wait
-from ledgerfed.node.runtime.chain.lacking_rounds import lack_in_words, remedy_for_lack
+from ledgerfed.node.runtime.chain.lacking_rounds import (
+    host_of,
+    invalid_block_in_words,
+    lack_in_words,
+    remedy_for_invalid_block,
+    remedy_for_lack,
+)
 from ledgerfed.node.runtime.chain.watch import ChainSight
 from ledgerfed.node.runtime.health.standing import (
     Abort,
@@ -67,7 +73,7 @@ LINK_FAILS, STUDY_UNSTARTED = "link-fails", "study-unstarted"
 POLICY_DAMAGED, MAIL_FAILS = "policy-damaged", "mail-fails"
 CERTIFICATE_EXPIRES, MEMBERS_UNHEARD = "certificate-expires", "members-unheard"
 MODEL_DRIFTS, DRIFT_UNMEASURED = "model-drifts", "drift-unmeasured"
-ROUNDS_LACKING, HOST_WAITS = "rounds-lacking", "host-waits"
+INVALID_BLOCK, ROUNDS_LACKING, HOST_WAITS = "invalid-block", "rounds-lacking", "host-waits"
 HOST_WAIT_SECONDS: Final = 30
 """A host that waits notes that down every few seconds; after so long without, it has ended."""
 RENEWAL_SECONDS: Final = 14 * 86_400
@@ -81,6 +87,7 @@ FULL_BYTES: Final = 1 << 18
 TITLES: Final = {
     DISK_FULL: "The disk of this directory is full.",
     NODE_STOPPED: "This member's node does not run.",
+    INVALID_BLOCK: "The chain's host has handed out an invalid block, so this member's node signs nothing.",
     ROUNDS_LACKING: "The chain lacks rounds that this site has as certified, so its node signs nothing.",
     HOST_WAITS: "This member's node waits for the others' copies before it runs the chain.",
     CHAIN_AWAY: "The chain does not answer, or makes no blocks.",
@@ -189,9 +196,9 @@ def concerns_in(
 
 
 def _with_lost_blocks(home: Path, found: tuple[Concern, ...], *, at_home: bool) -> tuple[Concern, ...]:
-    """Add that the embedded chain lacks blocks, in place of what follows from that."""
+    """Add that the chain lacks blocks or has an invalid one, in place of what follows from that."""
     try:
-        lacking, wait = read_final_rounds(home).lacking, read_host_wait(home)
+        final, wait = read_final_rounds(home), read_host_wait(home)
     except LedgerFedError as error:
         unread = Concern(ROUNDS_LACKING, "The certified rounds cannot be checked.", f"{error}.", stops=True)
         return (_for_reader(unread, at_home), *found)
@@ -200,7 +207,10 @@ def _with_lost_blocks(home: Path, found: tuple[Concern, ...], *, at_home: bool) 
         remedy = f"It is {wait.reason}"
         cause = Concern(HOST_WAITS, TITLES[HOST_WAITS], remedy, stops=True)
         consequences.add(NODE_STOPPED)  # it notes nothing else down before its chain runs
-    elif lacking:
+    elif final.invalid_block is not None and final.invalid_block.host == host_of(home):
+        what = invalid_block_in_words(home, final.invalid_block)
+        cause = Concern(INVALID_BLOCK, what, remedy_for_invalid_block(home), stops=True)
+    elif lacking := final.lacking:
         rounds = tuple(sorted({certificate.round for certificate in lacking}))
         what, remedy = lack_in_words(home, lacking), remedy_for_lack(home)
         cause = Concern(ROUNDS_LACKING, what, remedy, stops=True, rounds=rounds)

@@ -3,33 +3,39 @@
 from __future__ import annotations
 
 import errno
+import logging
 import re
 import socket
 from collections.abc import Collection, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, shown_url
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.gateway import LedgerGateway
-from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc import JsonRpc, answered_by
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.node.runtime.chain.devnet import own_chain
-from ledgerfed.node.runtime.chain.embedded import is_current, known_place
+from ledgerfed.node.runtime.chain.differences import ChainDiffersError
+from ledgerfed.node.runtime.chain.embedded import is_current, is_host, known_place
 from ledgerfed.node.runtime.chain.lacking_rounds import rounds_in_words
 from ledgerfed.node.runtime.chain.round_check import lacking_at
-from ledgerfed.node.runtime.chain.stopped import copied_chain, stopped_chain
-from ledgerfed.node.runtime.storage.directory import require_founded
-from ledgerfed.store.block_copy import FOLDER, BlockCopy
-from ledgerfed.store.chain_place import OWN_CHAIN, remembered_chain
+from ledgerfed.node.runtime.chain.stopped import stopped_chain
+from ledgerfed.node.runtime.storage.directory import founded, require_founded
+from ledgerfed.store.block_copy import FOLDER
+from ledgerfed.store.chain_place import OWN_CHAIN, ChainPlace, remembered_chain
 from ledgerfed.store.final_rounds import Certificate
 from ledgerfed.store.privacy import is_private
 from ledgerfed.store.study_folders import consortium_home
 from ledgerfed.transport.tunnel.session import last_failure
 
+if TYPE_CHECKING:
+    from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
+
 ANSWER_SECONDS: Final = 5.0
 _LOOPBACK: Final = re.compile(r"http://127\.0\.0\.1:(\d{1,5})")
+_log = logging.getLogger(__name__)
 
 
 @contextmanager
@@ -37,16 +43,77 @@ def chain_of(directory: Path, rpc: str | None, *, or_copy: bool = False) -> Iter
     """Yield the URL of the chain that holds the workspace's federation.
 
     It is `rpc`, or the URL that was used last; if the chain does not answer there but lives in the workspace,
-    it runs for as long as needed. With `or_copy`, a member's copy of an embedded chain that is away will do:
-    it can only be read, and ends where the member's node last saw the chain. A chain that lacks a certified
-    round of this member counts as away; one that `rpc` names is checked for that only with `or_copy`.
+    it runs for as long as needed. A chain that lacks a certified round of this member counts as away; one
+    that `rpc` names is checked for that only with `or_copy`.
+
+    `or_copy` is for readers. A member of an embedded chain then reads only its own copy, which first executes
+    the host's new blocks if it can. That URL answers only in this process, and takes no transaction.
     """
-    if rpc is not None:
-        if or_copy and (lacking := lacking_at(JsonRpc(rpc), directory)):
-            raise _lacks(consortium_home(directory), lacking)
-        yield rpc
-        return
-    directory = consortium_home(directory)  # a study is on its consortium's chain
+    home = consortium_home(directory)  # a study is on its consortium's chain
+    if rpc is not None and or_copy and (lacking := lacking_at(JsonRpc(rpc), home)):
+        raise _lacks(home, lacking)
+    file = founded(home) if or_copy else None
+    place = None if file is None else known_place(home, file)
+    with ExitStack() as stack:
+        if file is None or place is None:
+            url = rpc or stack.enter_context(_endpoint_of(home))
+        elif not is_host(home, place):
+            url = stack.enter_context(_own_copy(home, file, place, rpc))
+        else:
+            try:
+                url = rpc or stack.enter_context(_endpoint_of(home))
+            except ChainUnreachableError:
+                if not (home / FOLDER).exists():  # else it has a copy from before it became the host
+                    raise
+                url = stack.enter_context(_own_copy(home, file, place, None))
+        yield url
+
+
+@contextmanager
+def _own_copy(home: Path, file: FederationFile, place: ChainPlace, rpc: str | None) -> Iterator[str]:
+    """Yield the URL of a member's copy, after it has executed what the host at `rpc`, or anywhere, has."""
+    from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
+
+    with closing(ExecutedCopy(home, file.federation.chain_id)) as copy:
+        copy.migrate()
+        try:
+            _catch_up(copy, rpc or _present_host(home, place))
+        except ChainUnreachableError as error:
+            is_named_wrongly = rpc is not None and not isinstance(error, ChainDiffersError)
+            if is_named_wrongly or len(copy) <= file.deployed_in:
+                raise
+            trouble = error.difference if isinstance(error, ChainDiffersError) else "does not answer"
+            _log.warning(
+                "the chain %s; reading this member's copy, which ends at block %d", trouble, len(copy) - 1
+            )
+        if lacking := lacking_at(copy, home):
+            raise _lacks(home, lacking)
+        with answered_by(copy.url, copy.answer):
+            yield copy.url
+
+
+def _catch_up(copy: ExecutedCopy, url: str) -> None:
+    from ledgerfed.node.runtime.chain.follower import CatchingUpError, Follower
+
+    while True:
+        try:
+            return Follower(JsonRpc(url), copy).follow()
+        except CatchingUpError as progress:
+            _log.warning("%s", progress)
+
+
+def _present_host(home: Path, place: ChainPlace) -> str:
+    """Return the URL at which the embedded chain's present host answers; else raise ChainUnreachableError."""
+    known = remembered_chain(home)
+    for url in filter(None, dict.fromkeys((known, place.url))):
+        if not _is_closed_here(url) and is_current(url, place):
+            return url
+    raise _away(home, known, place)
+
+
+@contextmanager
+def _endpoint_of(directory: Path) -> Iterator[str]:
+    """Yield the URL that was used last if it answers, or that of the workspace's own chain."""
     file = require_founded(directory)
     known = remembered_chain(directory)
     place = known_place(directory, file)
@@ -57,30 +124,29 @@ def chain_of(directory: Path, rpc: str | None, *, or_copy: bool = False) -> Iter
             if not lacking:
                 yield url
                 return
-    with ExitStack() as stack:
-        if not lacking and (directory / OWN_CHAIN).exists() and (place is None or place.built):
-            if place is not None:
-                yield stack.enter_context(stopped_chain(directory, file, place.number))
-            elif is_private(directory):
-                yield stack.enter_context(stopped_chain(directory, file, number=0))
-            else:
-                yield stack.enter_context(own_chain(directory))
-            return
-        if or_copy and place is not None:
-            copy = stack.enter_context(closing(BlockCopy(directory / FOLDER)))
-            if len(copy) > file.deployed_in:
-                yield stack.enter_context(copied_chain(directory, file, copy))
-                return
     if lacking:
         raise _lacks(directory, lacking)
+    if not (directory / OWN_CHAIN).exists() or (place is not None and not place.built):
+        raise _away(directory, known, place)
+    if place is not None:
+        running = stopped_chain(directory, file, place.number)
+    elif is_private(directory):
+        running = stopped_chain(directory, file, number=0)
+    else:
+        running = own_chain(directory)
+    with running as url:
+        yield url
+
+
+def _away(directory: Path, known: str | None, place: ChainPlace | None) -> ChainUnreachableError:
     if known is None:
-        raise ChainUnreachableError(f"no chain is known for {directory}; say where it is with --rpc URL")
+        return ChainUnreachableError(f"no chain is known for {directory}; say where it is with --rpc URL")
     if why := last_failure(known):
-        raise ChainUnreachableError(f"the chain of {directory} does not answer: {why}")
+        return ChainUnreachableError(f"the chain of {directory} does not answer: {why}")
     remedy = ""
     if place is not None:
         remedy = "; if its host is lost, a quorum moves it with `ledgerfed chain move NAME`"
-    raise ChainUnreachableError(
+    return ChainUnreachableError(
         f"the chain of {directory} does not answer at {shown_url(known)}; start it again, or say where it is "
         f"now with --rpc URL{remedy}"
     )
@@ -115,6 +181,6 @@ def _is_closed_here(url: str) -> bool:
         return probe.connect_ex(("127.0.0.1", int(port[1]))) == errno.ECONNREFUSED
 
 
-def connect(url: str, file: FederationFile) -> LedgerGateway:
+def connect(url: str | JsonRpc, file: FederationFile) -> LedgerGateway:
     """Return a read-only gateway to the workspace's federation; ChainUnreachableError: it is not there."""
     return LedgerGateway.connect(url, file.federation.contract, chain_id=file.federation.chain_id)

@@ -45,7 +45,7 @@ def deploy_study(
     config, members = configuration_of(charter), charter.members
     write_whole(chosen, charter.to_bytes())
     made = deploy_self_owned(
-        running.setup.rpc,
+        running.ledger.rpc,
         signer,
         config,
         members,

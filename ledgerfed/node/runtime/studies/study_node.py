@@ -36,8 +36,7 @@ from ledgerfed.errors import (
     NotFoundError,
     StoreError,
 )
-from ledgerfed.ledger.rpc import pausing_by
-from ledgerfed.ledger.shared_rpc import SharedRpc
+from ledgerfed.ledger.rpc import JsonRpc, pausing_by
 from ledgerfed.membership import ballot_box
 from ledgerfed.membership.ballot_box import BallotBox
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
@@ -96,7 +95,7 @@ class Shared:
     consortium: Connected
     note: StateReporter
     keys: StudyKeys
-    rpc: SharedRpc
+    rpc: JsonRpc
     turns: Turns
     end: Callable[[Exception], None]
     members: Callable[[], frozenset[bytes]]

@@ -8,25 +8,23 @@ import pytest
 from support.harness.node_processes import called
 
 from ledgerfed.errors import (
+    ChainAwayError,
     ChainUnreachableError,
-    ConflictError,
-    InvalidValueError,
-    NotFoundError,
     StoreError,
 )
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.node.rounds.history import History
 from ledgerfed.node.runtime.chain import move
-from ledgerfed.node.runtime.chain.chain_copy import ChainCopy
+from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
 from ledgerfed.node.runtime.chain.finality import GRACE_SECONDS, ChainDiffersError, FinalityGuard
-from ledgerfed.node.runtime.chain.raw_blocks import certificates_in
+from ledgerfed.node.runtime.chain.follower import Follower
 from ledgerfed.node.runtime.chain.round_check import has_round
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.storage.directory import PASSWORD
 from ledgerfed.node.runtime.storage.workspace import chain_of, connect
 from ledgerfed.protocol.replay import FederationState
 from ledgerfed.protocol.replay.rounds import DisputeTrace
-from ledgerfed.store.block_copy import FOLDER, BlockCopy
+from ledgerfed.store.block_copy import FOLDER
 from ledgerfed.store.chain_place import ChainPlace, keep, remember_chain
 from ledgerfed.store.final_rounds import FILE, read_final_rounds
 from ledgerfed.store.site_record import entries
@@ -39,27 +37,28 @@ class Member:
 
     def __init__(self, host, home):
         self.host, self.home, self.now, self.said = host, host.directory(home), 0.0, []
-        self.blocks = BlockCopy(home / FOLDER)
+        self.blocks = ExecutedCopy(home, host.file.federation.chain_id)
+        self.follower = Follower(host.rpc, self.blocks)
         self.restart()
 
     def restart(self):
         self.guard = FinalityGuard(self.home, CallbackReporter(self.said.append), lambda: self.now)
-        self.guard.copy = ChainCopy(self.host.rpc, self.blocks)
 
-    def read(self):
+    def read(self, rpc=None):
         file = self.host.file
         unread = FederationState(file.federation, block=file.deployed_in - 1)
-        return History(unread).read(LedgerGateway(self.host.rpc, file.federation))[0]
+        return History(unread).read(LedgerGateway(rpc or self.blocks, file.federation))[0]
 
     def acts(self):
         """Return whether the node takes part, once it has compared the chain where it must."""
         for _ in range(2):
-            if self.guard.is_in_doubt and not self.guard.admits(self.host.rpc, self.guard.copy):
+            if self.guard.is_in_doubt and not self.guard.admits_host(self.follower):
                 return False
             try:
+                self.follower.follow()
                 self.guard.require(self.read())
-                self.guard.require_length(self.host.rpc)
             except ChainDiffersError:
+                self.guard.is_in_doubt = True
                 continue
             return True
         raise AssertionError("it neither takes part nor stops")
@@ -95,6 +94,7 @@ def test_whatever_the_host_serves_a_member_acts_exactly_when_no_certificate_lack
         whole = len(host.branches[name])
         length = rng.choice([whole, rng.randint(host.founded, whole)])
         host.serve(name, length)
+        host.server.chain.mine(host.file.config.windows.challenge)  # else a window could be open again
         if rng.random() < 0.3:
             member.restart()
         served = {tuple(rest) for block, *rest in host.certificates[name] if block < length}
@@ -102,7 +102,7 @@ def test_whatever_the_host_serves_a_member_acts_exactly_when_no_certificate_lack
         assert member.acts_at_last() == (had <= served), (name, length)
         assert member.lacking() == had - served
         had = served if had <= served else had
-        assert {*map(astuple, certificates_in(member.copy()))} == had
+        assert {*map(astuple, member.blocks.certificates_from(0))} == had
 
 
 def test_a_longer_chain_with_other_rounds_is_not_followed_and_the_round_is_named(host, south):
@@ -113,8 +113,6 @@ def test_a_longer_chain_with_other_rounds_is_not_followed_and_the_round_is_named
     (told,) = south.said
     assert told.detail.startswith("The chain of north lacks round 2 of 'trial', which this site has")
     assert "`ledgerfed chain move north --without south`" in told.detail
-    with pytest.raises(ConflictError, match="lacks 1 certified"):
-        south.guard.copy.align(south.home / "aside")
 
     host.serve("true")
     assert south.acts()
@@ -145,11 +143,10 @@ def test_empty_blocks_are_given_up_at_once(host, tmp_path):
     assert (member.copy(), member.said) == (host.branches["true"].blocks, [])
 
 
-def test_events_that_contradict_the_blocks_are_not_acted_on(host, south):
-    """The host hands out the true blocks and their hashes, and tells the events of another branch."""
+def test_a_state_that_lacks_a_round_stops_all_studies_whatever_its_block(host, south):
     true = south.read()
     host.serve("rewritten")
-    forged = replace(south.read(), block=true.block, block_hash=true.block_hash)
+    forged = replace(south.read(host.rpc), block=true.block, block_hash=true.block_hash)
     host.serve("true")
     with pytest.raises(ChainDiffersError):
         south.guard.require(forged)
@@ -158,7 +155,7 @@ def test_events_that_contradict_the_blocks_are_not_acted_on(host, south):
 
 
 def test_a_member_that_has_lost_its_copy_still_knows_its_rounds(host, south):
-    south.blocks.cut(0)
+    south.blocks.switch(1, (), lambda: True)
     south.restart()
     host.serve("rewritten")
     assert not south.acts_at_last()
@@ -182,10 +179,10 @@ def test_an_export_reads_the_copy_in_place_of_a_chain_that_lacks_rounds(host, so
 @pytest.mark.parametrize("nonsense", ["0x", "0x00", "0xc1c0", "0xf9ffff00"])
 def test_bytes_that_are_no_block_leave_the_copy_as_it_is(host, south, monkeypatch, nonsense):
     monkeypatch.setattr(host.rpc, "batch", lambda calls: [nonsense] * len(calls))
-    with suppress(InvalidValueError):
-        assert not south.guard.copy.follow(len(south.blocks))
-    with suppress(InvalidValueError, NotFoundError):
-        assert south.guard.copy.fork().lacking
+    host.server.chain.mine(1)
+    with suppress(ChainAwayError):
+        assert not south.guard.admits_host(south.follower)
+    assert south.guard.is_in_doubt
     assert south.copy() == host.branches["true"].blocks
 
 
@@ -214,7 +211,7 @@ def test_only_the_sites_people_give_a_round_up_and_the_site_records_it(host, sou
     host.serve("rewritten")
     assert not south.acts_at_last()
     lacking = south.lacking()
-    assert "gives up its certified rounds that the chain of north lacks" in give_up().out
+    assert "gives up its certified rounds that the chain lacks" in give_up().out
 
     assert south.acts()
     assert south.copy() == host.branches["rewritten"].blocks

@@ -1,0 +1,261 @@
+"""A member's copy of the embedded chain: it executes every block, and answers as an endpoint does (ADR 81).
+
+Rules:
+1. A block enters the copy only if executing it after its parent gives the same header. That covers its
+   transactions with their senders, their receipts and events, and the state.
+2. Every answer comes from that execution. Nothing that the host says about a block is kept.
+3. The node and its readers, in any process, share one copy. Each may extend it, and only the node's guard
+   takes blocks away (`chain.finality`). They write in turns, under a file lock.
+4. A certificate is on disk before anybody reads it from a block that was just executed.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+import threading
+import time
+import weakref
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, closing, contextmanager, suppress
+from pathlib import Path
+from secrets import token_hex
+from typing import Any, Final
+
+from chain_devnet import Chain, errors
+from chain_devnet.pyevm import PyEvmBackend
+from chain_devnet.rpc.dispatch import respond
+from chain_devnet.store import ChainStore, LogFilter
+from ledgerfed.errors import ChainAwayError, InvalidValueError, StoreError
+from ledgerfed.files import disk_full
+from ledgerfed.ledger.events import certificate_topic
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc_errors import error_in
+from ledgerfed.node.runtime.chain.differences import InvalidBlockError
+from ledgerfed.node.runtime.chain.embedded import genesis_of
+from ledgerfed.node.runtime.chain.raw_blocks import hash_of, parent_of
+from ledgerfed.node.runtime.chain.replica import shared_blocks
+from ledgerfed.store import block_copy
+from ledgerfed.store.final_rounds import Certificate
+from ledgerfed.store.lock import locked
+
+AT_ONCE: Final = 300
+"""The most blocks that are executed in one turn."""
+PROGRESS_SECONDS: Final = 5.0
+LOCK: Final = "chain.lock"
+UNEXECUTED: Final = "blocks.unexecuted.sqlite"
+"""An earlier release's copy is kept under this name if one of its blocks is invalid."""
+_log = logging.getLogger(__name__)
+
+
+class _RefusedError(Exception):
+    """Rolls the trial of a branch back."""
+
+
+class ExecutedCopy(JsonRpc):
+    """The copy in a member's directory `home`, made if there is none; for any number of threads.
+
+    Its length and `read` are those of `replica.Blocks`. Nothing listens at its `url`, which only names it.
+
+    Raises:
+        StoreError: the copy cannot be used; so do all methods.
+        ChainAwayError: from all methods, once it is closed.
+    """
+
+    def __init__(self, home: Path, chain_id: int) -> None:
+        super().__init__(f"http://127.0.0.1:9/own-copy-{token_hex(4)}")
+        self.folder = home / block_copy.FOLDER
+        self._lock = threading.RLock()
+        self._is_closed = False
+        with self._turn(), ExitStack() as opened:
+            store = opened.enter_context(closing(ChainStore(self.folder, shared=True)))
+            with store.transaction_scope():
+                self._chain = Chain(genesis_of(chain_id), store, PyEvmBackend(), clock=lambda: 0)
+            opened.pop_all()
+        weakref.finalize(self, store.close).atexit = False  # a server's readers close none
+
+    def __len__(self) -> int:
+        with self._reading() as chain:
+            return chain.head.header.number + 1
+
+    def read(self, first: int, count: int) -> list[bytes]:
+        """Return up to `count` blocks from number `first` on."""
+        with self._reading() as chain:
+            return [*map(chain.raw_block, range(first, min(first + count, len(self))))]
+
+    def knows(self, block_hash: bytes) -> bool:
+        """Return whether a block is part of the copy."""
+        with self._reading() as chain:
+            return chain.knows(block_hash)
+
+    def certificates_from(self, first: int) -> frozenset[Certificate]:
+        """Return the certificates of all contracts, from a block on."""
+        with self._reading() as chain:
+            wanted = LogFilter(first, len(self), (), ((certificate_topic(),), ()))
+            logs = [stored.log for stored in chain.store.logs(wanted)]
+        return frozenset(
+            Certificate(log.address, int.from_bytes(log.topics[1]), log.data[:32]) for log in logs
+        )
+
+    def call(self, method: str, *params: object) -> Any:
+        """Return the result of a call that changes nothing (rule 2); RpcError: it is refused."""
+        with self._reading() as chain:
+            response = respond(chain, method, params)
+        if error := error_in(method, response):
+            raise error
+        return response["result"]
+
+    def batch(self, calls: Sequence[tuple[str, Sequence[object]]]) -> list[Any]:
+        """Return the results of many calls, all about the same blocks."""
+        with self._reading():
+            return [self.call(method, *params) for method, params in calls]
+
+    def answer(self, request: bytes) -> str:
+        """Answer a request of `ledger.rpc.answered_by`; raises as `call`."""
+        fields = json.loads(request)
+        return json.dumps({"result": self.call(fields["method"], *fields["params"])})
+
+    def extend(self, blocks: Sequence[bytes]) -> bool:
+        """Execute those of some consecutive blocks that are new; return whether the last is then the newest.
+
+        Raises:
+            InvalidBlockError: a block follows the newest, but breaks rule 1. Those before it were taken.
+        """
+        invalid = None
+        with self._turn():
+            with self._writing() as chain:
+                length = len(self)
+                try:
+                    has_taken_all = self._execute(blocks)
+                except InvalidBlockError as error:
+                    invalid = error
+            if self.certificates_from(length):  # rule 4
+                chain.store.sync()
+        if invalid is not None:
+            raise invalid
+        return has_taken_all
+
+    def switch(self, shared: int, blocks: Sequence[bytes], is_acceptable: Callable[[], bool]) -> bool:
+        """Put these blocks after the first `shared` ones if the result `is_acceptable`; return if it is.
+
+        Until then only the calling thread sees the new branch. InvalidBlockError: the copy stays as it was.
+        """
+        if not shared:
+            raise InvalidBlockError(0)
+        with self._turn():
+            try:
+                with self._writing() as chain:
+                    chain.cut(shared - 1)
+                    if not self._execute(blocks):
+                        raise ChainAwayError("the chain has changed branch while it was read; read again")
+                    if not is_acceptable():
+                        raise _RefusedError
+            except _RefusedError:
+                return False
+            chain.store.sync()
+        return True
+
+    def copy_to(self, directory: Path) -> None:
+        """Make a chain with the same blocks in another directory; none is executed again."""
+        with self._reading() as chain, closing(ChainStore(directory)) as target:
+            chain.store.copy_to(target)
+
+    def take_from(self, directory: Path) -> None:
+        """Become a copy of the chain that this member has hosted there, unless it has all those blocks."""
+        with closing(ChainStore(directory)) as hosted, self._turn():
+            head = hosted.head()
+            if head is not None and not self.knows(head.hash):
+                hosted.copy_to(self._chain.store)
+                with self._writing() as chain:
+                    chain.cut(head.header.number)  # forgets the transactions that waited
+                chain.store.sync()
+
+    def migrate(self, pause: Callable[[float], None] = time.sleep, *, is_node: bool = False) -> None:
+        """Execute the raw blocks that an earlier release has copied; it goes on where it was stopped.
+
+        Only the node then deletes their file: beside a reader, that release's node may still run.
+        """
+        path = self.folder / block_copy.FILE
+        if not path.exists():
+            return
+        try:
+            with closing(block_copy.BlockCopy(self.folder)) as earlier:
+                self._execute_earlier(earlier, pause)
+        except InvalidBlockError as error:
+            _log.warning(
+                "block %d in %s is invalid, so this member's copy ends before it", error.number, path
+            )
+            if is_node:
+                path.replace(path.with_name(UNEXECUTED))
+        else:
+            if is_node:
+                self._chain.store.sync()
+                path.unlink()
+
+    def close(self) -> None:
+        """Release the file; closing twice is fine."""
+        with self._lock, ExitStack() as stack:
+            with suppress(OSError):  # the folder was moved away, so nobody else writes to this file
+                stack.enter_context(locked(self.folder / LOCK))
+            self._is_closed = True
+            self._chain.close()
+
+    def _execute_earlier(self, earlier: block_copy.BlockCopy, pause: Callable[[float], None]) -> None:
+        length = len(self)
+        shared = shared_blocks(earlier, length, lambda number: self.read(number, 1)[0])
+        if shared < min(length, len(earlier)):  # that release's node has followed another branch since
+            self.switch(shared, (), lambda: True)
+        told_at = time.monotonic()
+        for first in range(shared, len(earlier), AT_ONCE):
+            pause(0)
+            if not self.extend(earlier.read(first, AT_ONCE)) and len(self) < min(
+                first + AT_ONCE, len(earlier)
+            ):
+                raise InvalidBlockError(len(self))
+            if time.monotonic() - told_at >= PROGRESS_SECONDS:
+                told_at = time.monotonic()
+                _log.warning(
+                    "executing this member's copy of the chain: %d of %d blocks", first, len(earlier)
+                )
+
+    def _execute(self, blocks: Sequence[bytes]) -> bool:
+        chain = self._chain
+        for raw in blocks:
+            try:
+                if parent_of(raw) == chain.head.hash:
+                    chain.extend([raw])
+                elif not chain.knows(hash_of(raw)):
+                    return False
+            except (errors.InvalidBlockError, InvalidValueError) as error:
+                raise InvalidBlockError(chain.head.header.number + 1) from error
+        return not blocks or hash_of(blocks[-1]) == chain.head.hash
+
+    @contextmanager
+    def _reading(self) -> Iterator[Chain]:
+        with self._lock:
+            if self._is_closed:
+                raise ChainAwayError("this node connects to the chain anew")
+            with self._chain.store.transaction_scope(writes=False):
+                self._chain.reload()
+                yield self._chain
+
+    @contextmanager
+    def _writing(self) -> Iterator[Chain]:
+        with self._chain.store.transaction_scope(), self._reading() as chain:
+            yield chain
+
+    @contextmanager
+    def _turn(self) -> Iterator[None]:
+        """Keep all other threads from the copy, and all other processes from writing to it (rule 3)."""
+        with self._lock, ExitStack() as stack:
+            if self._is_closed:
+                raise ChainAwayError("this node connects to the chain anew")
+            try:
+                self.folder.mkdir(parents=True, exist_ok=True)
+                stack.enter_context(locked(self.folder / LOCK))
+            except OSError as error:
+                unusable = StoreError(f"{self.folder} cannot be used: {error}; look at its rights")
+                raise disk_full(error, self.folder) or unusable from error
+            yield
