@@ -241,3 +241,29 @@ def test_a_damaged_file_is_named_with_its_remedy(tmp_path, content):
     (tmp_path / FILE).write_bytes(content)
     with pytest.raises(StoreError, match="move it away"):
         read_final_rounds(tmp_path)
+
+
+def test_a_branch_on_which_a_challenge_window_is_open_again_is_not_followed(host, tmp_path):
+    """No agent has seen the window end: the copy has."""
+    member, ((certified_in, *_),) = Member(host, tmp_path), host.certificates["empty"]
+    host.serve("empty", certified_in + 1)
+    assert member.acts()
+    host.serve("empty")
+    member.follower.follow()
+
+    host.serve("empty", certified_in + 1)
+    assert not member.acts_at_last()
+    assert [number for _, number, _ in member.lacking()] == [1]
+    host.server.chain.mine(host.file.config.windows.challenge)
+    assert member.acts()
+
+
+def test_a_branch_without_the_founding_is_not_followed(host, tmp_path):
+    member = Member(host, tmp_path)
+    host.serve("early", host.founded)
+    assert member.acts()
+    host.serve("early", host.file.deployed_in)
+    host.server.chain.mine(50)
+    with pytest.raises(ChainDiffersError, match="lacks the federation's founding"):
+        member.acts_at_last()
+    assert len(member.blocks) == host.founded

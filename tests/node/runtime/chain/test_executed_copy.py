@@ -1,0 +1,203 @@
+"""A member's copy has only blocks that it has executed, is shared with readers, and replaces raw copies."""
+
+import subprocess
+import sys
+from contextlib import closing
+from random import Random
+from unittest.mock import patch
+
+import pytest
+import rlp
+from support.chain.direct_rpc import DirectRpc
+from support.harness.waiting import PATIENCE
+
+from chain_devnet import DevnetServer
+from chain_devnet.pyevm import PyEvmBackend
+from chain_devnet.store import ChainStore
+from ledgerfed.errors import ChainAwayError, ChainUnreachableError, StoreError, VerificationError
+from ledgerfed.ledger.artifact import round_ledger
+from ledgerfed.ledger.deployment import require_released_constructor
+from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.node.runtime.chain.differences import InvalidBlockError
+from ledgerfed.node.runtime.chain.embedded import EXECUTED_FILE
+from ledgerfed.node.runtime.chain.executed_copy import UNEXECUTED, ExecutedCopy
+from ledgerfed.node.runtime.chain.raw_blocks import has_transactions
+from ledgerfed.node.runtime.chain.recovery import discard_copy, retire
+from ledgerfed.node.runtime.chain.stopped import reserved
+from ledgerfed.node.runtime.chain.trials import History
+from ledgerfed.node.runtime.storage.workspace import chain_of, connect
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.store.block_copy import FILE, FOLDER, BlockCopy
+from ledgerfed.store.chain_place import OWN_CHAIN, ChainPlace, keep
+
+pytestmark = [pytest.mark.integration, pytest.mark.threat("C9")]
+CHAIN_ID = 31337
+OPEN = "import sys, pathlib; from chain_devnet.store import ChainStore; ChainStore(pathlib.Path(sys.argv[1]))"
+
+
+@pytest.fixture
+def copy(tmp_path):
+    with closing(ExecutedCopy(tmp_path, CHAIN_ID)) as opened:
+        yield opened
+
+
+@pytest.fixture
+def blocks(host):
+    return host.branches["early"].blocks
+
+
+def all_of(copy):
+    return copy.read(0, len(copy))
+
+
+def hollow(raw):
+    header, _, *rest = rlp.decode(raw)
+    return rlp.encode([header, [], *rest])
+
+
+def keep_raw(home, blocks):
+    with closing(BlockCopy(home / FOLDER)) as earlier:
+        earlier.append(blocks)
+
+
+def test_no_changed_bit_of_a_block_with_transactions_is_taken(copy, blocks):
+    rng = Random(0)
+    number = max(place for place, raw in enumerate(blocks) if has_transactions(raw))
+    copy.extend(blocks[:number])
+    for _ in range(40):
+        changed = bytearray(blocks[number])
+        changed[rng.randrange(len(changed))] ^= 1 << rng.randrange(8)
+        try:
+            is_taken = copy.extend([bytes(changed)])
+        except InvalidBlockError as error:
+            is_taken, invalid = False, error.number
+            assert invalid == number
+        if is_taken:  # only the time is the host's to choose
+            assert rlp.decode(bytes(changed))[0][11] != rlp.decode(blocks[number])[0][11]
+            copy.switch(number, (), lambda: True)
+        assert all_of(copy) == blocks[:number]
+
+
+def test_the_blocks_before_an_invalid_one_stay(copy, blocks):
+    number = max(place for place, raw in enumerate(blocks) if has_transactions(raw))
+    with pytest.raises(InvalidBlockError, match=f"block {number} "):
+        copy.extend([*blocks[:number], hollow(blocks[number])])
+    assert all_of(copy) == blocks[:number]
+
+
+def test_a_reader_sees_what_the_node_has_executed_but_no_branch_on_trial(host, copy, tmp_path):
+    true, rewritten = host.branches["true"].blocks, host.branches["rewritten"].blocks
+    seen = []
+    with closing(ExecutedCopy(tmp_path, CHAIN_ID)) as reader:
+
+        def look():
+            seen.append((connect(copy, host.file).state().round, connect(reader, host.file).state().round))
+            return len(seen) == 2
+
+        copy.extend(true)
+        assert not copy.switch(host.founded, rewritten[host.founded :], look)
+        assert all_of(copy) == all_of(reader) == true
+        assert copy.switch(host.founded, rewritten[host.founded :], look)
+        assert all_of(reader) == rewritten
+    assert seen == [(5, 3), (5, 3)]
+
+
+def test_a_closed_copy_counts_as_a_chain_that_is_away(copy):
+    copy.close()
+    with pytest.raises(ChainAwayError):
+        copy.call("eth_blockNumber")
+
+
+def test_a_damaged_copy_names_its_folder_and_the_remedy(copy, blocks, tmp_path):
+    copy.extend(blocks)
+    copy.close()
+    file = tmp_path / EXECUTED_FILE
+    content = file.read_bytes()
+    file.write_bytes(content[:4096] + bytes(len(content) - 4096))
+    with pytest.raises(StoreError, match=f"{FOLDER} is damaged .* copies the chain again"):
+        ExecutedCopy(tmp_path, CHAIN_ID)
+
+
+def test_a_raw_copy_is_executed_once_and_only_the_node_deletes_it(copy, blocks, tmp_path):
+    keep_raw(tmp_path, blocks)
+    copy.migrate()
+    assert (all_of(copy), (tmp_path / FOLDER / FILE).exists()) == (blocks, True)
+    with patch.object(PyEvmBackend, "execute", side_effect=AssertionError("executed again")):
+        copy.migrate(is_node=True)
+    assert (all_of(copy), (tmp_path / FOLDER / FILE).exists()) == (blocks, False)
+
+
+def test_a_raw_copy_with_an_invalid_block_is_kept_and_named(copy, blocks, tmp_path, caplog):
+    number = max(place for place, raw in enumerate(blocks) if has_transactions(raw))
+    keep_raw(tmp_path, [*blocks[:number], hollow(blocks[number])])
+    copy.migrate(is_node=True)
+    assert all_of(copy) == blocks[:number]
+    assert f"block {number} in" in caplog.text
+    assert (tmp_path / FOLDER / UNEXECUTED).exists()
+
+
+def test_after_a_downgrade_the_branch_of_the_raw_copy_holds(host, copy, tmp_path):
+    copy.extend(host.branches["empty"].blocks)
+    keep_raw(tmp_path, host.branches["true"].blocks)
+    copy.migrate(is_node=True)
+    assert all_of(copy) == host.branches["true"].blocks
+
+
+def test_a_member_becomes_host_and_member_again_without_executing_a_block(copy, blocks, tmp_path):
+    copy.extend(blocks)
+    with patch.object(PyEvmBackend, "execute", side_effect=AssertionError("executed again")):
+        copy.copy_to(tmp_path / OWN_CHAIN)
+        copy.close()
+        discard_copy(tmp_path, CHAIN_ID)
+        assert not (tmp_path / EXECUTED_FILE).exists()
+        with closing(ExecutedCopy(tmp_path, CHAIN_ID)) as again:
+            assert retire(tmp_path, 2, again).name == "devnet.before-move-2"
+            assert all_of(again) == blocks
+
+
+def test_a_new_host_keeps_a_copy_that_has_blocks_which_its_chain_lacks(copy, blocks, tmp_path):
+    copy.extend(blocks[:-1])
+    copy.copy_to(tmp_path / OWN_CHAIN)
+    copy.extend(blocks)
+    copy.close()
+    discard_copy(tmp_path, CHAIN_ID)
+    assert (tmp_path / EXECUTED_FILE).exists()
+
+
+def test_a_chain_that_was_copied_for_a_trial_is_still_locked(tmp_path):
+    with closing(History(tmp_path / OWN_CHAIN, bytes(20))) as present:
+        present.copy_to(tmp_path / "trial")
+        words = sys.executable, "-c", OPEN, tmp_path / OWN_CHAIN
+        other = subprocess.run(words, capture_output=True, text=True, timeout=PATIENCE, check=False)
+    assert "in use by another process" in other.stderr
+
+
+def test_a_reader_leaves_the_chain_of_a_waiting_host_alone(host, copy, blocks, tmp_path):
+    copy.extend(blocks)
+    home = host.directory(tmp_path / "north", member=0)
+    copy.copy_to(home / OWN_CHAIN)
+    keep(home, ChainPlace(0, host.file.addresses[0], built=True))
+    with reserved(home):
+        for or_copy in (False, True):
+            refused = pytest.raises(ChainUnreachableError, match="runs, but does not serve its chain")
+            with refused, chain_of(home, None, or_copy=or_copy):
+                pass
+        ChainStore(home / OWN_CHAIN).close()
+    with chain_of(home, None) as url:
+        assert connect(url, host.file).state().round == 2
+
+
+def test_a_contract_from_another_constructor_is_refused(host, copy, blocks):
+    copy.extend(blocks)
+    require_released_constructor(connect(copy, host.file), host.file.deployed_in)
+
+    # The release's code, behind a constructor that only returns it.
+    code = bytes.fromhex(copy.call("eth_getCode", to_hex(host.file.federation.contract), "latest")[2:])
+    assert round_ledger().matches(code)
+    payload = bytes.fromhex(f"61{len(code):04x}80600a5f395ff3") + code
+    with DevnetServer() as server:
+        rpc, sender = DirectRpc(server), server.accounts[0].checksum_address
+        sent = rpc.call("eth_sendTransaction", {"from": sender, "data": to_hex(payload)})
+        contract = bytes.fromhex(rpc.call("eth_getTransactionReceipt", sent)["contractAddress"][2:])
+        with pytest.raises(VerificationError, match="by a release's constructor"):
+            require_released_constructor(LedgerGateway.connect(rpc, contract), 1)
