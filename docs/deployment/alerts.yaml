@@ -24,6 +24,10 @@ groups:
         expr: ledgerfed_quorum_missing == 1
         annotations:
           summary: Too few members are heard to certify a round. `ledgerfed status` names the others.
+      - alert: InvalidBlock
+        expr: ledgerfed_invalid_block == 1
+        annotations:
+          summary: The chain's host has handed out an invalid block. `ledgerfed status` names it, and the way out.
       - alert: RoundsLacking
         expr: ledgerfed_rounds_lacking == 1
         annotations:

@@ -35,7 +35,8 @@ def move(
             metavar="NAME",
             help="For that member alone: neither wait for this member's copy of the chain, nor use it. "
             "Rounds of studies that only it has are lost. Repeatable. Any member can name itself, with the "
-            "present host: it gives up its certified rounds that `status` shows as lacking.",
+            "present host: it gives up its certified rounds that `status` shows as lacking. On a chain "
+            "without a host, it names itself twice.",
         ),
     ] = None,
 ) -> None:

@@ -1,4 +1,7 @@
-"""The released calls on a copy of raw blocks, which nodes no longer keep: they execute each block."""
+"""The released calls on a copy of raw blocks, which nodes no longer keep: they execute each block.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 
