@@ -177,6 +177,8 @@ class _NodeProcess:
         self.condition.failed(error)
         if isinstance(error, ChainUnreachableError):
             self.chain.while_away()
+        else:
+            self.chain.while_failing()
 
 
 @contextmanager

@@ -291,6 +291,10 @@ class ChainAccess:
         elif self._guard is not None and self._guard.is_in_doubt:
             self._look_at_endpoint(COMPARE_SECONDS)
 
+    def while_failing(self) -> None:
+        """Is called after each step that failed otherwise: a host's refusals must not keep it in office."""
+        self._follow_moves(away=False)
+
     def _look_at_endpoint(self, seconds: float = ENDPOINT_SECONDS) -> None:
         """Compare another chain than the embedded one with the final rounds, once in so many seconds."""
         if self._guard is not None and self._rpc is not None and self._is_comparison_due(seconds):
@@ -361,7 +365,7 @@ class ChainAccess:
                         self._control.tell.once("waiting", why)
                 elif self._is_comparison_due(COMPARE_SECONDS):
                     if self._admits(guard, url):
-                        self._follow(place)
+                        self._follow(place, url)
                         return url
                     if meeting is not None and self._hosting is None:
                         appeal(meeting.transport, place.host, self._opened_copy())
@@ -396,10 +400,11 @@ class ChainAccess:
         finally:
             self._compared_at = time.monotonic()
 
-    def _follow(self, place: ChainPlace) -> None:
-        """Note that the node follows the chain at a place from now on."""
+    def _follow(self, place: ChainPlace, url: str) -> None:
+        """Note that the node follows the chain at a place from now on, by this URL."""
         self._place, self._url_tried = replace(place, built=True), place.url
         if not place.built:
+            remember_chain(self._home, url)  # first: readers must not go back to the former host
             keep(self._home, self._place)
             host = name_of(require_founded(self._home), place.host)
             self._control.tell("moved", f"following the chain of {host}", host=host, move=place.number)

@@ -6,6 +6,7 @@ import threading
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from ledgerfed.errors import ChainAwayError
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import FederationFile
@@ -51,6 +52,9 @@ class ChainSource:
 
     def ledger(self) -> LedgerGateway:
         """Return the connection, a new one if the chain has moved; raises as `workspace.connect`."""
+        place = read_place(self._directory)
+        if place is not None and not place.built:  # the copy takes nothing more from the former host
+            raise ChainAwayError("the chain is moving to another host")
         remembered = self._remembered if self._fixed else remembered_chain(self._directory)
         if remembered and remembered != self._remembered:
             self.url = self._remembered = remembered

@@ -105,7 +105,8 @@ def _catch_up(copy: ExecutedCopy, url: str) -> None:
 def _present_host(home: Path, place: ChainPlace) -> str:
     """Return the URL at which the embedded chain's present host answers; else raise ChainUnreachableError."""
     known = remembered_chain(home)
-    for url in filter(None, dict.fromkeys((known, place.url))):
+    urls = (known, place.url) if place.built else (place.url,)  # during a move, `known` is the former host's
+    for url in filter(None, dict.fromkeys(urls)):
         if not _is_closed_here(url) and is_current(url, place):
             return url
     raise _away(home, known, place)

@@ -23,12 +23,14 @@ from ledgerfed.node.runtime.chain.embedded import EXECUTED_FILE
 from ledgerfed.node.runtime.chain.executed_copy import UNEXECUTED, ExecutedCopy
 from ledgerfed.node.runtime.chain.raw_blocks import has_transactions
 from ledgerfed.node.runtime.chain.recovery import discard_copy, retire
+from ledgerfed.node.runtime.chain.source import ChainSource
 from ledgerfed.node.runtime.chain.stopped import reserved
 from ledgerfed.node.runtime.chain.trials import History
+from ledgerfed.node.runtime.storage import workspace
 from ledgerfed.node.runtime.storage.workspace import chain_of, connect
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.block_copy import FILE, FOLDER, BlockCopy
-from ledgerfed.store.chain_place import OWN_CHAIN, ChainPlace, keep
+from ledgerfed.store.chain_place import OWN_CHAIN, ChainPlace, keep, remember_chain
 
 pytestmark = [pytest.mark.integration, pytest.mark.threat("C9")]
 CHAIN_ID = 31337
@@ -201,3 +203,20 @@ def test_a_contract_from_another_constructor_is_refused(host, copy, blocks):
         contract = bytes.fromhex(rpc.call("eth_getTransactionReceipt", sent)["contractAddress"][2:])
         with pytest.raises(VerificationError, match="by a release's constructor"):
             require_released_constructor(LedgerGateway.connect(rpc, contract), 1)
+
+
+def test_during_a_move_no_reader_takes_blocks_from_the_former_host(host, copy, blocks, tmp_path, monkeypatch):
+    copy.extend(blocks)
+    host.serve("true")
+    monkeypatch.setattr(workspace, "is_current", lambda *_: True)  # as a host that lies says
+    remember_chain(host.directory(tmp_path), host.server.url)
+    source = ChainSource(tmp_path, host.file, host.server.url)
+    keep(tmp_path, ChainPlace(1, host.file.addresses[2]))
+    with pytest.raises(ChainAwayError, match="is moving"):
+        source.ledger()
+    with chain_of(tmp_path, None, or_copy=True):
+        assert all_of(copy) == blocks
+
+    keep(tmp_path, ChainPlace(1, host.file.addresses[2], built=True))
+    assert source.ledger().state().round == 3
+    assert all_of(copy) == host.branches["true"].blocks
