@@ -44,6 +44,7 @@ from ledgerfed.node.runtime.chain.round_check import (
     has_round,
     is_window_open_again,
     newest_round,
+    renewed,
     replayed,
     unproven,
 )
@@ -128,9 +129,10 @@ class FinalityGuard:
         """Return whether the node may follow the chain behind an endpoint that it trusts (rules 3 and 6)."""
         self.is_in_doubt = True
         states = self._replay_doubted(rpc)
-        if not self._goes_on_without(self._lacking_in(states)):
+        lacking = self._lacking_in(states)
+        if not self._goes_on_without(lacking):
             return False
-        self._adopt(states)
+        self._adopt(states, given_up=lacking)
         if (rounds := read_final_rounds(self._home)).invalid_block is not None:
             write_final_rounds(self._home, replace(rounds, invalid_block=None))
         self._forked_at, self.is_in_doubt = None, False
@@ -190,7 +192,7 @@ class FinalityGuard:
                 return False
             if dropped:
                 write_whole(aside, b"".join(dropped))
-            self._adopt(states, given_up=reopened)
+            self._adopt(states, given_up=lacking | reopened)
             return True
 
         has_switched = copy.switch(fork.shared, fork.blocks, is_acceptable)
@@ -205,7 +207,7 @@ class FinalityGuard:
             if contract in changed or not before.is_settled:
                 state = replayed(copy, before)
                 if state is not None and has_round(state, before):
-                    now = newest_round(state, before, self.fork_depth)
+                    now = renewed(state, before, self.fork_depth)
                     with self._lock:
                         self._write_down({contract: now})
 
@@ -243,8 +245,10 @@ class FinalityGuard:
         with self._lock:
             for contract, state in states.items():
                 before = self._newest.get(contract)
-                kept = None if before is None or before.certificate in given_up else before
-                changes[contract] = None if state is None else newest_round(state, kept, self.fork_depth)
+                if state is None or before is None or before.certificate in given_up:
+                    changes[contract] = None  # its agent writes the newest round down again
+                else:
+                    changes[contract] = renewed(state, before, self.fork_depth)
             self._write_down(changes)
             self._note_lacking(())
             self._contradicted -= states.keys()

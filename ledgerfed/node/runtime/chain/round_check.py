@@ -53,6 +53,13 @@ def newest_round(view: FederationState, before: NewestRound | None, fork_depth: 
     return replace(before, block=view.block, block_hash=view.block_hash)
 
 
+def renewed(view: FederationState, before: NewestRound, fork_depth: int) -> NewestRound | None:
+    """Return what `newest_round` does, but no round of a later epoch: only an agent knows its handovers."""
+    later = [epoch.round for epoch in view.epochs if epoch.round > before.certificate.round]
+    certified = tuple(one for one in view.certified if not later or one.round < later[0])
+    return newest_round(replace(view, certified=certified), before, fork_depth)
+
+
 def is_window_open_again(view: FederationState, newest: NewestRound) -> bool:
     """Return whether a state lets a certificate be challenged whose window the node has seen end."""
     contestable = view.contestable(view.block + 1)

@@ -18,7 +18,7 @@ from ledgerfed.node.runtime.chain import move
 from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
 from ledgerfed.node.runtime.chain.finality import GRACE_SECONDS, ChainDiffersError, FinalityGuard
 from ledgerfed.node.runtime.chain.follower import Follower
-from ledgerfed.node.runtime.chain.round_check import has_round
+from ledgerfed.node.runtime.chain.round_check import has_round, renewed
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.storage.directory import PASSWORD
 from ledgerfed.node.runtime.storage.workspace import chain_of, connect
@@ -267,3 +267,12 @@ def test_a_branch_without_the_founding_is_not_followed(host, tmp_path):
     with pytest.raises(ChainDiffersError, match="lacks the federation's founding"):
         member.acts_at_last()
     assert len(member.blocks) == host.founded
+
+
+def test_only_an_agent_writes_down_a_round_of_a_later_epoch(host, south):
+    (before,) = read_final_rounds(south.home).newest
+    host.serve("sent again")
+    view = south.read(host.rpc)
+    assert renewed(view, before, 0).certificate.round == 3
+    later = replace(view, epochs=(*view.epochs, replace(view.epoch, number=1, round=3)))
+    assert renewed(later, before, 0).certificate.round == 2
