@@ -135,6 +135,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "node.rounds.step_schedule": "LOOKS_A_BLOCK=POLLS_A_BLOCK Looks=StepSchedule"
     },
     "node.rounds.round_trigger": {"node.rounds.round_trigger": "News=NewData"},
+    "node.rounds.witnesses": {"node.rounds.handovers": "SURE"},
     "node.rounds.trainer": {
         "tasks.forecast.model.training.update": "TrainingContext UpdateMaker honest_update"
     },
@@ -162,6 +163,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "node.runtime.members.admission": {"node.runtime.members.admission": "LOOK_SECONDS=POLL_SECONDS"},
     "node.runtime.members.file_follower": {"node.runtime.members.file_follower": "FileKeeper=FileFollower"},
     "node.runtime.members.governance": {"node.runtime.members.governance": "Moved=ChangeOutcome"},
+    "node.runtime.members.handovers": {"compat.python.handovers": "Handovers"},
     "node.runtime.members.inviting": {
         "node.runtime.members.inviting": (
             "DOOR_PORT=ENDPOINT_PORT OTHER_DOORS=OTHER_ENDPOINTS door_address=endpoint_address "

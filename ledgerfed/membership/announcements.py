@@ -6,7 +6,7 @@ Rules:
   f + 1 validators know none, it takes the member's own word. Two present members never share a name;
 - a TLS pass is signed by its member, so it is taken from anybody;
 - a validator signs the transcript with which the next epoch begins. Nodes keep these handovers and pass them
-  on, so that one that was away can trust a committee of which it knows nobody (`node.rounds.witnesses`).
+  on, so that one that was away can trust a committee of which it knows nobody (`node.rounds.handovers`).
 """
 
 from __future__ import annotations

@@ -95,6 +95,15 @@ def quorum(committee: Collection[Member]) -> Threshold[Member]:
     return at_least(quorum_among(len(committee)), committee)
 
 
+def handing_over(committee: Collection[Member]) -> Threshold[Member]:
+    """Return the threshold of handovers to the next epoch: a quorum, but all except one of two or three.
+
+    None of so few may be faulty, and one that is lost could otherwise never be replaced.
+    """
+    all_but_one = max(1, len(committee) - 1)
+    return at_least(min(quorum_among(len(committee)), all_but_one), committee)
+
+
 def one_honest(committee: Collection[Member]) -> Threshold[Member]:
     """Return the threshold of f + 1 of a committee, who include an honest member."""
     return at_least(faults_among(len(committee)) + 1, committee)

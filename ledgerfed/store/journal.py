@@ -65,10 +65,15 @@ class Journal:
             found = connection.execute(query.order_by(c.round.desc()).limit(1)).first()
         return (0, None) if found is None else (found.round, found.data)
 
-    def steps(self, federation: Federation, prefix: str) -> list[tuple[int, bytes]]:
-        """Return round and bytes of all steps with this `prefix`, under any index, oldest first."""
+    def steps(
+        self, federation: Federation, prefix: str, index: int | None = None, *, suffix: str = ""
+    ) -> list[tuple[int, bytes]]:
+        """Return round and bytes of the steps that begin and end so, oldest first; by default of any node."""
         place, c = {"chain_id": federation.chain_id, "contract": federation.contract}, journal.c
-        query = select(c.round, c.data).where(_where(place), c.step.startswith(prefix)).order_by(c.round)
+        if index is not None:
+            place["node"] = index
+        has_name = and_(c.step.startswith(prefix), c.step.endswith(suffix))
+        query = select(c.round, c.data).where(_where(place), has_name).order_by(c.round)
         with self._database.read() as connection:
             return [(row.round, row.data) for row in connection.execute(query)]
 

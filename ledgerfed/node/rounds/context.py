@@ -4,7 +4,8 @@ Trainer, validator and relayer need the same key, network and knowledge of the r
 to the outside, and `NodeContext` builds the shared parts on them. At each step of the node,
 `NodeContext.follow` reads the new events of the ledger, and then:
 
-1. stops the node if the ledger does not list its key, or lacks a round that is final here;
+1. leaves out the certificates that the node does not believe yet. It stops the node if the ledger does not
+   list its key, or lacks a round that is final here;
 2. adopts the configuration of a new epoch. The ledger has only its hash, so the document may have to be
    fetched from a peer;
 3. resets the parts if another round has begun. Within a round, it checks the evidence pool again whenever the
@@ -125,6 +126,7 @@ class NodeContext:
         consenting: says whether the rules in force disclose more than the member has accepted.
         publisher: sends messages, and repeats them if the round stalls.
         listener: puts received messages into the inbox.
+        believed: returns a state without the certificates of unconfirmed epochs; the agent sets it.
     """
 
     def __init__(
@@ -149,6 +151,7 @@ class NodeContext:
         )
         self._history = History(unread, ports.history)  # replays the ledger's events to its state
         self._has_rewound = False
+        self.believed: Callable[[FederationState], FederationState] = lambda view: view
         transport, blobs = ports.transport, ports.blobs
         # A job in a thread wakes the node when it ends.
         self.work: Work = ports.work or (
@@ -183,7 +186,8 @@ class NodeContext:
         """
         view, rewound = self._history.read(self.ports.ledger)  # `rewound`: the chain has changed branch
         self._has_rewound |= rewound  # it is kept until a state is adopted
-        if self.ports.finality is not None:  # step 1
+        view = self.believed(view)  # step 1
+        if self.ports.finality is not None:
             self.ports.finality.require(view)
         require_member(view, self.index, self.ports.signer.address)
         has_new_rules = False

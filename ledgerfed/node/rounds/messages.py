@@ -62,6 +62,8 @@ WORD = "word"
 
 A peer that sees the same transcript answers with what it knows that the asker has signed in this round: a
 fragment, then receipts and signatures of outcomes, one a line."""
+HANDOVERS = "handovers"
+"""The transcript with which an epoch begins. The answer has the handovers to it that the peer holds."""
 
 # Under secure aggregation, members send secret shares of their updates to the holders.
 SHARE = "share"

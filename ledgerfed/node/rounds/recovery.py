@@ -12,8 +12,7 @@ Up to f validators may be Byzantine. Rules:
   once;
 - a validator keeps in its journal what it has heard the others sign in this round, and answers from that too.
   So its answer holds also if all nodes have restarted;
-- it asks again in an epoch that is not confirmed: the chain endpoint may have made it up
-  (`node.rounds.witnesses`);
+- it signs nothing in an epoch that is not confirmed (`node.rounds.handovers`);
 - it signs nothing new in a round in which it has signed something that its journal lacks: a leaf, a receipt,
   scores or a certificate;
 - if its journal also lacks its update in the last certified round, or comes from a backup, it signs nothing
@@ -141,11 +140,10 @@ class Recovery:
     def check(self) -> None:
         """Set `silent` while the key may have signed something in this round that the journal lacks."""
         opened_at = self._chain.view.opened_at
-        if self._doubtful_round is None or not self._witnesses.confirm_epoch():
-            if not self._have_peers_answered():
-                self._signing.silent, self._signing.sits_out = True, False
-                return
-            self._witnesses.remember()  # they see the same transcript, so their answers confirm the epoch
+        is_confirmed = self._witnesses.confirm_epoch()
+        if not is_confirmed or (self._doubtful_round is None and not self._have_peers_answered()):
+            self._signing.silent, self._signing.sits_out = True, False
+            return
         if self._doubtful_round is None:  # once after each start
             self._doubtful_round = opened_at if self._has_forgotten_an_update() else EMPTY
             mark = self._signing.restored()
@@ -252,14 +250,9 @@ class Recovery:
         return False
 
     def _collect_answers(self, question: bytes) -> Iterator[tuple[int, bytes]]:
-        """Yield the peers' answers. A member outside the committee asks only validators, one after another.
-
-        It too asks all peers while the epoch in force, and so the committee, is not confirmed.
-        """
+        """Yield the peers' answers. A member outside the committee asks only validators, one by one."""
         chain = self._chain
-        if not chain.is_light(self._transport) or not (
-            chain.view.epoch.number == 0 or self._witnesses.confirm_epoch()
-        ):
+        if not chain.is_light(self._transport):
             yield from self._transport.request_all(WORD, question, chain.index)
             return
         for peer in chain.view.turns:

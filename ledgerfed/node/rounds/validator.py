@@ -22,7 +22,8 @@ Rules:
 - the outcome is computed here, never taken from the proposer;
 - the validator signs one outcome on a given transcript. The evidence is in its journal on disk before the
   signature leaves, so after a restart it signs the same again, and never another;
-- where certified rounds are final, it signs outcomes of a round on one branch only (`node.rounds.finality`);
+- where certified rounds are final, it signs outcomes of a round on one branch only, and none of a round
+  that it has handed over (`node.rounds.finality`);
 - a proposal that lacks scores which this validator received in time is not signed, unless f + 1 validators
   have signed it: then an honest one found it complete. In time means a block before proposers stop waiting.
   They then ask every validator for its evidence, so one that reveals late, or only to a few, cannot divide
@@ -329,6 +330,14 @@ class Validator:
 
     def _certify(self, proposal: RoundEvidence, outcome: Outcome) -> None:
         """Store the outcome's documents for peers to fetch, and bind this validator to it in the journal."""
+        if self._branch.has_left_office():
+            self._reporter.note(
+                "wait",
+                "this node signs no outcome: it has handed this round over to another epoch, on a branch "
+                "that the chain has left. Make the same change of members or rules again",
+                self._chain.view.opened_at,
+            )
+            return
         document = proposal.to_bytes()
         # A network's model is stored in parts. As "loose" ones they are deleted later, unless still needed.
         self._fetcher.shards.loose.note(outcome.model.shards, outcome.round)

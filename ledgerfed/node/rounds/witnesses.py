@@ -5,34 +5,30 @@ member's signature, and are worth forging:
 - a seal. After a false one, the node would reveal its update while others can still commit to a copy;
 - a new epoch. After a false one, it would accept a false committee's models.
 
-So the node acts on them only after f + 1 other validators *confirm* them. At most f are Byzantine, so one of
-these is honest. What they compare is the transcript. Rules:
+A new epoch needs the old committee's handovers (`node.rounds.handovers`). On a seal the node acts only after
+f + 1 other validators *confirm* it. At most f are Byzantine, so one of these is honest. What they compare is
+the transcript. Rules:
 - each validator publishes a transcript when it is final ("settled") on its chain: that of the seal, once no
-  member that was left out can add its leaf any more; and the one with which the next epoch will begin;
-- the validators that count are those of the last confirmed epoch, whatever the endpoint lists. At first that
-  is the epoch of the federation file that a person gave to the node. Later ones are recorded in the node's
-  journal on disk;
-- of three validators, both others must confirm a seal. One is enough for an epoch, since that epoch may be
-  the one that replaces the other;
+  member that was left out can add its leaf any more; and, for nodes of 0.4.0 and earlier, the one with which
+  the next epoch will begin;
+- the validators that count are those of the last confirmed epoch, whatever the endpoint lists;
+- of three validators, both others must confirm a seal;
 - a confirmation counts for the key that made it, and not for a key that replaces it.
-
-A node that was away when an epoch began has missed the confirmations. It catches up in either of two ways:
-- it asks its peers, and enough validators that it trusts see the same transcript as it does now. The caller,
-  `node.rounds.recovery`, then calls `remember`;
-- it follows *handovers*: each committee's signatures of the transcript with which the next epoch began. Any
-  peer can pass them on, so this works even if the signers have all left (`follow_handovers`).
 """
 
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Callable, Collection
+from collections.abc import Collection
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.errors import ConfigurationError, shown_url
-from ledgerfed.membership.federation_file import Validators
+from ledgerfed.membership.federation_file import ANNOUNCED, Validators
 from ledgerfed.node.rounds.chain_view import ChainView
+from ledgerfed.node.rounds.finality import Finality
+from ledgerfed.node.rounds.handovers import Handovers, coming_epoch
 from ledgerfed.node.rounds.inbox import Inbox
 from ledgerfed.node.rounds.messages import SETTLED
 from ledgerfed.node.rounds.publishing import Publisher
@@ -44,7 +40,7 @@ from ledgerfed.protocol.quorum import Threshold, one_honest, quorum
 from ledgerfed.protocol.replay import FederationState
 from ledgerfed.protocol.replay.epochs import Epoch
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.protocol.transition import EpochOpening
+from ledgerfed.released import keep_released
 from ledgerfed.transport.node_transport import NodeTransport
 
 if TYPE_CHECKING:
@@ -52,8 +48,6 @@ if TYPE_CHECKING:
     from ledgerfed.node.rounds.context import NodeContext
     from ledgerfed.transport import InProcessTransport
 
-SURE: Final = "sure of epoch"
-"""The journal step that says that an epoch was confirmed."""
 AWAY_SECONDS: Final = 3.0
 """The endpoint is suspected only in a moment when all validators have spoken within this time."""
 MAX_KEPT: Final = 4
@@ -67,13 +61,18 @@ class Witnesses:
         chain: the ledger's state as the endpoint shows it (`view`), and its newest block (`head`).
         inbox: holds the evidence pool.
         timing: is told since when a quorum is present, since waits for slow members count from then.
-        signing: the journal; `record` writes an entry and `recalled` loads it.
+        signing: the key and the journal, for handovers.
         publisher: sends a message once, and again if the round stalls.
         reporter: tells the member what waits.
         ledger: gives the endpoint's address, for warnings.
         transport: brings the others' confirmations.
         named: for each federation file, the hash of its rules and its validators' addresses. Without any, the
             node believes its endpoint about who founded the federation.
+        finality: is there if handovers bind on this chain.
+
+    Attributes:
+        handovers: knows which epochs are confirmed.
+        overdue: the epoch of the last warning that handovers are missing.
     """
 
     def __init__(
@@ -87,16 +86,17 @@ class Witnesses:
         ledger: LedgerGateway,
         transport: InProcessTransport,
         named: Collection[Validators] = (),
+        finality: Finality | None = None,
     ) -> None:
         self._chain = chain
         self._inbox = inbox
         self._timing = timing
-        self._signing = signing
         self._publisher = publisher
         self._reporter = reporter
         self._ledger = ledger
         self._transport = transport
-        self._named = frozenset(named)
+        self.handovers = Handovers(chain, signing, transport, named, finality)
+        self.overdue: Epoch | None = None
         # The newest transcripts that each member has published as final, by the address of its key.
         self._heard: defaultdict[bytes, deque[bytes]] = defaultdict(partial(deque, maxlen=MAX_KEPT))
 
@@ -113,6 +113,7 @@ class Witnesses:
             ledger=node.ports.ledger,
             transport=node.ports.transport,
             named=named,
+            finality=node.ports.finality,
         )
 
     def listen(self) -> None:
@@ -152,7 +153,7 @@ class Witnesses:
     def publish_settled(self) -> None:
         """Publish the transcript that is final on this validator's chain, if there is one now."""
         transcript = settled_transcript(self._chain.view, self._chain.head)
-        if transcript != EMPTY and self._chain.is_validator:
+        if transcript != EMPTY and self._chain.is_validator and self.confirm_epoch():
             self._publisher.publish_with_backoff(SETTLED, f"settled {transcript.hex()}", transcript)
 
     def confirm(self, transcript: bytes) -> bool:
@@ -165,7 +166,7 @@ class Witnesses:
 
     def of_seal(self) -> Threshold[int]:
         """Return which other validators can confirm a seal, and how many of them must."""
-        epoch = self._last_confirmed_epoch()
+        epoch = self.last_confirmed()
         others = frozenset(epoch.committee) - {self._chain.index}
         if self._chain.config.is_unanimous and epoch == self._chain.view.epoch:  # a committee of two or three
             return Threshold(others, len(others))
@@ -180,39 +181,12 @@ class Witnesses:
 
     def missing(self, agreeing: Collection[int]) -> int:
         """Return how many more validators must confirm, if the members `agreeing` (by index) already do."""
-        others = one_honest(self._last_confirmed_epoch().committee).without([self._chain.index])
+        others = one_honest(self.last_confirmed().committee).without([self._chain.index])
         return others.missing(agreeing) if others.entitled else 0  # a committee of one has nobody to ask
 
     def confirm_epoch(self) -> bool:
-        """Return whether the epoch in force is confirmed; a new confirmation is written to the journal."""
-        epoch = self._chain.view.epoch
-        if not self._is_in_journal(epoch) and self.confirm(epoch.transcript):
-            self.remember()
-        return self._is_in_journal(epoch)
-
-    def remember(self) -> None:
-        """Write to the journal that enough validators confirm the epoch in force."""
-        epoch = self._chain.view.epoch
-        if not self._is_in_journal(epoch):
-            self._signing.record(SURE, epoch.transcript, epoch.transcript, epoch.round)
-
-    def follow_handovers(self, signers: Callable[[Epoch], Collection[int]]) -> None:
-        """Confirm the epochs that this node has missed, oldest first, as far as their handovers reach.
-
-        Say that epoch 3 is the last confirmed one. If f + 1 of its validators have signed the transcript with
-        which epoch 4 began, that is confirmed. Then epoch 4's validators count in the same way for epoch 5.
-
-        Args:
-            signers: returns the validators of the epoch before a given one whose handovers to it are here.
-        """
-        for epoch in self._chain.view.epochs[self._last_confirmed_epoch().number + 1 :]:
-            if self.missing(signers(epoch)):  # counts among the committee that was confirmed last
-                return
-            self._signing.record(SURE, epoch.transcript, epoch.transcript, epoch.round)
-
-    def trust(self, validators: Validators) -> None:
-        """Count a committee that this member has voted for as one that a federation file names."""
-        self._named |= {validators}
+        """Return whether the epoch in force is confirmed."""
+        return self.last_confirmed().number == self._chain.view.epoch.number
 
     def members(self) -> tuple[bytes, ...]:
         """Return the address of each member's key, by index.
@@ -220,7 +194,7 @@ class Witnesses:
         Until the epoch in force is confirmed, the validators of the last confirmed one keep their places, so
         that their messages still count.
         """
-        confirmed, own = self._last_confirmed_epoch(), self._chain.index
+        confirmed, own = self.last_confirmed(), self._chain.index
         validators = {index: confirmed.members[index] for index in confirmed.committee if index != own}
         return tuple(validators.get(index, address) for index, address in enumerate(self._chain.view.members))
 
@@ -232,9 +206,7 @@ class Witnesses:
             needed: how many validators must confirm; by default f + 1.
         """
         remedy, endpoint = "name another chain endpoint with --rpc", shown_url(self._ledger.endpoint)
-        if self._last_confirmed_epoch() != self._chain.view.epoch:
-            remedy += ", or the federation file of now with --next if most validators were lost"
-        elif not self._chain.config.has_rounds:  # a contract that only keeps members: nothing waits
+        if not self._chain.config.has_rounds:  # a contract that only keeps members: nothing waits
             return
         cause = f"Unless they are away, {endpoint} shows another history than theirs: {remedy}"
         if away := self._silent_validators():
@@ -246,31 +218,39 @@ class Witnesses:
             self._chain.view.opened_at,
         )
 
+    def warn_of_handovers(self, epoch: Epoch) -> None:
+        """Report once a round that an epoch lacks handovers, with the likely cause and the remedies."""
+        view, self.overdue = self._chain.view, epoch
+        cause = f"Unless they are away, {shown_url(self._ledger.endpoint)} shows another history than theirs"
+        if refusal := self.handovers.refusal(epoch):
+            cause = f"This node does not hand over: {refusal.value}"
+        elif away := self._silent_validators():
+            cause = f"Not heard lately: {', '.join(away)}"
+        self._reporter.note(
+            "unconfirmed",
+            f"this node signs nothing until {self.handovers.missing(view, epoch)} more validators hand over "
+            f"to epoch {epoch.number}. {cause}. If they never can, agree on the change with the other "
+            f"members, and start once with --next and the {ANNOUNCED} of the node's directory",
+            view.opened_at,
+        )
+
     def _silent_validators(self) -> list[str]:
         """Return the names of the validators that have been silent for AWAY_SECONDS; none in a simulation."""
         peers = self._transport.sights() if isinstance(self._transport, NodeTransport) else ()
-        committee = self._last_confirmed_epoch().committee
+        committee = self.last_confirmed().committee
         # `peer.silent` is the seconds since its last message, or None if there has been none.
         silent = (peer for peer in peers if peer.silent is None or peer.silent > AWAY_SECONDS)
         return [peer.name for peer in silent if peer.index in committee]
 
-    def _last_confirmed_epoch(self) -> Epoch:
-        """Return the newest epoch that was confirmed, or whose configuration and validators a file lists."""
-        epochs = self._chain.view.epochs
-        for epoch in reversed(epochs):
-            validators = epoch.config_hash, tuple(epoch.members[index] for index in epoch.committee)
-            if validators in self._named or self._is_in_journal(epoch):
-                return epoch
-        if self._named:
+    def last_confirmed(self) -> Epoch:
+        """Return the newest epoch that the node believes; ConfigurationError: it believes none."""
+        epoch = self.handovers.last_confirmed(self._chain.view)
+        if epoch is None:
             raise ConfigurationError(
                 f"{self._ledger.endpoint} shows no epoch with the rules and validators of the "
                 "federation file; name another chain endpoint with --rpc, or ask for the file as it is now"
             )
-        return epochs[0]
-
-    def _is_in_journal(self, epoch: Epoch) -> bool:
-        """Return whether the journal says that this epoch was confirmed."""
-        return self._signing.recalled(SURE, epoch.transcript, epoch.round) == epoch.transcript
+        return epoch
 
 
 def settled_transcript(view: FederationState, head: int) -> bytes:
@@ -285,6 +265,8 @@ def settled_transcript(view: FederationState, head: int) -> bytes:
         return EMPTY
     if view.phase is not Phase.OPEN:
         return view.sealed_transcript
-    if view.due and view.next_epoch is not None:  # an announced epoch begins before the next seal
-        return EpochOpening(view.round, view.epoch.number + 1, view.next_epoch.hash()).after(view.transcript)
-    return EMPTY
+    coming = coming_epoch(replace(view, block=head))  # an announced epoch begins before the next seal
+    return EMPTY if coming is None else coming.transcript
+
+
+keep_released(__name__)

@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 
 from ledgerfed.node.rounds.evidence_pool import EvidencePool
+from ledgerfed.node.rounds.handovers import SURE
 from ledgerfed.node.rounds.messages import BLOB, HELD, PAYLOAD
-from ledgerfed.node.rounds.witnesses import SURE
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.transcript import Phase
 

@@ -154,7 +154,7 @@ def test_no_epoch_is_followed_and_no_model_used_that_nobody_else_sees(
             lambda manifest: used.append(manifest.round),
         )
         service.run()
-        assert (agent.view.epoch.number, agent.view.certified[-1].round) == (1, 3)
+        assert (agent.view.epoch.number, agent.view.round, agent.view.certified[-1].round) == (1, 4, 1)
         assert used == []
         assert set(met) == {true_members}
         assert "commit" not in world.steps(victim, 4)

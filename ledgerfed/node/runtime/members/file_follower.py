@@ -1,8 +1,8 @@
 """Keeps `founded.json` current while a node runs, from the chain and the other members' announcements.
 
 Rules:
-- the file follows an epoch once witnesses confirm it, or if this member has chosen that epoch's file itself.
-  At its next start the node trusts the file's committee, so the endpoint alone must not write it;
+- the file follows an epoch once that is confirmed (`node.rounds.handovers`). The file of an epoch that waits
+  for handovers in vain is written beside it, so that people can compare it and give it with `--next`;
 - a node gets the rules of an epoch as soon as it is announced: whoever wrote them may be gone when it begins.
 """
 
@@ -17,10 +17,10 @@ from typing import Final
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.membership.announcements import ANNOUNCEMENT, FileAnnouncement, completed, filled_in, with_peer
 from ledgerfed.membership.epochs import as_registered, resized
-from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
+from ledgerfed.membership.federation_file import ANNOUNCED, FOUNDED, FederationFile, write_federation_file
+from ledgerfed.node.rounds.handovers import coming_epoch, describes
 from ledgerfed.node.rounds.messages import INQUIRY
-from ledgerfed.node.rounds.witnesses import settled_transcript
-from ledgerfed.node.runtime.members.handovers import Handovers
+from ledgerfed.node.runtime.members.handovers import read_handovers
 from ledgerfed.node.runtime.privacy_line import tell_privacy
 from ledgerfed.node.runtime.progress import tell_caveats
 from ledgerfed.node.runtime.repeating import Repeater
@@ -35,11 +35,6 @@ FIRST_SECONDS: Final = 8.0
 """For so long after its start a node asks what it has missed, even if it lacks nothing."""
 
 
-def describes(file: FederationFile, epoch: Epoch) -> bool:
-    """Return whether a file has the members and the rules of an epoch."""
-    return file.addresses == epoch.members and file.config.hash() == epoch.config_hash
-
-
 class FileFollower:
     """The federation file of a running node; `file` is what `founded.json` says."""
 
@@ -47,13 +42,15 @@ class FileFollower:
         self.file = file
         self._running, self._agent = running, running.agent
         transport, index = running.transport, running.agent.index
-        self._handovers = Handovers(running.home, running.setup.signer)
+        self._handovers = running.agent.witnesses.handovers
+        self._released_handovers = read_handovers(running.home)
         self._announcements = Repeater(transport, ANNOUNCEMENT, index, LONGEST_PAUSE)
         self._inquiries = Repeater(transport, INQUIRY, index, LONGEST_PAUSE)
         self._told: dict[bytes, FileAnnouncement] = {}
         self._rules = file.config.hash()
         self._seen: object = None
         self._announcement = b""
+        self._announced = b""  # the transcript of the epoch whose file was last written for `--next`
         self._is_wanted = False
         self._began = time.monotonic()
         for topic in (ANNOUNCEMENT, INQUIRY):
@@ -76,16 +73,19 @@ class FileFollower:
         if coming is not None:
             self._get_rules(coming.config_hash, coming.apply(view.members), chosen)
         is_confirmed = self._agent.witnesses.confirm_epoch()
-        due = settled_transcript(view, view.block)
+        due = coming_epoch(view)
         urls = {one.index: one.url for one in self._running.transport.sights() if one.delay is not None}
-        seen = view.epoch, view.owner, is_confirmed, due, urls, tuple(chosen), self._agent.node.chain.obstacle
+        succession = is_confirmed, due and due.transcript, len(self._handovers.held)
+        seen = view.epoch, view.owner, succession, urls, tuple(chosen), self._agent.node.chain.obstacle
         if seen != self._seen:
             for epoch in view.epochs:
                 self._get_rules(epoch.config_hash, epoch.members, chosen)
-            self._follow_handovers()
+            self._pass_on_handovers(chosen)
             self._update(chosen, urls | {self._agent.index: self._running.transport.url})
             self._announcement = self._own_announcement()
             self._seen = seen
+        if self._agent.witnesses.overdue is not None:
+            self._write_announced(self._agent.witnesses.overdue, chosen)
         self._speak()
         return is_asked
 
@@ -117,11 +117,22 @@ class FileFollower:
         else:
             self._agent.node.fetcher.has(digest)
 
-    def _follow_handovers(self) -> None:
-        witnesses = self._agent.witnesses
-        told = (one for bulletin in self._told.values() for one in bulletin.handovers)
-        self._handovers.collect(self._agent.view, told, is_confirmed=witnesses.confirm_epoch())
-        witnesses.follow_handovers(self._handovers.signers)
+    def _pass_on_handovers(self, chosen: Sequence[FederationFile]) -> None:
+        """Give the agent the handovers in the others' announcements, and this member's votes."""
+        told = (handover for announcement in self._told.values() for handover in announcement.handovers)
+        has_news = self._handovers.take(self._agent.view, (*self._released_handovers, *told))
+        if has_news or self._handovers.voted != tuple(chosen):
+            self._handovers.voted = tuple(chosen)
+            self._running.transport.wake(self._agent.index)
+
+    def _write_announced(self, epoch: Epoch, chosen: Sequence[FederationFile]) -> None:
+        """Write the federation file of an epoch that lacks handovers, once its rules are here."""
+        blobs = self._running.store.blobs
+        if epoch.transcript != self._announced and blobs.has(epoch.config_hash):
+            config = self._agent.node.archive.config(epoch.config_hash)
+            file = filled_in(as_registered(self.file, epoch.members, config), chosen)
+            write_federation_file(self._running.home / ANNOUNCED, file)
+            self._announced = epoch.transcript
 
     def _update(self, chosen: Sequence[FederationFile], urls: dict[int, str | None]) -> None:
         view = self._agent.view
@@ -152,12 +163,13 @@ class FileFollower:
         epoch, chain = self._agent.view.epoch, self._agent.node.chain
         if self.is_current:
             return self.file
+        if not self._agent.witnesses.confirm_epoch():
+            return None
         if voted := next((file for file in chosen if describes(file, epoch)), None):
-            self._agent.witnesses.trust(voted.validators)
             return as_registered(self.file, epoch.members, voted.config)
-        if self._agent.witnesses.confirm_epoch() and chain.config.hash() == epoch.config_hash:
-            return None if chain.obstacle else as_registered(self.file, epoch.members, chain.config)
-        return None
+        if chain.obstacle or chain.config.hash() != epoch.config_hash:
+            return None
+        return as_registered(self.file, epoch.members, chain.config)
 
     def _tell(self, before: FederationFile) -> None:
         file, number = self.file, self._agent.view.epoch.number
@@ -189,7 +201,8 @@ class FileFollower:
             self._announcements.say(self._announcement)
         present = [(index, peer) for index, peer in enumerate(self.file.members) if peer.address != VACANT]
         lacking = [index for index, peer in present if None in (peer.name, peer.tls)]
-        is_behind = view.epoch.number and (lacking or not self.is_current)
+        is_confirmed = self._agent.witnesses.confirm_epoch()
+        is_behind = view.epoch.number and (lacking or not self.is_current or not is_confirmed)
         if is_behind or time.monotonic() - self._began < FIRST_SECONDS:
             self._inquiries.say(
                 b" ".join(b"%d" % index for index in lacking) + b" e%d" % view.epoch.number,

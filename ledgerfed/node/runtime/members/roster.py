@@ -40,7 +40,7 @@ class Roster:
         kept = home / FOUNDED
         present = [setup.path] if setup.path == kept or not kept.exists() else [kept, setup.path]
         self._paths = (*present, *run.following)
-        self._given = following_files(run, setup.file)
+        self._given = self._following = following_files(run, setup.file)
         if setup.path != kept:
             self._given = (setup.file, *self._given)
         self._kept = read_federation_file(self._paths[0])
@@ -80,12 +80,14 @@ class Roster:
     def duty(self, running: Running) -> Iterator[DutyStep]:
         """Keep the federation file current, pass votes on, and carry out what has enough of them."""
         self._book = AddressBook(running.transport, self._paths)
+        running.agent.witnesses.handovers.accepted = self._following
         follower = self._follower = FileFollower(running, self._kept)
         voting = self._voting = Voting(running)
 
         def look() -> None:
             is_asked = follower.look((*self._given, *voting.planned(follower.file)))
-            voting.look(follower.file if follower.is_current else None, is_asked=is_asked)
+            may_vote = follower.is_current and running.agent.witnesses.confirm_epoch()
+            voting.look(follower.file if may_vote else None, is_asked=is_asked)
 
         yield look
 
