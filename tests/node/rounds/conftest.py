@@ -25,6 +25,7 @@ from ledgerfed.ledger.keys import DemoSigner, demo_key
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import Validators
 from ledgerfed.node.rounds import NodeAgent, Ports, Progress
+from ledgerfed.node.rounds.finality import Finality
 from ledgerfed.node.rounds.messages import PROPOSAL
 from ledgerfed.node.rounds.task import TaskMaker
 from ledgerfed.protocol.canonical import canonical_json
@@ -142,6 +143,8 @@ class World:
     updates: dict[int, UpdateMaker] = field(default_factory=dict)
     statements: dict[int, bytes] = field(default_factory=dict)
     wrap: Callable[[int, Ports], Ports] = lambda index, ports: ports
+    finality: dict[int, Finality] = field(default_factory=dict)
+    gateway_options: dict[str, object] = field(default_factory=dict)
     agents: dict[int, NodeAgent] = field(default_factory=dict)
     seen: list[Progress] = field(default_factory=list)
     _stores: dict[int, Store] = field(default_factory=dict)
@@ -167,13 +170,13 @@ class World:
         return self
 
     def announce(
-        self, after: FederationConfig, registry: dict[int, bytes], voters: Sequence[int] = ()
+        self, after: FederationConfig, registry: dict[int, bytes], voters: Sequence[int] = (), outbox: int = 0
     ) -> Change:
         """Let the owner, or `voters`, propose `after` and changes of the registry; node 0 gets it."""
         self.store(0).blobs.put(after.to_bytes())
         addresses = tuple(registry[index] for index in sorted(registry))
         change = Change(after.hash(), after.min_updates, after.committee, tuple(sorted(registry)), addresses)
-        gateway = self.gateway(self.store(0))
+        gateway = self.gateway(self.store(outbox))
         if voters:
             signatures = [self.key(index).sign_digest(gateway.change_digest(change)) for index in voters]
             gateway.propose_by_quorum(OWNER, gateway.state().epoch + 1, change, signatures)
@@ -184,7 +187,7 @@ class World:
     def gateway(self, store: Store | None = None) -> LedgerGateway:
         outbox = store.outbox if store else None
         options = {"contract_version": self.contract, "mine_on_demand": True, "poll_interval": 0.01}
-        return LedgerGateway(self.rpc, self.federation, outbox, **options)
+        return LedgerGateway(self.rpc, self.federation, outbox, **options, **self.gateway_options)
 
     def store(self, index: int) -> Store:
         directory = self.directory / str(index)
@@ -207,6 +210,7 @@ class World:
                 store.blobs,
                 shares=store.shares,
                 heard=store.heard,
+                finality=self.finality.get(index),
             )
             task = self.tasks.get(index)
             if task is None:

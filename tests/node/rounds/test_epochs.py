@@ -163,7 +163,7 @@ def test_a_branch_without_the_epoch_is_followed_too(owned) -> None:
     snapshot = owned.gateway()._rpc.call("evm_snapshot")
     owned.run(3, until=lambda: all(agent.view.epoch.number == 1 for agent in owned.agents.values()))
     assert owned.gateway()._rpc.call("evm_revert", snapshot)
-    owned.gateway()._rpc.call("evm_mine")
+    owned.gateway()._rpc.call("anvil_mine", hex(3))  # a shorter branch looks like an endpoint that lags
     for agent in owned.agents.values():
         agent.step(0)
         assert agent.view.epoch.number == 0

@@ -13,9 +13,16 @@ import pytest
 from support.harness.node_processes import called
 
 from ledgerfed.errors import ConfigurationError, ConflictError, NotFoundError, TransactionRevertedError
-from ledgerfed.membership.announcements import ANNOUNCEMENT, FileAnnouncement, with_peer
+from ledgerfed.membership.announcements import (
+    ANNOUNCEMENT,
+    FileAnnouncement,
+    Handover,
+    handover_digest,
+    with_peer,
+)
 from ledgerfed.membership.ballot_box import Ballot, BallotBox, Vote, open_motions
 from ledgerfed.membership.federation_file import (
+    ANNOUNCED,
     FOUNDED,
     FederationFile,
     read_federation_file,
@@ -58,7 +65,7 @@ class Members:
     def file(self, index: int) -> FederationFile:
         return read_federation_file(self.home(index) / FOUNDED)
 
-    def start(self, index: int, file: FederationFile | None = None) -> None:
+    def start(self, index: int, file: FederationFile | None = None, *following: Path) -> None:
         world, home = self.world, self.home(index)
         world.store(index)
         if file is not None:
@@ -68,7 +75,7 @@ class Members:
         own = SimpleNamespace(
             path=home / FOUNDED, file=self.file(index), signer=world.key(index), rpc=world.rpc.url
         )
-        roster = Roster(home, own, Run(None, 1.0))
+        roster = Roster(home, own, Run(None, 1.0, following=following))
         world.named, world.tables[index] = roster.named, world.rows(index)
         world.start(index)
         agent, control = world.agents[index], SimpleNamespace(tell=CallbackReporter(self.said.append))
@@ -223,6 +230,8 @@ def test_the_owner_alone_changes_it_twice_in_a_row_and_a_node_that_was_away_catc
     assert [(one["votes"], one["needed"]) for one in members.approve(0, "fir")] == [(1, 1)]
     members.until(lambda: members.world.gateway().proposal() is not None)
     members.run(0, "remove", "elm")
+    members.until_known([0], *NAMES, "fir")
+    members.start(5, members.file(0))  # five of the six must hand over
     now = "alm", "brook", "cairn", "dell", "fir"
     members.until_known(range(3), *now)
     members.stop(0)
@@ -245,15 +254,42 @@ def test_an_earlier_contract_takes_no_votes_and_keeps_its_owner(members: Members
 
 
 @pytest.mark.ci
-def test_the_owner_admits_although_too_few_validators_are_left_to_confirm_it(members: Members) -> None:
+def test_too_few_validators_follow_the_owners_change_only_if_given_its_file(
+    members: Members,
+) -> None:
     members.stop(2, 3, 4)
     members.ask(0, "fir", Peer(key(5).address))
     for index in (0, 1):
         members.approve(index, "fir")
         members.turn()
+    files = [members.home(index) / ANNOUNCED for index in (0, 1)]
+    members.until(lambda: all(file.exists() for file in files))
+    assert (members.world.gateway().state().epoch, tuple(members.file(0).places)) == (0, NAMES)
+    assert any("--next and the announced.json" in progress.detail for progress in members.world.seen)
+    for index, file in enumerate(files):
+        members.start(index, None, file)
     members.until_known(range(2), *NAMES, "fir")
+
     members.start(5, members.file(0))
+    members.turn(3)
+    assert not members.world.agents[5].witnesses.confirm_epoch(), "an inviter's file confirms nothing"
+    members.start(5, None, members.home(5) / FOUNDED)
     members.until(lambda: all(agent.witnesses.confirm_epoch() for agent in members.world.agents.values()))
+
+
+@pytest.mark.ci
+def test_handovers_that_an_earlier_release_has_kept_in_its_file_count(members: Members) -> None:
+    world = members.world
+    members.stop(0, 1, 2, 3, 4)
+    ledger, change = world.gateway(world.store(0)), Change(world.config.hash(), 3, world.config.committee)
+    ledger.propose(key(0), 1, change)
+    ledger.wait_for_block(ledger.block_number() + world.config.windows.commit + 1)
+    ledger.open_epoch(key(0), 1, change)
+    digest = handover_digest(world.federation, ledger.transcript())
+    kept = [Handover(ledger.transcript(), index, key(index).sign_digest(digest)) for index in range(3)]
+    (members.home(4) / "handovers.json").write_text(json.dumps([one.document() for one in kept]))
+    members.start(4)
+    members.until(world.agents[4].witnesses.confirm_epoch)
 
 
 @pytest.mark.ci
@@ -262,6 +298,7 @@ def test_an_owner_whose_file_lacks_a_late_joiner_removes_a_member(members: Membe
     members.ask(0, "fir", Peer(key(5).address))
     members.approve(0, "fir")
     members.until_known(range(5), *NAMES, "fir")
+    members.start(5, members.file(0))
     members.stop(0)
     write_federation_file(members.home(0) / FOUNDED, backup)
     assert members.run(0, "remove", "brook").startswith("announced epoch 2")
@@ -303,8 +340,9 @@ def test_a_node_that_was_away_trusts_a_committee_of_which_it_knows_one_member(me
 def test_no_single_member_renames_another_or_votes_for_it(members: Members) -> None:
     members.ask(0, "fir", Peer(key(5).address))
     members.approve(0, "fir")
-    members.stop(3, 4)
+    members.stop(3)
     members.until_known(range(3), *NAMES, "fir")
+    members.stop(4)
     members.start(3)
     file, transport = members.file(1), members.world.transport
     for index in (1, 5):

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from itertools import count
 from random import Random
 from unittest.mock import Mock
 
@@ -27,12 +26,12 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.motions import NewOwner
 from ledgerfed.membership.tally import Tally
 from ledgerfed.node.rounds.evidence_pool import EvidencePool
+from ledgerfed.node.rounds.handovers import Handovers
 from ledgerfed.node.rounds.messages import EVIDENCE, PART, SETTLED, SIGNATURE, VOTE, Statement
 from ledgerfed.node.rounds.relayer import Relayer
 from ledgerfed.node.rounds.secure.opener import Opener
 from ledgerfed.node.runtime.chain.votes import Note, newest_place, vote_digest
 from ledgerfed.node.runtime.chain.votes import Vote as MoveVote
-from ledgerfed.node.runtime.members.handovers import Handovers
 from ledgerfed.protocol.anchor import Anchor
 from ledgerfed.protocol.evidence import SignedLeaf, SignedScoreCommitment
 from ledgerfed.protocol.hashing import keccak
@@ -67,11 +66,11 @@ def other(value):
 class Round:
     """A round as node `OWN` saw it. Each method takes messages, and says if they were enough."""
 
-    def __init__(self, new_world, monkeypatch, folder):
+    def __init__(self, new_world, monkeypatch):
         watched = Watched(new_world, monkeypatch, nodes=8, holders=7, owner=OWNER.address)
         watched.start()
         self.world, self.network, self.agent = watched.world, watched.network, watched.world.agents[OWN]
-        self.node, self.views, self._folders = self.agent.node, {}, (folder / f"h{k}" for k in count())
+        self.node, self.views = self.agent.node, {}
         watched.lose("signature")
 
         def has_decided():
@@ -222,15 +221,12 @@ class Round:
             federation, transcript, _ = self._contexts(self.after, 0)[min(one.context, 2)]
             return Handover(self.after, one.index, one.signature(handover_digest(federation, transcript)))
 
-        (folder := next(self._folders)).mkdir()
-        later, kept = (
-            replace(self.scored.epoch, number=1, transcript=self.after),
-            Handovers(folder, key(NO_SEAT)),
-        )
-        kept.collect(
-            replace(self.scored, epochs=(self.scored.epoch, later)), map(handover, said), is_confirmed=False
-        )
-        return not self.agent.witnesses.missing(kept.signers(later))
+        later = replace(self.scored.epoch, number=1, transcript=self.after)
+        view = replace(self.scored, epochs=(self.scored.epoch, later))
+        signing = Mock(journal=Mock(steps=lambda *_: ()))
+        kept = Handovers(self.node.chain, signing, Mock())
+        kept.take(view, map(handover, said))
+        return not kept.missing(view, later)
 
     def ballots(self, said):
         motion = NewOwner(1)
@@ -303,7 +299,7 @@ ONE_BY_ONE = (
     Kind(Round.attestations, 5),
     Kind(Round.attestations_that_vouch, 3),
     Kind(Round.witnesses, 3, OTHERS),
-    Kind(Round.handovers, 3, OTHERS),
+    Kind(Round.handovers, 5),
     Kind(Round.ballots, 5),
     Kind(Round.votes_to_move, 4, OTHERS),
     Kind(Round.certificate_of_a_move, 4, OTHERS),
@@ -347,8 +343,8 @@ def as_a_whole(played, kind, rng):
 
 @pytest.mark.ci
 @pytest.mark.threat("V4", "H3", "N9")
-def test_too_few_members_never_reach_a_threshold_and_enough_do(new_world, monkeypatch, tmp_path):
-    played = Round(new_world, monkeypatch, tmp_path)
+def test_too_few_members_never_reach_a_threshold_and_enough_do(new_world, monkeypatch):
+    played = Round(new_world, monkeypatch)
     for check, kinds in ((one_by_one, ONE_BY_ONE), (as_a_whole, AS_A_WHOLE)):
         for kind in kinds:
             for seed in range(TRIES):
