@@ -1,19 +1,17 @@
-"""The released `Handovers`, which keeps them in a file and binds nobody. No node uses it.
+"""The released `Handovers`, which binds no signer. No node uses it.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable
 from pathlib import Path
 
-from ledgerfed.files import write_whole
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.announcements import Handover, handover_digest
 from ledgerfed.node.rounds.handovers import coming_epoch, is_signed
-from ledgerfed.node.runtime.members.handovers import FILE, read_handovers
+from ledgerfed.node.runtime.members.handovers import read_handovers, write_handovers
 from ledgerfed.protocol.replay import FederationState
 from ledgerfed.protocol.replay.epochs import Epoch
 
@@ -22,7 +20,7 @@ class Handovers:
     """The handovers in a node's directory; each was checked against the chain when it came."""
 
     def __init__(self, home: Path, signer: Signer) -> None:
-        self._path, self._signer = home / FILE, signer
+        self._home, self._signer = home, signer
         self._held = {(one.transcript, one.validator): one for one in read_handovers(home)}
 
     @property
@@ -53,4 +51,4 @@ class Handovers:
             if one.transcript in known and is_signed(view, known[one.transcript], one):
                 self._held.setdefault((one.transcript, one.validator), one)
         if len(self._held) != count:
-            write_whole(self._path, json.dumps([one.document() for one in self.held], indent=1).encode())
+            write_handovers(self._home, self.held)

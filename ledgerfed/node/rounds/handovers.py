@@ -84,7 +84,7 @@ class Handovers:
         kept = (Handover(*_ENTRY.unpack(entry)) for _, entry in entries)
         self._held = {(handover.transcript, handover.validator): handover for handover in kept}
         self._asked: tuple[object, int] = None, 0  # for which epoch peers were last asked, and in which block
-        transport.serve(chain.index, HANDOVERS, self._answer_peer)
+        transport.serve(chain.index, HANDOVERS, lambda _, asked: answer_handovers(self.held, asked))
 
     @property
     def held(self) -> tuple[Handover, ...]:
@@ -182,8 +182,10 @@ class Handovers:
             if not self.missing(view, epoch):
                 return
 
-    def _answer_peer(self, _asker: int, transcript: bytes) -> bytes:
-        return b"".join(_packed(handover) for handover in self.held if handover.transcript == transcript)
+
+def answer_handovers(held: Iterable[Handover], transcript: bytes) -> bytes:
+    """Return the answer to a request for the handovers to the epoch that begins with `transcript`."""
+    return b"".join(_packed(handover) for handover in held if handover.transcript == transcript)
 
 
 def is_signed(view: FederationState, old: Epoch, handover: Handover) -> bool:

@@ -9,7 +9,9 @@ from transport.test_study_transport import Consortium
 from transport.test_zenoh_transport import KEYS, patient_members  # noqa: F401  a fixture
 
 from ledgerfed.errors import WaitTimeoutError
-from ledgerfed.node.rounds.messages import BLOB, BLOBS
+from ledgerfed.membership.announcements import Handover
+from ledgerfed.node.rounds.messages import BLOB, BLOBS, HANDOVERS
+from ledgerfed.node.runtime.members.handovers import write_handovers
 from ledgerfed.node.runtime.studies.evidence_server import serve_evidence
 from ledgerfed.store import BlobStore
 from ledgerfed.transport import sender_keys
@@ -31,6 +33,8 @@ def test_only_present_members_get_it_encrypted_and_only_until_it_is_erased(tmp_p
             for index, outsider in ((2, removed), (3, stranger)):
                 with pytest.raises(WaitTimeoutError):
                     outsider.request(0, protocol, digest, index)
+        write_handovers(tmp_path, [Handover(digest, 2, bytes(65)), Handover(bytes(32), 1, bytes(65))])
+        assert member.request(0, HANDOVERS, digest, 1) == digest + (2).to_bytes(4, "big") + bytes(65)
         assert EVIDENCE not in links.recorded
         assert member.request(0, BLOB, b"no hash", 1) == b""
         shutil.rmtree(tmp_path / "blobs")

@@ -20,7 +20,7 @@ from ledgerfed.membership.epochs import as_registered, resized
 from ledgerfed.membership.federation_file import ANNOUNCED, FOUNDED, FederationFile, write_federation_file
 from ledgerfed.node.rounds.handovers import coming_epoch, describes
 from ledgerfed.node.rounds.messages import INQUIRY
-from ledgerfed.node.runtime.members.handovers import read_handovers
+from ledgerfed.node.runtime.members.handovers import read_handovers, write_handovers
 from ledgerfed.node.runtime.privacy_line import tell_privacy
 from ledgerfed.node.runtime.progress import tell_caveats
 from ledgerfed.node.runtime.repeating import Repeater
@@ -43,7 +43,7 @@ class FileFollower:
         self._running, self._agent = running, running.agent
         transport, index = running.transport, running.agent.index
         self._handovers = running.agent.witnesses.handovers
-        self._released_handovers = read_handovers(running.home)
+        self._filed_handovers = read_handovers(running.home)
         self._announcements = Repeater(transport, ANNOUNCEMENT, index, LONGEST_PAUSE)
         self._inquiries = Repeater(transport, INQUIRY, index, LONGEST_PAUSE)
         self._told: dict[bytes, FileAnnouncement] = {}
@@ -118,12 +118,16 @@ class FileFollower:
             self._agent.node.fetcher.has(digest)
 
     def _pass_on_handovers(self, chosen: Sequence[FederationFile]) -> None:
-        """Give the agent the handovers in the others' announcements, and this member's votes."""
+        """Give the agent the handovers in the others' announcements, and this member's votes; file them."""
         told = (handover for announcement in self._told.values() for handover in announcement.handovers)
-        has_news = self._handovers.take(self._agent.view, (*self._released_handovers, *told))
+        has_news = self._handovers.take(self._agent.view, (*self._filed_handovers, *told))
         if has_news or self._handovers.voted != tuple(chosen):
             self._handovers.voted = tuple(chosen)
             self._running.transport.wake(self._agent.index)
+        unfiled = [handover for handover in self._handovers.held if handover not in self._filed_handovers]
+        if unfiled:
+            self._filed_handovers += tuple(unfiled)
+            write_handovers(self._running.home, self._filed_handovers)
 
     def _write_announced(self, epoch: Epoch, chosen: Sequence[FederationFile]) -> None:
         """Write the federation file of an epoch that lacks handovers, once its rules are here."""

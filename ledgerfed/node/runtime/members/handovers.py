@@ -1,12 +1,14 @@
-"""Reads the handovers that 0.4.0 and earlier kept in a node's directory; today they are in the journal."""
+"""The file with a node's handovers, from which a study that rests answers; 0.4.0 kept them only here."""
 
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.files import write_whole
 from ledgerfed.membership.announcements import Handover
 from ledgerfed.protocol.canonical import rows
 from ledgerfed.released import keep_released
@@ -25,6 +27,11 @@ def read_handovers(home: Path) -> tuple[Handover, ...]:
         raise ConfigurationError(
             f"{path} is damaged: {error}; move it away: the node gets it again from the others"
         ) from error
+
+
+def write_handovers(home: Path, handovers: Iterable[Handover]) -> None:
+    """Replace the directory's file."""
+    write_whole(home / FILE, json.dumps([handover.document() for handover in handovers], indent=1).encode())
 
 
 keep_released(__name__)

@@ -3,8 +3,9 @@
 Rules:
 - it answers on the study's own transport, so only the study's members are heard, and all is encrypted;
 - the chain must have shown lately that the asker is still a member;
-- a member that starts needs validators' `word` before it uses any round (`node.rounds.recovery`). A node that
-  hears no round gives it only if the study is over for all, so that nothing more is signed;
+- a member that was away needs the handovers of each epoch before it uses its rounds;
+- a member that starts needs validators' `word` before it signs, and one of 0.4.0 before it uses any round. A
+  node that hears no round gives it only if the study is over for all, so that nothing more is signed;
 - it takes no lock and writes nothing, so the study can be erased under it.
 
 Internal: it may change in any release.
@@ -19,8 +20,10 @@ from pathlib import Path
 from ledgerfed.errors import NoMemberError
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.rounds.blob_server import answer_blob, answer_blobs
-from ledgerfed.node.rounds.messages import BLOB, BLOBS, WORD
+from ledgerfed.node.rounds.handovers import answer_handovers
+from ledgerfed.node.rounds.messages import BLOB, BLOBS, HANDOVERS, WORD
 from ledgerfed.node.runtime.health.standing import read_sight
+from ledgerfed.node.runtime.members.handovers import read_handovers
 from ledgerfed.node.runtime.storage.served_blobs import ServedBlobs
 from ledgerfed.node.runtime.studies.contract_state import ContractState
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -51,6 +54,10 @@ def serve_evidence(folder: Path, transport: StudyTransport, index: int, contract
             return b""
         return RoundEvidence(state.federation, state.round, state.opened_at, (), (), (), (), ()).to_bytes()
 
+    def pass_on_handovers(transcript: bytes) -> bytes:
+        return answer_handovers(read_handovers(folder), transcript)
+
+    transport.serve(index, HANDOVERS, partial(answer_member, pass_on_handovers))
     transport.serve(index, BLOB, partial(answer_member, partial(answer_blob, blobs)))
     transport.serve(index, BLOBS, partial(answer_member, partial(answer_blobs, blobs, most=len(addresses))))
     transport.serve(index, WORD, partial(answer_member, answer_word))
