@@ -66,7 +66,8 @@ class Changes:
         kinds = ["new key"]
         if len(self.members) < MOST_NODES:
             kinds += ["join", "take a seat"]
-        if len(self.committee) > (4 if self.kind == SECURE else 2):
+        # Fewer secure holders than four, or than seven, need each member's consent.
+        if len(self.committee) in ((5, 6) if self.kind == SECURE else range(3, MOST_NODES + 1)):
             kinds.append("leave")
         kind, newcomer = self.rng.choice(kinds), len(self.members)
         concerned = self.rng.choice([*self.committee, *[away] * 3 * (away is not None)])

@@ -12,7 +12,7 @@ from node.rounds.conftest import OWNER
 class Believed:
     """A `Finality` that refuses no branch, and writes down the results that a node has believed."""
 
-    times_given_up = 0
+    times_given_up = fork_depth = 0
 
     def __init__(self):
         self.results = defaultdict(set)
