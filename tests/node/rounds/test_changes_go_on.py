@@ -65,7 +65,9 @@ class Changes:
         """Choose the next members and committee; return the entries of the registry that change."""
         kinds = ["new key"]
         if len(self.members) < MOST_NODES:
-            kinds += ["join", "take a seat"]
+            kinds = ["join", "take a seat"]
+            if self.kind != SECURE:  # a new key sends none of the present rows, and a small sum needs them
+                kinds.insert(0, "new key")
         # Fewer secure holders than four, or than seven, need each member's consent.
         if len(self.committee) in ((5, 6) if self.kind == SECURE else range(3, MOST_NODES + 1)):
             kinds.append("leave")

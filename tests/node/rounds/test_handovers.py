@@ -9,6 +9,7 @@ from ledgerfed.membership.announcements import Handover, handover_digest
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.node.rounds.handovers import SURE, coming_epoch
 from ledgerfed.node.rounds.messages import HANDOVERS
+from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.transition import Certify
 from ledgerfed.protocol.typed_data import certificate_digest
@@ -119,6 +120,8 @@ def test_a_validator_signs_no_round_that_it_has_handed_over_until_the_change_is_
     assert world.view().certified[0].signers == (0, 1, 4)
 
 
+@pytest.mark.ci
+@pytest.mark.slow
 def test_a_site_that_gives_up_rounds_is_free_of_its_handovers(stage):
     fork = stage.fork()
     due(stage, WITH_4)
@@ -161,6 +164,8 @@ def test_a_round_is_neither_seen_nor_final_before_its_epoch_has_a_quorums_handov
     assert stage.finality[4].results[1]
 
 
+@pytest.mark.ci
+@pytest.mark.slow
 def test_a_committee_without_a_quorum_is_replaced_only_where_a_person_gives_the_new_file(stage):
     world = stage.world
     due(stage, (0, 1))
@@ -188,6 +193,8 @@ def test_an_epoch_that_an_earlier_release_has_confirmed_needs_no_handovers(stage
     assert signers(stage, 4) <= {0}
 
 
+@pytest.mark.ci
+@pytest.mark.slow
 def test_one_of_a_pair_goes_on_without_the_other_only_if_its_member_has_voted_for_that(new_world):
     stage = Stage(new_world(nodes=3, config={"committee": (0, 1)}, owner=OWNER.address))
     world = stage.world
@@ -201,6 +208,19 @@ def test_one_of_a_pair_goes_on_without_the_other_only_if_its_member_has_voted_fo
     stage.until(lambda: world.agents[0].view.certified)
 
 
+def test_a_validator_that_leaves_lets_one_that_stays_open_the_epoch(new_world):
+    """Else it would take its handover with it, and the third validator is away."""
+    stage = Stage(new_world(nodes=3, config={"committee": (0, 1, 2)}, owner=OWNER.address))
+    stage.mine(stage.world.config.windows.commit + 1)
+    stage.change((1, 2), {0: VACANT})
+    stage.start(1)
+    stage.start(0)
+    stage.until(lambda: stage.believes(1, 1))
+    assert "open epoch" in stage.world.steps(1)
+
+
+@pytest.mark.ci
+@pytest.mark.slow
 def test_false_answers_count_for_nothing_and_stop_nobody(stage):
     world = stage.world
     stage.open_at_once(due(stage, WITH_4))
