@@ -140,6 +140,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "tasks.forecast.model.training.update": "TrainingContext UpdateMaker honest_update"
     },
     "node.runtime.chain.access": {"node.runtime.chain.access": "LOOK_SECONDS=POLL_SECONDS"},
+    "node.runtime.chain.embedded": {"compat.python.raw_copies": "COPY"},
     "node.runtime.chain.hosting": {"node.runtime.chain.tempo": "IDLE_SECONDS"},
     "node.runtime.chain.move": {"node.runtime.chain.move": "Cast=HostVote"},
     "node.runtime.chain.recovery": {
@@ -151,6 +152,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "node.runtime.chain.trials": "SCRATCH catch_up",
     },
     "node.runtime.chain.replica": {"compat.python.raw_copies": "AT_ONCE ChainCopy"},
+    "node.runtime.chain.stopped": {"compat.python.raw_copies": "copied_chain"},
     "node.runtime.founding": {
         "membership.objections": "FORCE_SECONDS CHALLENGE_SECONDS",
         "node.runtime.founding": "LOOK_SECONDS=POLL_SECONDS",

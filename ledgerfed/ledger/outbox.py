@@ -26,6 +26,8 @@ Rules:
 9. A deployment has no recipient, and is filed under a hash of its payload in place of a contract. If the
    chain refuses it, it is QUEUED again, so that it holds up no call. It keeps its nonce and the versions that
    may have left; the next send asks for their receipts first, and replaces one that waits.
+10. If the chain has lost a sender's earlier transactions too, nobody sends those again. A call behind that
+    gap of nonces is SUPERSEDED, so that the next send takes the first free one.
 """
 
 from __future__ import annotations
@@ -234,6 +236,8 @@ class Outbox:
         is_stuck = head - waiting_since >= STUCK_BLOCKS and len(_list_versions(entry)) <= MAX_REPLACEMENTS
         if not is_stuck and refusal is None:
             return entry
+        if is_stuck and self._is_behind_gap(entry):
+            return self._give_up_behind_gap(entry)
         replaced = self._replace(signer, entry, refusal)
         self._waiting_since[_require(replaced.tx_hash)] = head
         return replaced
@@ -314,7 +318,21 @@ class Outbox:
         others = b"".join(version for version in _list_versions(entry) if version != newest)
         sent = replace(unplaced, state=OutboxState.SENT, tx_hash=newest, earlier=others or None)
         settled = self._settle(self._save(entry, sent))
-        return self._send_again(settled) if settled.state == OutboxState.SENT else settled
+        if settled.state != OutboxState.SENT:
+            return settled
+        if self._is_behind_gap(settled) and not self._is_any_known(settled):
+            return self._give_up_behind_gap(settled)
+        return self._send_again(settled)
+
+    def _is_behind_gap(self, entry: OutboxEntry) -> bool:
+        """Return whether a call waits for an earlier nonce that no transaction will use (rule 10)."""
+        earlier = range(next_nonce(self._rpc, entry.sender, "pending"), _require(entry.nonce))
+        in_flight = {other.nonce for other in self._store.in_flight(entry.chain_id, entry.sender)}
+        return not _is_deployment(entry) and any(nonce not in in_flight for nonce in earlier)
+
+    def _give_up_behind_gap(self, entry: OutboxEntry) -> OutboxEntry:
+        reason = f"{_describe(entry)} is not sent again: the chain has lost earlier transactions too"
+        return self._save(entry, replace(entry, state=OutboxState.SUPERSEDED, reason=reason))
 
     def _sign(
         self, signer: Signer, entry: OutboxEntry, payload_for: Callable[[int], bytes] | None

@@ -1,6 +1,7 @@
 """A transaction leaves exactly once, whatever happens between the decision to send it and its receipt."""
 
 import re
+from contextlib import suppress
 
 import pytest
 from support.chain.contract_windows import windows_of
@@ -13,6 +14,7 @@ from ledgerfed.errors import (
     WaitTimeoutError,
 )
 from ledgerfed.ledger.keys import demo_key
+from ledgerfed.ledger.outbox import STUCK_BLOCKS
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.outbox import OutboxState
 from ledgerfed.protocol.replay.events import Forced, Sealed
@@ -343,3 +345,26 @@ def test_a_demo_key_is_not_used_on_a_chain_of_worth(new_federation):
 
     with DevnetServer(chain_id=5) as server, pytest.raises(ConfigurationError, match="this chain is 5"):
         new_federation(url=server.url)
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.threat("C4")
+@pytest.mark.parametrize("was_mined", [False, True])
+def test_a_call_behind_a_lost_transaction_takes_its_nonce(scene, chain, was_mined):
+    gateway, relayer = ready_to_seal(scene)
+    impatient, nonce = scene.gateway(receipt_timeout=0), scene.nonce(relayer)
+    snapshot = scene.rpc("evm_snapshot")
+    scene.pay(relayer, relayer.address, 1)
+    if was_mined:
+        gateway.seal(relayer, 1, scene.opened_at, ROOT, 3)
+    else:
+        with chain.manual_mining(), pytest.raises(WaitTimeoutError):
+            impatient.seal(relayer, 1, scene.opened_at, ROOT, 3)
+    assert scene.rpc("evm_revert", snapshot)
+
+    for _ in range(STUCK_BLOCKS + 2):
+        with suppress(WaitTimeoutError):
+            impatient.seal(relayer, 1, scene.opened_at, ROOT, 3)
+        gateway.wait_for_block(gateway.block_number() + 1)
+    assert len(events(scene, gateway, Sealed)) == 1
+    assert scene.row(relayer, "seal").nonce == nonce

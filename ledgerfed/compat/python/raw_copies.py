@@ -5,9 +5,11 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import closing
+import logging
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.errors import NotFoundError
@@ -16,13 +18,15 @@ from ledgerfed.ledger.chain import block_number
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, data
 from ledgerfed.node.runtime.chain.raw_blocks import has_transactions, hash_of, parent_of
 from ledgerfed.node.runtime.chain.replica import PART_BLOCKS, hand_out, shared_blocks
-from ledgerfed.store.block_copy import BlockCopy
+from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
 
 if TYPE_CHECKING:
     from ledgerfed.membership.federation_file import FederationFile
 
 AT_ONCE: Final = 300
+COPY: Final = "federation-copy"
+"""The label of a copy that is served for reading."""
 
 
 class ChainCopy:
@@ -89,3 +93,14 @@ def replay(copy: BlockCopy, directory: Path, file: FederationFile, tell: Callabl
         while blocks := copy.read(len(chain), PART_BLOCKS):
             tell(f"executing the chain's blocks again: {len(chain):,} of {len(copy):,}")
             chain.extend(blocks)
+
+
+@contextmanager
+def copied_chain(directory: Path, file: FederationFile, copy: BlockCopy) -> Iterator[str]:
+    """Yield a URL at which a member's copy can be read; it takes no transaction and makes no block."""
+    from chain_devnet import DevnetServer
+
+    with TemporaryDirectory(prefix="replayed-", dir=directory / FOLDER) as scratch:
+        replay(copy, Path(scratch), file, logging.getLogger(__name__).warning)
+        with DevnetServer(scratch, chain_id=file.federation.chain_id, read_only=True, label=COPY) as server:
+            yield server.url

@@ -29,7 +29,7 @@ _FILES: Final = {
     "people": "site.toml record.jsonl record.head record.lock mail.json releases.json releases.lock",
     "codebooks": "codebooks.lock",
     "newcomers": "guests.json guests.lock door.json doors.json peers.txt",
-    "votes": "votes.json votes.lock motions.json handovers.json",
+    "votes": "votes.json votes.lock motions.json handovers.json announced.json",
     "chain": "chain.url chain.behind chain.place chain.vote chain.waiver deployments.sent block.seconds",
     "finality": "chain.final chain.waits contract.lost",
     "node": f"directory.version private last-backup peers.json readers.json page.port {CLIENT_LOG}",
