@@ -29,7 +29,19 @@ def main() -> int:
     )
     parser.add_argument("--patience", type=float, default=PATIENCE, help="seconds that a recovery may take")
     parser.add_argument("--keep", action="store_true", help="keep the logs of a run that passes, too")
+    parser.add_argument(
+        "--in-one-process",
+        type=int,
+        metavar="SEEDS",
+        help="play so many seeds of a lying host, from this one on, without real nodes",
+    )
     options = parser.parse_intermixed_args()
+    if options.in_one_process is not None:
+        if options.in_one_process < 1 or options.faults:
+            parser.error("--in-one-process takes a number of seeds from 1 on, and no named faults")
+        from support.faults.lying_seeds import play_seeds  # a run on real nodes needs no EVM here
+
+        return 0 if play_seeds(options.seed, options.in_one_process) else 1
     try:
         faults = [*map(parse_fault, options.faults)] or draw_faults(options.seed, options.count)
         if any(fault.kind in NEED_NAMESPACES for fault in faults):
