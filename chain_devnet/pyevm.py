@@ -8,11 +8,13 @@ transactions come one by one.
 from __future__ import annotations
 
 import math
+import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
+from eth import EVM_RECURSION_LIMIT
 from eth.db.backends.base import BaseAtomicDB
 from eth.exceptions import PyEVMError, Revert
 from eth.vm.execution_context import ExecutionContext
@@ -28,6 +30,10 @@ from chain_devnet.pyevm_deadline import stopped_at
 from chain_devnet.pyevm_tracing import complete_frames, error_words, traced_by
 from chain_devnet.tracing import Recorder, TraceOutcome
 from chain_devnet.transaction import Transaction
+
+# py-evm imports py_ecc, which raises the limit to 100,000. Under that, deeply nested JSON from a host or a
+# peer overflows the C stack and kills the process, instead of raising RecursionError.
+sys.setrecursionlimit(EVM_RECURSION_LIMIT)
 
 
 class NodeOverlay(BaseAtomicDB):

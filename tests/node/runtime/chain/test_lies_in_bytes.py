@@ -1,0 +1,48 @@
+"""Whatever bytes a host hands out, a member gets an error that it can wait out."""
+
+import subprocess
+import sys
+from contextlib import closing
+
+import pytest
+from support.faults.lying_branches import Branch
+from support.faults.lying_members import key
+from support.harness.waiting import PATIENCE
+
+from chain_devnet.backend import Call
+from chain_devnet.state import StateEdit
+
+pytestmark = [pytest.mark.integration, pytest.mark.threat("C9")]
+READ_DEEP_JSON = """
+import json
+import ledgerfed.node.runtime.chain.executed_copy
+from ledgerfed.ledger.libraries import imported
+
+imported("web3")
+try:
+    json.loads(1_000_000 * "[")
+except RecursionError:
+    print("refused")
+"""
+
+
+@pytest.fixture
+def branch():
+    with closing(Branch()) as empty:
+        yield empty
+
+
+@pytest.mark.ci
+def test_deeply_nested_json_does_not_kill_a_process_that_executes_blocks():
+    command = [sys.executable, "-c", READ_DEEP_JSON]
+    ended = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
+    assert (ended.returncode, ended.stdout) == (0, "refused\n")
+
+
+@pytest.mark.ci
+def test_the_deepest_calls_of_the_evm_fit_the_recursion_limit(branch):
+    calls_itself = bytes.fromhex("5f5fa05f5f5f5f5f305af100")  # LOG0, CALL, STOP
+    branch.edit(key(1).address, StateEdit(code=calls_itself))
+    view = branch.pending_view()
+    call = Call(sender=key(0).address, to=key(1).address, gas=1 << 50)
+    assert len(branch.backend.call(view.nodes, view.state_root, view.environment, call).logs) == 1025
