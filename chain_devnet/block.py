@@ -24,6 +24,7 @@ EMPTY_OMMERS_HASH = keccak(rlp.encode([]))
 EMPTY_REQUESTS_HASH = bytes.fromhex("e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855")
 POST_MERGE_NONCE = bytes(8)
 HEADER_FIELDS = 21
+BLOOM_BYTES = 256
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,6 +104,8 @@ class Header:
             or not all(isinstance(field, bytes) for field in fields)
         ):
             raise InvalidValueError(f"a Prague header has {HEADER_FIELDS} fields; these bytes do not")
+        if len(fields[6]) != BLOOM_BYTES or any(len(field) > 32 for field in (*fields[7:12], fields[15])):
+            raise InvalidValueError(f"a header has a bloom of {BLOOM_BYTES} bytes, and numbers of at most 32")
         number, gas_limit, gas_used, timestamp = (int.from_bytes(field, "big") for field in fields[8:12])
         return cls(
             parent_hash=fields[0],

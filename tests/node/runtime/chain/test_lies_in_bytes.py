@@ -5,11 +5,13 @@ import sys
 from contextlib import closing
 
 import pytest
+import rlp
 from support.faults.lying_branches import Branch
 from support.faults.lying_members import key
 from support.harness.waiting import PATIENCE
 
 from chain_devnet.backend import Call
+from chain_devnet.errors import InvalidBlockError
 from chain_devnet.state import StateEdit
 
 pytestmark = [pytest.mark.integration, pytest.mark.threat("C9")]
@@ -46,3 +48,14 @@ def test_the_deepest_calls_of_the_evm_fit_the_recursion_limit(branch):
     view = branch.pending_view()
     call = Call(sender=key(0).address, to=key(1).address, gas=1 << 50)
     assert len(branch.backend.call(view.nodes, view.state_root, view.environment, call).logs) == 1025
+
+
+def test_a_header_with_any_field_of_any_size_is_an_invalid_block(branch):
+    branch.mine()
+    header, *rest = rlp.decode(branch.raw_block(1))
+    branch.cut(0)
+    for position in range(len(header)):
+        for field in (b"\7", 9 * b"\xff", 257 * b"\xff", 2000 * b"\xff", [[]]):
+            changed = [*header[:position], field, *header[position + 1 :]]
+            with pytest.raises(InvalidBlockError):
+                branch.extend([rlp.encode([changed, *rest])])
