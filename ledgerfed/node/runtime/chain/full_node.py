@@ -20,8 +20,9 @@ from collections.abc import Callable, Sequence
 from math import inf
 from typing import Any, Final
 
+from ledgerfed.errors import ChainAwayError, ChainUnreachableError, TransactionRevertedError
 from ledgerfed.ledger.block_feed import BlockFeed, Polling
-from ledgerfed.ledger.rpc import JsonRpc, data, quantity
+from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity, reverted
 from ledgerfed.ledger.shared_rpc import FRESH_SECONDS, KEPT_OF_A_STREAM, RECENT_SECONDS
 from ledgerfed.ledger.transactions import block_gas_limit
 from ledgerfed.node.runtime.chain.differences import ChainDiffersError
@@ -71,14 +72,14 @@ class FullNode(JsonRpc):
     def call(self, method: str, *params: object) -> Any:
         """Return the result of one call: from the copy, but for rule 3."""
         if method == "eth_sendRawTransaction":
-            return self._host.call(method, *params)
+            return self._send(*params)
         if method == "eth_estimateGas":
             return self._estimate_gas(*params)
         is_about_head = method in ("eth_blockNumber", "eth_getTransactionCount") or params == _NEWEST
         self._keep_up(FRESH_SECONDS if is_about_head else RECENT_SECONDS)
         result = self._copy.call(method, *params)
         if result is None and method == "eth_getTransactionByHash":
-            is_waiting = self._host.call(method, *params) is not None
+            is_waiting = self._ask_host(method, *params) is not None
             return {"hash": params[0], "blockHash": None} if is_waiting else None
         return result
 
@@ -106,9 +107,25 @@ class FullNode(JsonRpc):
         if self._feed is not None:
             self._feed.close()
 
+    def _ask_host(self, method: str, *params: object) -> Any:
+        """Return the host's answer. One that is no JSON-RPC counts as none, so that the node stays up."""
+        try:
+            return self._host.call(method, *params)
+        except ChainUnreachableError as error:
+            raise ChainAwayError(str(error)) from error
+
+    def _send(self, *params: object) -> Any:
+        """Hand a transaction to the host. A true one runs it only in a block, so it tells of no revert."""
+        try:
+            return self._ask_host("eth_sendRawTransaction", *params)
+        except RpcError as error:
+            if isinstance(reverted(error, "the transaction"), TransactionRevertedError):
+                raise ChainAwayError(f"the chain does not take a transaction: {error}") from error
+            raise
+
     def _estimate_gas(self, request: Any, *block: object) -> str:
         """Return the host's estimate, within the bounds in which every host takes a transaction (rule 3)."""
-        told = self._host.call("eth_estimateGas", request, *block)
+        told = self._ask_host("eth_estimateGas", request, *block)
         with asking_host("estimate gas"):
             estimate = quantity(told)
         least = BASE_GAS + GAS_PER_BYTE * len(data(request.get("data", "0x")))

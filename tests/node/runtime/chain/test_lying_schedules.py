@@ -2,7 +2,7 @@
 
 import pytest
 import rlp
-from support.faults.lies import forge_force, invented_dispute
+from support.faults.lies import FAILURES, SEND, forge_force, invented_dispute
 from support.faults.lying_branches import two_leaves
 from support.faults.lying_invariants import BrokenInvariantError, Invariants
 from support.faults.lying_members import key
@@ -227,3 +227,34 @@ def test_a_host_that_lies_by_seed_changes_nothing(foundings, tmp_path, seed):
     outcome = Outcome()
     play_seed(seed, foundings, tmp_path, outcome)
     assert outcome.lies.total()
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("lie", [*FAILURES, "execution reverted"])
+def test_no_answer_about_a_waiting_transaction_ends_a_node_that_starts(world, lie):
+    def withhold(method, _params, respond):
+        return {"result": None} if method == SEND else respond()
+
+    def refuse(method, _params, respond):
+        if method != SEND:
+            return respond()
+        if isinstance(lie, str):
+            return {"error": {"code": 3, "message": lie}}
+        raise lie("no answer")
+
+    def senders():
+        chain_id = world.file.federation.chain_id
+        return [one for one in world.honest if one.store.outbox.in_flight(chain_id, key(one.index).address)]
+
+    for endpoint in world.endpoints:
+        endpoint.lies = [withhold]
+    world.run(senders)
+    member = senders()[0]
+    member.endpoint.lies = [refuse]
+    member.restart()
+    world.step(member.index)
+    assert member.service is None
+
+    member.endpoint.lies = []
+    world.step(member.index)
+    assert world.state(world.branch).phase is Phase.SEALED
