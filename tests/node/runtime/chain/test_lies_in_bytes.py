@@ -13,6 +13,7 @@ from support.harness.waiting import PATIENCE
 from chain_devnet.backend import Call
 from chain_devnet.errors import InvalidBlockError
 from chain_devnet.state import StateEdit
+from ledgerfed.ledger.rpc import RpcError, reverted
 
 pytestmark = [pytest.mark.integration, pytest.mark.threat("C9")]
 READ_DEEP_JSON = """
@@ -59,3 +60,11 @@ def test_a_header_with_any_field_of_any_size_is_an_invalid_block(branch):
             changed = [*header[:position], field, *header[position + 1 :]]
             with pytest.raises(InvalidBlockError):
                 branch.extend([rlp.encode([changed, *rest])])
+
+
+def test_a_refusal_with_deeply_nested_data_is_a_refusal_without_a_reason():
+    nested = "0x"
+    for _ in range(sys.getrecursionlimit()):
+        nested = {"data": nested}
+    refusal = RpcError("eth_estimateGas", 3, "execution reverted", nested)
+    assert "seal was refused without a reason" in str(reverted(refusal, "seal"))
