@@ -268,7 +268,8 @@ class Chain:
         """
         for header, transactions in map(decode_block, raws):
             with self.lock:
-                if not self._after(self._head.header) < header.timestamp <= LAST_SECOND:
+                earliest = self._after(self._head.header) + 1  # allowed in any case, or the chain would end
+                if not earliest <= header.timestamp <= max(earliest, LAST_SECOND):
                     raise InvalidBlockError(
                         f"block {header.number} has time {header.timestamp}, which cannot be"
                     )

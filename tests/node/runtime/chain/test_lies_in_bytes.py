@@ -11,9 +11,13 @@ from support.faults.lying_members import key
 from support.harness.waiting import PATIENCE
 
 from chain_devnet.backend import Call
+from chain_devnet.chain import LAST_SECOND, Chain
 from chain_devnet.errors import InvalidBlockError
+from chain_devnet.pyevm import PyEvmBackend
 from chain_devnet.state import StateEdit
+from chain_devnet.store import ChainStore
 from ledgerfed.ledger.rpc import RpcError, reverted
+from ledgerfed.node.runtime.chain.embedded import EARLIER_ID, genesis_of
 
 pytestmark = [pytest.mark.integration, pytest.mark.threat("C9")]
 READ_DEEP_JSON = """
@@ -68,3 +72,23 @@ def test_a_refusal_with_deeply_nested_data_is_a_refusal_without_a_reason():
         nested = {"data": nested}
     refusal = RpcError("eth_estimateGas", 3, "execution reverted", nested)
     assert "seal was refused without a reason" in str(reverted(refusal, "seal"))
+
+
+def test_a_chain_with_paid_gas_goes_on_after_a_block_of_the_last_second():
+    """Each later block must be a second later, also those of an honest host after a move."""
+
+    def chain():
+        return closing(Chain(genesis_of(EARLIER_ID), ChainStore(None), PyEvmBackend(), clock=lambda: 0))
+
+    with chain() as former_host, chain() as new_host, chain() as member:
+        former_host.set_next_timestamp(LAST_SECOND)
+        former_host.mine()
+        new_host.extend([former_host.raw_block(1)])
+        new_host.mine(2)
+        member.extend([*map(new_host.raw_block, (1, 2, 3))])
+        assert member.head == new_host.head
+
+        new_host.increase_time(2 * LAST_SECOND)
+        new_host.mine()
+        with pytest.raises(InvalidBlockError, match="which cannot be"):
+            member.extend([new_host.raw_block(4)])
