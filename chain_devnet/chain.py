@@ -404,6 +404,11 @@ class Chain:
 
     def _make_again(self, header: Header, transactions: Sequence[Transaction]) -> None:
         """Make the next block from the time and the transactions of a lost one, if it comes out equal."""
+        for tx in transactions:  # the pool checks this (EIP-155), and the machine does not
+            if tx.chain_id not in (None, self.config.chain_id):
+                raise InvalidBlockError(
+                    f"block {header.number} has a transaction signed for chain {tx.chain_id}"
+                )
         environment = self._environment_after(self._head, header.timestamp)
         if not header.base_fee:
             environment = replace(environment, base_fee=0)

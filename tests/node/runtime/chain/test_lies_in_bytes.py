@@ -16,7 +16,10 @@ from chain_devnet.errors import InvalidBlockError
 from chain_devnet.pyevm import PyEvmBackend
 from chain_devnet.state import StateEdit
 from chain_devnet.store import ChainStore
+from chain_devnet.transaction import decode_transaction
+from ledgerfed.ledger.fees import Fees
 from ledgerfed.ledger.rpc import RpcError, reverted
+from ledgerfed.ledger.transactions import sign
 from ledgerfed.node.runtime.chain.embedded import EARLIER_ID, genesis_of
 
 pytestmark = [pytest.mark.integration, pytest.mark.threat("C9")]
@@ -92,3 +95,13 @@ def test_a_chain_with_paid_gas_goes_on_after_a_block_of_the_last_second():
         new_host.mine()
         with pytest.raises(InvalidBlockError, match="which cannot be"):
             member.extend([new_host.raw_block(4)])
+
+
+def test_a_block_with_a_transaction_for_another_chain_is_invalid(branch):
+    """A member's key also signs elsewhere, as for anchors."""
+    elsewhere = decode_transaction(sign(key(1), 1, 0, 21_000, key(2).address, b"", Fees(0, 0)))
+    with closing(branch.fork()) as forged:
+        forged._mine_waiting([elsewhere])
+        assert forged.transactions_after(0) == [elsewhere.raw]
+        with pytest.raises(InvalidBlockError, match="signed for chain 1"):
+            branch.extend([forged.raw_block(1)])
