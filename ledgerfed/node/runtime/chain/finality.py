@@ -29,6 +29,7 @@ from typing import TYPE_CHECKING, Final
 
 from ledgerfed.files import write_whole
 from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.chain.differences import ChainDiffersError, InvalidBlockError
 from ledgerfed.node.runtime.chain.lacking_rounds import (
     host_of,
@@ -46,6 +47,7 @@ from ledgerfed.node.runtime.chain.round_check import (
     newest_round,
     renewed,
     replayed,
+    replayed_from,
     unproven,
 )
 from ledgerfed.node.runtime.progress import Reporter
@@ -170,6 +172,7 @@ class FinalityGuard:
         # 1. What the copy would give up. It may have rounds, or the ends of windows, that no agent has read.
         held = copy.certificates_from(fork.shared)
         self._write_down_copy(copy, {certificate.contract for certificate in held})
+        unread = self._settled_but_unread(copy)
         dropped: list[bytes] = []
         for first in range(fork.shared, len(copy), PART_BLOCKS):
             dropped += filter(has_transactions, copy.read(first, PART_BLOCKS))
@@ -185,6 +188,12 @@ class FinalityGuard:
                 for contract, state in states.items()
                 if state is not None and is_window_open_again(state, self._newest[contract])
             }
+            for settled in unread:
+                state = replayed(copy, settled)
+                if state is None or not has_round(state, settled):
+                    lacking.add(settled.certificate)
+                elif is_window_open_again(state, settled):
+                    reopened.add(settled.certificate)
             if not lacking and (dropped or reopened) and self._awaits_host():
                 self._note_lacking(())
                 return False
@@ -210,6 +219,26 @@ class FinalityGuard:
                     now = renewed(state, before, self.fork_depth)
                     with self._lock:
                         self._write_down({contract: now})
+
+    def _settled_but_unread(self, copy: ExecutedCopy) -> list[NewestRound]:
+        """Return the copy's newest rounds whose windows have ended, where no agent has written them down.
+
+        A reader, such as an export, may have shown them as final.
+        """
+        file, settled = require_founded(self._home), []
+        starts = [record.start.start for record in StudyBook(self._home).read().values() if record.start]
+        deployments = {file.federation.contract: file.deployed_in} | {
+            start.contract: start.block for start in starts
+        }
+        written = {contract: newest.certificate.round for contract, newest in self._newest.items()}
+        certificates = copy.certificates_from(file.deployed_in)
+        ahead = {found.contract for found in certificates if found.round > written.get(found.contract, 0)}
+        for contract in ahead & deployments.keys():
+            state = replayed_from(copy, contract, deployments[contract])
+            newest = None if state is None else newest_round(state, None, self.fork_depth)
+            if newest is not None and newest.is_settled:
+                settled.append(newest)
+        return settled
 
     def _replay_doubted(self, rpc: JsonRpc) -> _States:
         """Return the contracts whose newest rounds are not shown to stand by the hash of a block."""

@@ -93,11 +93,16 @@ def lacking_at(rpc: JsonRpc, directory: Path) -> list[Certificate]:
 
 def replayed(rpc: JsonRpc, newest: NewestRound) -> FederationState | None:
     """Return the state of a round's contract by all its events; None if the chain has no such contract."""
+    return replayed_from(rpc, newest.certificate.contract, newest.deployed_in)
+
+
+def replayed_from(rpc: JsonRpc, contract: bytes, deployed_in: int) -> FederationState | None:
+    """Return what `replayed` does, for a contract of which no round need be written down."""
     try:
-        ledger = LedgerGateway.connect(rpc, newest.certificate.contract)
-        if ledger.block_number() < newest.deployed_in:
+        ledger = LedgerGateway.connect(rpc, contract)
+        if ledger.block_number() < deployed_in:
             return None
-        unread = FederationState(ledger.federation, block=newest.deployed_in - 1, contract=ledger.contract)
+        unread = FederationState(ledger.federation, block=deployed_in - 1, contract=ledger.contract)
         return History(unread).read(ledger)[0]
     except ChainAwayError:
         raise

@@ -258,3 +258,23 @@ def test_no_answer_about_a_waiting_transaction_ends_a_node_that_starts(world, li
     member.endpoint.lies = []
     world.step(member.index)
     assert world.state(world.branch).phase is Phase.SEALED
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("number", [1, 2])
+def test_a_round_that_only_an_export_has_seen_settled_does_not_go_back(world, number):
+    """West's agent reads only the rounds before; then its copy gets the certificate and the window's end."""
+    west, world.last_round = world.members[3], number
+    world.run(lambda: west.view.round == number and west.view.contestable(west.view.block + 1) is None)
+    world.only(HOST, 1, 2)
+    world.run(lambda: result(world.members[1], number))
+    manifest, rival = result(world.members[1], number), world.fork(world.branch)
+    world.branch.mine(WINDOWS.challenge)
+    assert west.export().contestable(world.branch.newest + 1) is None
+
+    assert world.challenge(rival, number, accused=HOST)
+    world.show(rival, [3])
+    world.only(3)
+    take_turns(world, 8)
+    assert [certificate.manifest for certificate in west.final.lacking] == [manifest]
+    assert west.export().certificate(number).manifest == manifest
