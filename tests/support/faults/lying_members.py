@@ -230,7 +230,8 @@ class HostValidator(Member):
         self.guard = None
 
     def forget(self):
-        """Lose the journal and the outbox, so that it may contradict itself."""
+        """Lose all that it has signed, sent and heard, so that it may contradict itself."""
+        self.store.heard.path.unlink(missing_ok=True)
         self.close()
         self.world.replace_database(self.home)
         self.store, self._is_forgetful = open_store(self.home), True

@@ -5,7 +5,7 @@ import rlp
 from support.faults.lies import FAILURES, SEND, forge_force, invented_dispute
 from support.faults.lying_branches import two_leaves
 from support.faults.lying_invariants import BrokenInvariantError, Invariants
-from support.faults.lying_members import key
+from support.faults.lying_members import HostValidator, key
 from support.faults.lying_seeds import Outcome, play_seed
 from support.faults.lying_world import HOST, WINDOWS, World, foundings_in
 
@@ -278,3 +278,39 @@ def test_a_round_that_only_an_export_has_seen_settled_does_not_go_back(world, nu
     take_turns(world, 8)
     assert [certificate.manifest for certificate in west.final.lacking] == [manifest]
     assert west.export().certificate(number).manifest == manifest
+
+
+def test_the_invariants_break_at_members_that_believe_the_host(foundings, tmp_path):
+    with World(foundings(4), tmp_path, believe=True) as world:
+        world.after_step = Invariants().check_step
+        certify(world)
+        assert world.challenge(world.branch, 1, accused=3)
+        with pytest.raises(BrokenInvariantError, match="west is removed in the view of south"):
+            world.turn()
+
+
+@pytest.mark.ci
+def test_a_seed_fails_if_the_members_believe_the_host(foundings, tmp_path):
+    with pytest.raises(BrokenInvariantError, match="is removed in the view of"):
+        play_seed(2, foundings, tmp_path, Outcome(), believe=True)
+
+
+@pytest.mark.ci
+def test_the_invariants_see_a_lost_round_and_a_second_result_at_members_without_a_guard(world):
+    rival, invariants = world.fork(world.branch), Invariants()
+    certify(world)
+    invariants.check_state(3, world.members[3].view, "view")
+    with pytest.raises(BrokenInvariantError, match="round 1 has gone back in the export of west"):
+        invariants.check_state(3, world.state(rival), "export")
+
+    world.only(HOST, 1, 2)
+    world.after_step = lambda _: None
+    for index in world.running:
+        world.members[index].close()
+        world.members[index] = HostValidator(world, index)
+        world.callback(world.members[index].close)
+        world.members[index].forget()
+    world.show(rival, world.running)
+    certify(world)
+    with pytest.raises(BrokenInvariantError, match="round 1 has a second result in the view of south"):
+        invariants.check_step(world.members[1])
