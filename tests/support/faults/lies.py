@@ -24,6 +24,7 @@ from ledgerfed.errors import ChainAwayError, ChainUnreachableError, LedgerFedErr
 from ledgerfed.ledger.abi import encode
 from ledgerfed.ledger.artifact import event_layouts
 from ledgerfed.ledger.calls import TransactionKind, functions, kind_of
+from ledgerfed.ledger.events import certificate_topic
 from ledgerfed.ledger.rpc import data, quantity
 from ledgerfed.ledger.rpc_errors import RequestRefusedError
 from ledgerfed.protocol.hashing import keccak, to_hex, word
@@ -81,6 +82,14 @@ def forge_force(world, branch, state, accused):
     sealed_in = state.block_hash if state.seal is None else state.seal.at.block_hash
     calldata = functions()[TransactionKind.FORCE].encode(sealed_in, keccak(b"another leaf"))
     return branch.send(key(HOST), world.contract, calldata, forged_sender=key(accused).address)
+
+
+def imitate_certificate(branch, number):
+    """Deploy a contract of the host's own, whose log looks like the certificate of a round."""
+    code = (
+        f"60{number:02x}7f{certificate_topic().hex()}60205fa200"  # PUSH its topics and its place, LOG2, STOP
+    )
+    return branch.send(key(HOST), None, bytes.fromhex(code))
 
 
 class Liar:
@@ -177,6 +186,7 @@ class Liar:
             depth = world.branch.newest - newest.block + self.random.choice((1, 1, 2, 5, 9))
             branch = world.fork(world.branch, min(depth, world.branch.newest - world.file.deployed_in))
             branch.increase_time(1)
+            branch.mine(self.random.choice((0, 2 * WINDOWS.certify)))  # so that the round aborts there
             world.branch.mine(self.random.choice((0, WINDOWS.challenge)))
             self._show(kind, branch, victims)
 
@@ -207,6 +217,11 @@ class Liar:
             return respond()
 
         self._answer(kind, victims, lie, (SEND,))
+
+    def imitated_certificate(self, kind, victims):
+        branch, _ = self._fork(victims[0])
+        imitate_certificate(branch, self.random.randint(1, 9))
+        self._show(kind, branch, victims)
 
     def own_fault(self, kind, victims):
         """The host proves a true fault of its own, also in a window whose end some members have seen."""
@@ -476,6 +491,7 @@ KINDS = {
         Liar.hurried_blocks,
         Liar.last_second,
         Liar.copied_call,
+        Liar.imitated_certificate,
         Liar.own_fault,
         Liar.hidden_change,
         Liar.false_challenge,

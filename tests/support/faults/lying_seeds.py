@@ -136,6 +136,8 @@ def _give_up_lacking(member, state, invariants, outcome):
         return
     faulty_rounds = {dispute.event.round for dispute in state.disputes if dispute.fell is not None}
     for certificate in final.lacking:
+        if certificate.contract != member.world.contract:
+            raise BrokenInvariantError(f"{NAMES[member.index]} stops for a round that no member has signed")
         holders = invariants.holders(certificate) & {*config.committee} & {*state.committee}
         if len(holders) > config.faults and certificate.round not in faulty_rounds:
             raise BrokenInvariantError(

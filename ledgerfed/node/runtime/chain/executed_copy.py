@@ -33,10 +33,13 @@ from ledgerfed.files import disk_full
 from ledgerfed.ledger.events import certificate_topic
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.ledger.rpc_errors import error_in
+from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.node.runtime.chain.differences import InvalidBlockError
 from ledgerfed.node.runtime.chain.embedded import genesis_of
 from ledgerfed.node.runtime.chain.raw_blocks import hash_of, parent_of
 from ledgerfed.node.runtime.chain.replica import shared_blocks
+from ledgerfed.node.runtime.chain.study_entries import entries_in
+from ledgerfed.protocol.quorum import PAIR, at_least
 from ledgerfed.store import block_copy
 from ledgerfed.store.final_rounds import Certificate
 from ledgerfed.store.lock import locked
@@ -98,6 +101,13 @@ class ExecutedCopy(JsonRpc):
         return frozenset(
             Certificate(log.address, int.from_bytes(log.topics[1]), log.data[:32]) for log in logs
         )
+
+    def studies_with_rounds(self, file: FederationFile) -> frozenset[bytes]:
+        """Return the contracts of studies in which two members have signed a round, as `chain.forks` asks."""
+        with self._reading() as chain:
+            entries = list(entries_in(chain.store, file.federation, file.deployed_in))
+        two_members = at_least(PAIR, file.addresses)
+        return frozenset(entry.contract for entry in entries if two_members.is_met(entry.signers))
 
     def call(self, method: str, *params: object) -> Any:
         """Return the result of a call that changes nothing (rule 2); RpcError: it is refused."""

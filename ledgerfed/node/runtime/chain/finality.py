@@ -10,7 +10,8 @@ Rules:
 3. It follows the chain again if that has all rounds that are written down. Otherwise it writes down what is
    lacking, for `status`.
 4. A member's copy of the embedded chain takes another branch only after executing it on trial. The branch
-   must also have the copy's founding, every certificate of it, and the end of each challenge window.
+   must also have the copy's founding, every certificate of it, and the end of each challenge window. In a
+   contract that the site does not know, certificates count only if two members have signed one.
 5. Before the copy gives up any transaction, the host gets GRACE_SECONDS to take the blocks (`chain.appeals`).
 6. A node gives up certificates only on its own people's word, and only those that they were shown.
 7. An invalid block is written down with its host, for `status`, until the chain is followed again.
@@ -170,7 +171,7 @@ class FinalityGuard:
             raise ChainDiffersError("lacks the federation's founding")
 
         # 1. What the copy would give up. It may have rounds, or the ends of windows, that no agent has read.
-        held = copy.certificates_from(fork.shared)
+        held = self._signed_from(copy, fork.shared)
         self._write_down_copy(copy, {certificate.contract for certificate in held})
         unread = self._settled_but_unread(copy)
         dropped: list[bytes] = []
@@ -220,18 +221,29 @@ class FinalityGuard:
                     with self._lock:
                         self._write_down({contract: now})
 
+    def _own_contracts(self) -> dict[bytes, int]:
+        """Return the first block of the consortium's contract, and of each study that this site knows."""
+        file = require_founded(self._home)
+        starts = [record.start.start for record in StudyBook(self._home).read().values() if record.start]
+        deployments = {start.contract: start.block for start in starts}
+        return deployments | {file.federation.contract: file.deployed_in}
+
+    def _signed_from(self, copy: ExecutedCopy, first: int) -> set[Certificate]:
+        """Return the copy's certificates from a block on, but not those that the host can make alone."""
+        certificates = copy.certificates_from(first)
+        contracts = self._own_contracts().keys() | self._newest.keys()
+        if any(certificate.contract not in contracts for certificate in certificates):
+            contracts |= copy.studies_with_rounds(require_founded(self._home))
+        return {certificate for certificate in certificates if certificate.contract in contracts}
+
     def _settled_but_unread(self, copy: ExecutedCopy) -> list[NewestRound]:
         """Return the copy's newest rounds whose windows have ended, where no agent has written them down.
 
         A reader, such as an export, may have shown them as final.
         """
-        file, settled = require_founded(self._home), []
-        starts = [record.start.start for record in StudyBook(self._home).read().values() if record.start]
-        deployments = {file.federation.contract: file.deployed_in} | {
-            start.contract: start.block for start in starts
-        }
+        deployments, settled = self._own_contracts(), []
         written = {contract: newest.certificate.round for contract, newest in self._newest.items()}
-        certificates = copy.certificates_from(file.deployed_in)
+        certificates = copy.certificates_from(min(deployments.values()))
         ahead = {found.contract for found in certificates if found.round > written.get(found.contract, 0)}
         for contract in ahead & deployments.keys():
             state = replayed_from(copy, contract, deployments[contract])

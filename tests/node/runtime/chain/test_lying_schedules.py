@@ -2,7 +2,7 @@
 
 import pytest
 import rlp
-from support.faults.lies import FAILURES, SEND, forge_force, invented_dispute
+from support.faults.lies import FAILURES, SEND, forge_force, imitate_certificate, invented_dispute
 from support.faults.lying_branches import two_leaves
 from support.faults.lying_invariants import BrokenInvariantError, Invariants
 from support.faults.lying_members import HostValidator, key
@@ -314,3 +314,18 @@ def test_the_invariants_see_a_lost_round_and_a_second_result_at_members_without_
     certify(world)
     with pytest.raises(BrokenInvariantError, match="round 1 has a second result in the view of south"):
         invariants.check_step(world.members[1])
+
+
+@pytest.mark.ci
+def test_a_log_that_imitates_a_certificate_stops_nobody_after_a_move(world):
+    """Each member is shown a true branch with another such log, from a contract of the host's own."""
+    for member in world.honest:
+        branch = world.fork(world.branch)
+        assert imitate_certificate(branch, member.index)
+        world.show(branch, [member.index])
+        world.step(member.index)
+        assert member.opened_copy().certificates_from(0)
+    world.move(new_host=1)
+    take_turns(world)
+    assert [member.final.lacking for member in world.honest] == [(), (), ()]
+    assert certify(world)
