@@ -388,7 +388,7 @@ class Liar:
             )  # that is rare
 
     def _some_methods(self):
-        """Return None for all methods. Lies about all keep a member from ever sending, so some spare reads."""
+        """Return None for all methods. Such a lie keeps a member from sending, so others spare reads."""
         return self.random.choice((None, (SEND, "eth_getTransactionByHash"), (ESTIMATE,)))
 
     def malformed_answer(self, kind, victims):

@@ -222,7 +222,7 @@ class World(ExitStack):
         return is_busy
 
     def turn(self):
-        """Let all running members take a step. If none has more to do, each of their branches gets a block."""
+        """Let all running members take a step. If none has more to do, their branches get a block."""
         if not any([self.step(index) for index in self.running]):  # noqa: C419  # all take their step
             for branch in dict.fromkeys(self.endpoints[index].branch for index in self.running):
                 branch.mine()
