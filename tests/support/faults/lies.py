@@ -98,12 +98,13 @@ class Liar:
     Attributes:
         told: how often each kind of lie has reached a member.
         story: the lies that it has begun, in words.
+        voted_change: the change of committee that the members have voted for, if any.
     """
 
     def __init__(self, world, random):
         self.world, self.random = world, random
         self.told, self.story = Counter(), []
-        self.true_branches = [world.branch]
+        self.true_branches, self.voted_change = [world.branch], None
         self._steps = 0
         self._endings = []  # the step at which a lie ends, and what ends it
         self._withheld = []
@@ -233,9 +234,10 @@ class Liar:
         """A quorum has voted for a change of committee, and only some members get it; it takes five."""
         branch, _ = self._fork(victims[0])
         committee = self.world.state(branch).committee
-        seats = self.random.sample(range(len(self.world.members)), len(committee))
-        change = self.world.change(tuple(sorted(seats)))
-        self.world.propose_by_quorum(branch, change, committee[-3:])
+        if self.voted_change is None:  # people do not vote for rival changes, and the host cannot for them
+            seats = self.random.sample(range(len(self.world.members)), len(committee))
+            self.voted_change = self.world.change(tuple(sorted(seats)))
+        self.world.propose_by_quorum(branch, self.voted_change, committee[-3:])
         self._show(kind, branch, victims)
 
     def _challenged_round(self, branch):

@@ -3,6 +3,7 @@
 1. For TURNS, the host tells lies of a few kinds (`lies`). Members restart, and export, at random.
 2. The honest members move the chain to one of them, and must certify a further round without the host.
 3. One that was shown a certificate which the others lack may have to give it up (ADR 81); that is counted.
+   So is a change of committee that people must make again, because only a lost branch had it.
 
 `lying_invariants` are checked after every step. An error that leaves a step would have ended a node.
 """
@@ -37,6 +38,7 @@ LIE_CHANCE_AT_CERTIFICATE = 0.6
 """After a step in which a member has read a certificate first."""
 RESTART_CHANCE = 0.01
 EXPORT_CHANCE = 0.02
+HANDED_OVER = "Make the same change of members or rules again"
 
 
 @dataclass
@@ -72,7 +74,7 @@ def play_seed(seed, foundings, folder, outcome, *, believe=False):
         former = random.choice((None, random.choice(world.endpoints).branch))
         outcome.story.append(f"the chain moves to {NAMES[new_host]}")
         world.move(new_host, former)
-        _go_on(world, invariants, outcome)
+        _go_on(world, liar.voted_change, invariants, outcome)
         for member in world.honest:
             if member.executes:
                 _export(member, invariants, outcome)
@@ -110,7 +112,7 @@ def _export(member, invariants, outcome):
     invariants.check_state(member.index, member.export(), "export")
 
 
-def _go_on(world, invariants, outcome):
+def _go_on(world, voted_change, invariants, outcome):
     """Run until all honest members have a round that was certified after the move."""
     branch = world.honest[0].endpoint.branch
     moved_in, world.after_step = branch.newest, invariants.check_step
@@ -120,13 +122,25 @@ def _go_on(world, invariants, outcome):
         return bool(certified) and certified[-1].block > moved_in
 
     for _ in range(TURNS_AFTER_MOVE):
+        world.seen.clear()
         world.turn()
         if all(map(has_further_round, world.honest)):
             return
+        if any(HANDED_OVER in progress.detail for progress in world.seen):
+            _vote_again(world, branch, voted_change, outcome)
         if branch.newest > moved_in + 2 * WINDOWS.challenge:  # by then no window is open again
             for member in world.honest:
                 _give_up_lacking(member, world.state(branch), invariants, outcome)
     raise BrokenInvariantError("the honest members certify no further round after the move")
+
+
+def _vote_again(world, branch, change, outcome):
+    """Do what a validator asks for that has handed over on a lost branch."""
+    state = world.state(branch)
+    if state.next_epoch is None:
+        outcome.events["changes that were made again, after handovers on a lost branch"] += 1
+        outcome.story.append("the members vote for their change again")
+        assert world.propose_by_quorum(branch, change, state.committee[-3:])
 
 
 def _give_up_lacking(member, state, invariants, outcome):
