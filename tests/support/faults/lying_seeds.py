@@ -38,6 +38,7 @@ LIE_CHANCE_AT_CERTIFICATE = 0.6
 """After a step in which a member has read a certificate first."""
 RESTART_CHANCE = 0.01
 EXPORT_CHANCE = 0.02
+GIVEN_UP = "members that gave up a certificate which the others lack"
 HANDED_OVER = "Make the same change of members or rules again"
 
 
@@ -74,7 +75,7 @@ def play_seed(seed, foundings, folder, outcome, *, believe=False):
         former = random.choice((None, random.choice(world.endpoints).branch))
         outcome.story.append(f"the chain moves to {NAMES[new_host]}")
         world.move(new_host, former)
-        _go_on(world, liar.voted_change, invariants, outcome)
+        go_on(world, liar.voted_change, invariants, outcome)
         for member in world.honest:
             if member.executes:
                 _export(member, invariants, outcome)
@@ -112,7 +113,7 @@ def _export(member, invariants, outcome):
     invariants.check_state(member.index, member.export(), "export")
 
 
-def _go_on(world, voted_change, invariants, outcome):
+def go_on(world, voted_change, invariants, outcome):
     """Run until all honest members have a round that was certified after the move."""
     branch = world.honest[0].endpoint.branch
     moved_in, world.after_step = branch.newest, invariants.check_step
@@ -157,7 +158,7 @@ def _give_up_lacking(member, state, invariants, outcome):
             raise BrokenInvariantError(
                 f"round {certificate.round} is passed over, although {len(holders)} honest validators have it"
             )
-    outcome.events["members that gave up a certificate which the others lack"] += 1
+    outcome.events[GIVEN_UP] += 1
     outcome.story.append(f"{NAMES[member.index]} gives up {[lost.round for lost in final.lacking]}")
     invariants.give_up(member.index, final.lacking)
     write_final_rounds(member.home, replace(final, may_give_up=True))
@@ -187,7 +188,7 @@ def play_seeds(first, count):
     for kind in KINDS:
         print(f"{lies[kind]:7,} {kind}")
     print()
-    for event, times in sorted(events.items()):
-        print(f"{times:7,} {event}")
+    for event in sorted({*events, GIVEN_UP}):
+        print(f"{events[event]:7,} {event}")
     print(f"{count - len(failed)} of {count} seeds passed in {time.monotonic() - began:.0f} s")
     return not failed

@@ -6,7 +6,7 @@ from support.faults.lies import FAILURES, SEND, forge_force, imitate_certificate
 from support.faults.lying_branches import two_leaves
 from support.faults.lying_invariants import BrokenInvariantError, Invariants
 from support.faults.lying_members import HostValidator, key
-from support.faults.lying_seeds import Outcome, play_seed
+from support.faults.lying_seeds import GIVEN_UP, Outcome, go_on, play_seed
 from support.faults.lying_world import HOST, WINDOWS, World, foundings_in
 
 from ledgerfed.audit.bundle import write_bundle
@@ -329,3 +329,30 @@ def test_a_log_that_imitates_a_certificate_stops_nobody_after_a_move(world):
     take_turns(world)
     assert [member.final.lacking for member in world.honest] == [(), (), ()]
     assert certify(world)
+
+
+@pytest.mark.ci
+def test_a_member_that_alone_was_shown_a_certificate_stops_until_its_people_give_it_up(world):
+    """The limit of ADR 81. West sends the certificate; the others see round 1 abort, and certify round 2."""
+
+    def refuse_transactions(method, _params, respond):
+        return {"error": {"code": -32000, "message": "no"}} if method == SEND else respond()
+
+    invariants, outcome, west = Invariants(), Outcome(), world.members[3]
+    world.after_step = invariants.check_step
+    world.run(lambda: world.state(world.branch).phase is Phase.SCORED)
+    world.show(world.fork(world.branch), [3])
+    for endpoint in world.endpoints[:3]:
+        endpoint.lies = [refuse_transactions]
+    world.run(lambda: result(west))
+    world.only(HOST, 1, 2)
+    world.branch.mine(WINDOWS.certify)
+    for endpoint in world.endpoints:
+        endpoint.lies = []
+    world.run(lambda: all(result(member, 2) for member in world.honest[:2]))
+
+    world.move(new_host=1)
+    go_on(world, None, invariants, outcome)
+    assert outcome.events == {GIVEN_UP: 1}
+    assert [lost.round for lost in west.final.given_up[0].certificates] == [1]
+    assert [result(member) for member in world.honest] == [None, None, None]
