@@ -48,6 +48,10 @@ def certify(world):
     return manifest
 
 
+def refuse_transactions(method, _params, respond):
+    return {"error": {"code": -32000, "message": "no"}} if method == SEND else respond()
+
+
 def take_turns(world, count=4):
     """So many that the guards' grace for the host is over."""
     for _ in range(count):
@@ -335,9 +339,6 @@ def test_a_log_that_imitates_a_certificate_stops_nobody_after_a_move(world):
 def test_a_member_that_alone_was_shown_a_certificate_stops_until_its_people_give_it_up(world):
     """The limit of ADR 81. West sends the certificate; the others see round 1 abort, and certify round 2."""
 
-    def refuse_transactions(method, _params, respond):
-        return {"error": {"code": -32000, "message": "no"}} if method == SEND else respond()
-
     invariants, outcome, west = Invariants(), Outcome(), world.members[3]
     world.after_step = invariants.check_step
     world.run(lambda: world.state(world.branch).phase is Phase.SCORED)
@@ -356,3 +357,35 @@ def test_a_member_that_alone_was_shown_a_certificate_stops_until_its_people_give
     assert outcome.events == {GIVEN_UP: 1}
     assert [lost.round for lost in west.final.given_up[0].certificates] == [1]
     assert [result(member) for member in world.honest] == [None, None, None]
+
+
+@pytest.mark.ci
+def test_two_committees_do_not_certify_one_round(foundings, tmp_path):
+    """Nothing is forged. A quorum votes centre into west's seat, and west is shown a branch without that."""
+
+    with World(foundings(5), tmp_path) as world:
+        world.after_step = Invariants().check_step
+        south, west, rival = world.members[1], world.members[3], world.fork(world.branch)
+
+        # South signs round 1 in the old committee, and only west reads the certificate.
+        world.only(HOST, 1, 3)
+        world.run(lambda: world.state(world.branch).phase is Phase.SCORED)
+        assert not world.state(world.branch).certified
+        world.show(world.fork(world.branch), [1])
+        south.endpoint.lies = [refuse_transactions]
+        world.run(lambda: result(west))
+        assert west.view.certificate(1).signers == (HOST, 1, 3)
+        assert result(south) is None
+
+        # The others get the change before round 1, and the host signs again.
+        rival.mine(2 * WINDOWS.commit)
+        assert world.propose_by_quorum(rival, world.change((HOST, 1, 2, 4)), voters=(HOST, 1, 2))
+        world.only(HOST, 1, 2, 4)
+        world.show(rival, world.running)
+        south.endpoint.lies = []
+        world.members[HOST].forget()
+        others = [world.members[index] for index in (1, 2, 4)]
+        world.run(lambda: all(member.service and member.view.certified for member in others))
+        for member in others:
+            assert result(member) is None
+            assert member.view.committee == (HOST, 1, 2, 4)
