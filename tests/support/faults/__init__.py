@@ -7,6 +7,7 @@
 | `machine.py` | namespaces, small disks, dropped packets and shifted clocks |
 | `studies.py` | the long network study, and one statistics study after the other |
 | `faults.py` | what each fault does |
+| `dishonest_host.py` | the patch with which a host's node lies |
 | `remedies.py` | the operator, who does only what `status` names |
 | `invariants.py` | what must hold, as checks on values |
 | `trial.py` | waits until the consortium has recovered, and applies the invariants |

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from support.faults import machine
 from support.faults.play import play
-from support.faults.schedule import KINDS, NEED_NAMESPACES, draw_faults, parse_fault
+from support.faults.schedule import FAMILIES, KINDS, NEED_NAMESPACES, draw_faults, parse_fault
 from support.harness.waiting import PATIENCE
 
 
@@ -25,7 +25,7 @@ def main() -> int:
     parser.add_argument("seed", type=int)
     parser.add_argument("faults", nargs="*", help=f"KIND:SITE, where site 0 is the host: {', '.join(KINDS)}")
     parser.add_argument(
-        "--count", type=int, default=10, help="how many faults to draw, unless they are named"
+        "--count", type=int, default=len(FAMILIES), help="how many faults to draw, unless they are named"
     )
     parser.add_argument("--patience", type=float, default=PATIENCE, help="seconds that a recovery may take")
     parser.add_argument("--keep", action="store_true", help="keep the logs of a run that passes, too")

@@ -10,14 +10,17 @@ from __future__ import annotations
 import re
 import shutil
 import tempfile
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from random import Random
 
+from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.store import block_copy
 from ledgerfed.store.chain_place import OWN_CHAIN
-from support.faults import machine
-from support.faults.sites import LOOPBACK, Site
+from support.faults import dishonest_host, machine
+from support.faults.sites import LOOPBACK, POLL_SECONDS, Site
 from support.faults.studies import NETWORK
 from support.faults.trial import Trial
 from support.harness.ports import reserved_port
@@ -32,6 +35,8 @@ SHORTEST_SECONDS, LONGEST_SECONDS = 8, 20
 """How long a passing fault lasts: at least for a round."""
 LONGEST_PARTITION_SECONDS = 40
 """Longer than the 30 s after which a member counts as silent."""
+SWITCHED_OFF_SHARE = 0.5
+"""How often a lying host is gone before the others vote."""
 
 
 def await_moment(trial: Trial, site: Site, rng: Random) -> str:
@@ -102,34 +107,39 @@ def full_disk(trial: Trial, site: Site, rng: Random) -> str:
 def packet_loss(trial: Trial, site: Site, rng: Random) -> str:
     percent = rng.randint(2, 15)
     chance = f"numgen random mod 100 < {percent}"
-    with machine.dropped_packets(f"{_to(trial, site)} {chance}", f"{_from(trial, site)} {chance}"):
+    matches = *_to(trial, site), *_from(trial, site)
+    with machine.dropped_packets(*(f"{match} {chance}" for match in matches)):
         return f"{percent} % {_last(trial, rng)}"
 
 
 def deaf(trial: Trial, site: Site, rng: Random) -> str:
-    with machine.dropped_packets(_to(trial, site)):
+    with machine.dropped_packets(*_to(trial, site)):
         return _last(trial, rng, LONGEST_PARTITION_SECONDS)
 
 
 def mute(trial: Trial, site: Site, rng: Random) -> str:
-    with machine.dropped_packets(_from(trial, site)):
+    with machine.dropped_packets(*_from(trial, site)):
         return _last(trial, rng, LONGEST_PARTITION_SECONDS)
 
 
-def _to(trial: Trial, site: Site) -> str:
-    """Match the packets that a site gets from the others; all of them pass the host's port."""
-    host, port = trial.consortium.host, trial.consortium.port
-    if site is host:
-        return f"tcp dport {port} ip saddr != {host.source}"
-    return f"tcp sport {port} ip daddr {site.source}"
+def _to(trial: Trial, site: Site) -> tuple[str, str]:
+    """Match the packets that a site gets from the others: at its own port, and from theirs."""
+    return (
+        f"tcp dport {site.port} ip saddr != {site.source}",
+        f"tcp sport {_other_ports(trial, site)} ip daddr {site.source}",
+    )
 
 
-def _from(trial: Trial, site: Site) -> str:
+def _from(trial: Trial, site: Site) -> tuple[str, str]:
     """Match the packets that a site sends to the others."""
-    host, port = trial.consortium.host, trial.consortium.port
-    if site is host:
-        return f"tcp sport {port} ip daddr != {host.source}"
-    return f"tcp dport {port} ip saddr {site.source}"
+    return (
+        f"tcp sport {site.port} ip daddr != {site.source}",
+        f"tcp dport {_other_ports(trial, site)} ip saddr {site.source}",
+    )
+
+
+def _other_ports(trial: Trial, site: Site) -> str:
+    return f"{{ {', '.join(str(other.port) for other in trial.sites if other is not site)} }}"
 
 
 # Clocks
@@ -252,11 +262,14 @@ def twin(trial: Trial, site: Site, rng: Random) -> str:
     """A copy of the directory runs on a second machine, until it ends by itself or is switched off."""
     second = site.second_machine(trial.consortium.folder / f"{site.name}-twin-{len(site.events)}")
     site.copy_directory(second.directory)
-    if site is trial.consortium.host:  # the address still leads to the first machine
+    command = ["up"]
+    if site is trial.consortium.founder:  # the address still leads to the first machine
         settings = (site.folder / "federation.toml").read_text()
         own_port = rf'\g<0>\nbind = "{LOOPBACK}:{reserved_port()}"'
         (second.folder / "federation.toml").write_text(re.sub("(?m)^member = .*", own_port, settings))
-    second.start()
+    elif site.reported("started")[-1]["listening"]:
+        command += ["--bind", f"{LOOPBACK}:{reserved_port()}"]
+    second.start(*command)
     try:
         until(lambda: second.events or not second.runs, f"the first line in {second.log}")
         trial.watch_for(rng.randint(SHORTEST_SECONDS, LONGEST_SECONDS), unless=lambda: not second.runs)
@@ -266,13 +279,109 @@ def twin(trial: Trial, site: Site, rng: Random) -> str:
 
 
 def expired_certificate(trial: Trial, site: Site, rng: Random) -> str:
-    """The certificate of the host's port expires. Open links stay, so the site restarts, and must dial."""
+    """The certificate of the founder's port expires. Open links stay, so the site restarts, and dials."""
     trial.consortium.issue_certificate(days=-1)
     _restart(trial, [site], rng)
     lasted = _last(trial, rng)
-    host = trial.consortium.host
-    trial.operator.attend(host, host.status()["concerns"])
+    founder = trial.consortium.founder
+    trial.operator.attend(founder, founder.status()["concerns"])
     return lasted
+
+
+# A host that lies: to the site and drawn others, or to all partners if the site is the host
+
+
+def false_answers(trial: Trial, site: Site, rng: Random) -> str:
+    """The host's blocks are true, and all that it says about them is false. Nobody may notice."""
+    deceived = _draw_deceived(trial, site, rng)
+    seen = {partner: len(partner.events) for partner in deceived}
+    with lying_host(trial, dishonest_host.ANSWERS, deceived, rng) as told:
+        trial.await_rounds(trial.studies.running)
+        trial.check_bundles(deceived[:1], [NETWORK])
+    for partner, first in seen.items():
+        for event in ("invalid block", "rounds lacking"):
+            assert not partner.reported(event, after=first), f"{partner.name} reports {event!r}"
+    _restart(trial, [trial.consortium.host], rng)
+    return told
+
+
+def false_block(trial: Trial, site: Site, rng: Random) -> str:
+    deceived = _draw_deceived(trial, site, rng)
+    return _replace_liar(trial, dishonest_host.BLOCKS, deceived, rng)
+
+
+def false_challenge(trial: Trial, site: Site, rng: Random) -> str:
+    return _replace_liar(trial, dishonest_host.CHALLENGE, _all_partners(trial, site, rng), rng)
+
+
+def false_sender(trial: Trial, site: Site, rng: Random) -> str:
+    return _replace_liar(trial, dishonest_host.SENDER, _all_partners(trial, site, rng), rng)
+
+
+def _all_partners(trial: Trial, first: Site, rng: Random) -> list[Site]:
+    partners = trial.consortium.partners
+    return sorted(rng.sample(partners, len(partners)), key=lambda partner: partner is not first)
+
+
+def _draw_deceived(trial: Trial, site: Site, rng: Random) -> list[Site]:
+    partners = _all_partners(trial, site, rng)
+    return partners if site is trial.consortium.host else partners[: rng.randint(1, len(partners) - 1)]
+
+
+@contextmanager
+def lying_host(trial: Trial, kind: str, deceived: list[Site], rng: Random) -> Iterator[str]:
+    """Restart the host with a program that lies from a drawn moment on; yield what it has done.
+
+    Later starts are of the honest program.
+    """
+    host = trial.consortium.host
+    honest, host.patch = host.patch, (dishonest_host.__file__, dishonest_host.lie_on_order.__name__)
+    _restart(trial, [host], rng)
+    host.patch = honest
+    trial.await_rounds([NETWORK])
+    moment, seen = await_moment(trial, deceived[0], rng), len(host.events)
+    lie = dishonest_host.Lie(
+        kind=kind,
+        seed=rng.getrandbits(32),
+        members=[partner.reported("started")[-1]["address"][2:].lower() for partner in deceived],
+        study=str(host.directory / "studies" / NETWORK / FOUNDED),
+        round=host.reported("certified", NETWORK)[-1]["round"],
+    )
+    lie.order(host.folder)
+    (told,) = until(lambda: host.reported("lie", after=seen), f"a lie in {host.log}", pause=POLL_SECONDS)
+    yield f"{moment} {host.name} {told['detail']} for {', '.join(partner.name for partner in deceived)}"
+    (host.folder / dishonest_host.FILE).unlink()
+
+
+def await_invalid_block(trial: Trial, deceived: list[Site], seen: Mapping[Site, int]) -> None:
+    """Wait until each site has reported an invalid block after the events that were `seen`, and check it."""
+    for site in deceived:
+        reported = partial(site.reported, "invalid block", after=seen[site])
+        trial.watch_for(trial.patience, unless=reported)
+        assert reported(), f"{site.name} reports no invalid block"
+    for site in deceived:
+        assert site.runs, f"the node of {site.name} has ended after an invalid block"
+        trial.check_host_named(site)
+
+
+def _replace_liar(trial: Trial, kind: str, deceived: list[Site], rng: Random) -> str:
+    """The partners move the chain, while the host goes on lying or is switched off. It rejoins as it is."""
+    liar, heir = trial.consortium.host, rng.choice(trial.consortium.partners)
+    is_switched_off = rng.random() < SWITCHED_OFF_SHARE
+    seen = {site: len(site.events) for site in trial.sites}
+    with trial.distrusting(liar):
+        with lying_host(trial, kind, deceived, rng) as told:
+            await_invalid_block(trial, deceived, seen)
+            if is_switched_off:
+                liar.kill()
+            trial.operator.move_chain(heir)
+            trial.watch_for(trial.patience, unless=lambda: heir.reported("moved", after=seen[heir]))
+            assert heir.reported("moved", after=seen[heir]), f"{heir.name} does not run the chain"
+        _restart(trial, [liar], rng)
+        trial.await_rounds([NETWORK])
+    for site in trial.sites:  # as it would at night; the earlier backup knows of no move
+        site.back_up()
+    return f"{told}, and {'is switched off' if is_switched_off else 'runs'} during the move"
 
 
 FAULTS: dict[str, Callable[[Trial, Site, Random], str]] = {
@@ -281,5 +390,6 @@ FAULTS: dict[str, Callable[[Trial, Site, Random], str]] = {
         *(kill, kill_two, kill_all, full_disk, packet_loss, deaf, mute, clock, clock_restart, clock_restore),
         *(snapshot, snapshot_restart_all, snapshot_alone, restore),
         *(damaged_chain, damaged_database, damaged_blob, twin, expired_certificate),
+        *(false_answers, false_block, false_challenge, false_sender),
     )
 }

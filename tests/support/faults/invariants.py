@@ -1,7 +1,7 @@
 """What must hold after every fault, as checks on values. They read no file, and start no process.
 
 1. No site's certified round goes back or changes, and any two sites agree on the rounds that both have.
-2. No member is convicted or removed: all are honest.
+2. No member is convicted or removed: all are honest, but for a host while it lies.
 3. The studies go on, or `status` names a way out that works. `trial.py` checks that by waiting.
 4. A finished regression has the coefficients of the pooled rows.
 """
@@ -89,6 +89,18 @@ def require_no_blame(site: str, lines: Iterable[Mapping[str, Any]]) -> None:
         has_conviction = line["event"] == "certified" and any(r.label in line["detail"] for r in CONVICTIONS)
         if is_challenge or has_conviction:
             raise BrokenInvariantError(BLAMELESS, f"{site} reports {line}")
+
+
+def require_host_named(site: str, host: str, status: Mapping[str, Any], health: Mapping[str, Any]) -> None:
+    """Check that `status` and health name the host of an invalid block, and that a move is the way out."""
+    stopping = [concern for concern in status["concerns"] if concern["stops"]]
+    if [concern["kind"] for concern in stopping] != ["invalid-block"]:
+        raise BrokenInvariantError(LIVE, f"after an invalid block, {site} has the concerns {stopping}")
+    what, remedy = stopping[0]["what"], stopping[0]["remedy"]
+    if f"host {host} " not in what or "`ledgerfed chain move NAME`" not in remedy:
+        raise BrokenInvariantError(LIVE, f"{site} does not name {host} and a move: {what} {remedy}")
+    if what not in [check["detail"] for check in health["checks"]]:
+        raise BrokenInvariantError(LIVE, f"the health of {site} does not name {host}: {health}")
 
 
 def require_pooled(site: str, study: str, results: Mapping[str, Any], pooled: Mapping[str, float]) -> None:

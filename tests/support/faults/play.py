@@ -45,7 +45,7 @@ def play(seed: int, faults: Sequence[Fault], folder: Path, patience: float = PAT
 
 
 def _strike(trial: Trial, fault: Fault, seed: int, position: int) -> None:
-    site, rng = trial.sites[fault.site], details_of(seed, position)
+    site, rng = trial.consortium.site(fault.site), details_of(seed, position)
     trial.operator = Operator(trial.consortium, trial.studies)
 
     share = REGRESSION_SHARE_GOING_BACK if fault.kind in GO_BACK else REGRESSION_SHARE

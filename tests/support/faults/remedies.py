@@ -3,6 +3,7 @@
 Rules:
 - it can start the node, make room, renew the certificate, move a named file or folder away, restore the
   newest backup or a new one, and run a `ledgerfed` command that stands in backticks;
+- it moves the chain only away from a host whose block is invalid;
 - it never gives up a certified round or a study, whatever a concern offers;
 - it does one thing at a time, in the order of the text, and tries the next only if the concern stays.
 """
@@ -20,7 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from ledgerfed.store.chain_place import BEHIND
-from support.faults.sites import Consortium, Site
+from support.faults.sites import LOOPBACK, Consortium, Site
 from support.faults.studies import Studies
 
 MOST_STARTS = 3
@@ -114,6 +115,13 @@ class Operator:
                     site.note(f"the operator: {action}")
                     self._do(site, action)
                     return
+
+    def move_chain(self, heir: Site) -> None:
+        """Let all partners, who are a quorum, vote that one of them runs the chain."""
+        for site in self._consortium.partners:
+            site.run("chain", "move", heir.name, "--at", f"{LOOPBACK}:{heir.port}")
+        self.done.append(f"the partners: run ledgerfed chain move {heir.name}")
+        self._consortium.host = heir
 
     def _is_worth_trying(self, site: Site, action: Action) -> bool:
         tries = self._tried[site.name, action]

@@ -17,6 +17,7 @@ FAMILIES = (
     ("damaged-chain", "damaged-database", "damaged-blob"),
     ("twin",),
     ("expired-certificate",),
+    ("false-answers", "false-block", "false-challenge", "false-sender"),
 )
 """A seed plays the families in a random order, and draws one kind of each."""
 KINDS = tuple(kind for family in FAMILIES for kind in family)
@@ -24,12 +25,12 @@ NEED_NAMESPACES = frozenset({"full-disk", "packet-loss", "deaf", "mute"})
 GO_BACK = frozenset({"snapshot", "snapshot-restart-all", "snapshot-alone", "restore", "clock-restore"})
 CHANGE_FILES = GO_BACK | {"damaged-chain", "damaged-database", "damaged-blob"}
 HOST_SHARE = 0.5
-"""The host has the chain and the only port, so a fault there tests most."""
+"""The host has the chain and the port that all dial, so a fault there tests most."""
 
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """A `kind` of fault at the site with a number."""
+    """A `kind` of fault at the site with a number; HOST is whichever site has the chain by then."""
 
     kind: str
     site: int

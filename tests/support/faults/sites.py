@@ -1,8 +1,8 @@
 """Four real nodes with the default settings, set up by the commands that people type.
 
 Site k is the member `sK`. It works in the folder `sK`, where its node's directory has the default name, and
-its log is `sK.log`. Site 0 founds the consortium, and hosts the chain and the only port. Nodes and commands
-are forked from a preloaded process.
+its log is `sK.log`. Site 0 founds the consortium, and hosts the chain and the only port until the
+chain is moved. Nodes and commands are forked from a preloaded process.
 """
 
 from __future__ import annotations
@@ -19,6 +19,8 @@ from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from typing import Any
+
+import requests
 
 from support.faults import machine
 from support.faults.schedule import HOST, SITES
@@ -42,21 +44,24 @@ class Site:
     """One member's machine.
 
     Attributes:
-        source: the address from which it dials the host's port.
+        source: the address from which it dials the others.
+        port: where it listens, if it is the founder or has become the host.
         events: what its node has reported, in all its starts.
         ballast: the file that fills its disk, while that is full.
         backup: its newest backup, on another disk.
         patch: file and name of a function that changes its program from the next start on.
     """
 
-    def __init__(self, number: int, folder: Path, program: Preloaded, port: int, *, has_clock: bool) -> None:
+    def __init__(
+        self, number: int, folder: Path, program: Preloaded, ports: list[int], *, has_clock: bool
+    ) -> None:
         self.number, self.name, self.folder = number, f"s{number}", folder
         self.directory, self.ballast = folder / "ledgerfed-node", folder / "ballast"
         self.log, self.backup = folder.with_suffix(".log"), folder.with_suffix(".backup")
-        self.source = f"127.0.0.{10 + number}"
+        self.source, self.port = f"127.0.0.{10 + number}", ports[number]
         self.events: list[Event] = []
         self.patch = (machine.__file__, machine.follow_clock_file.__name__) if has_clock else None
-        self._program, self._port, self._has_clock = program, port, has_clock
+        self._program, self._ports, self._has_clock = program, ports, has_clock
         self._clock, self._page_port = folder.with_suffix(".clock"), reserved_port()
         self._process: subprocess.Popen | None = None
         folder.mkdir()
@@ -110,6 +115,10 @@ class Site:
         """Return the events of a kind and a study, without the first `after` of all events."""
         return [line for line in self.events[after:] if (line["event"], line.get("study")) == (event, study)]
 
+    def page(self, path: str = "") -> requests.Response:
+        """Return a page of the running node, or an answer of its API."""
+        return requests.get(f"http://{LOOPBACK}:{self._page_port}{path}", timeout=PATIENCE)
+
     def wait(self, event: str) -> None:
         """Wait for an event of the consortium."""
         what = f"{event!r} in {self.log}"
@@ -140,7 +149,7 @@ class Site:
 
     def second_machine(self, folder: Path) -> Site:
         """Return a further machine of this member, with an empty folder."""
-        return Site(self.number, folder, self._program, self._port, has_clock=self._has_clock)
+        return Site(self.number, folder, self._program, self._ports, has_clock=self._has_clock)
 
     def note(self, text: str) -> None:
         """Add a line to the log, with the true time."""
@@ -150,7 +159,7 @@ class Site:
     def _fork(self, words: Iterable[object], stderr: int) -> Copy:
         arguments = [*map(str, words)]
         self.note(f"$ ledgerfed {' '.join(arguments)}")
-        setup = {"source": self.source, "ports": [self._port]}
+        setup = {"source": self.source, "ports": self._ports}
         if self.patch is not None:
             setup["patch"] = self.patch
         own = {
@@ -192,15 +201,24 @@ class Program(Preloaded):
 
 
 class Consortium:
-    """The `sites` in a `folder`. With an `authority`, the host's `port` shows a certificate of it."""
+    """The `sites` in a `folder`. With an `authority`, the `founder`'s port shows a certificate of it."""
 
-    def __init__(self, folder: Path, sites: list[Site], port: int, authority: Authority | None) -> None:
-        self.folder, self.sites, self.port, self.authority = folder, sites, port, authority
-        self.host = sites[HOST]
+    def __init__(self, folder: Path, sites: list[Site], authority: Authority | None) -> None:
+        self.folder, self.sites, self.authority = folder, sites, authority
+        self.founder = self.host = sites[HOST]
+
+    @property
+    def partners(self) -> list[Site]:
+        """The sites that do not run the chain."""
+        return [site for site in self.sites if site is not self.host]
+
+    def site(self, number: int) -> Site:
+        """Return the site that a fault names; after a move, host and founder have swapped numbers."""
+        return {self.host.number: self.founder, HOST: self.host}.get(number, self.sites[number])
 
     def found(self) -> None:
         """Found the consortium, and return when all nodes run."""
-        address = f"{LOOPBACK}:{self.port}"
+        address = f"{LOOPBACK}:{self.host.port}"
         self.host.run("init", "--consortium", "--name", "faults", "--members", SITES, "--address", address)
         own_keys = f'member = "{self.host.name}"'
         if self.authority is not None:
@@ -211,7 +229,7 @@ class Consortium:
         self.host.start()
         self.host.wait("partners")
 
-        partners = [site for site in self.sites if site is not self.host]
+        partners = self.partners
         names = [partner.name for partner in partners]
         invited = self.host.run("invite", *names)
         for partner in partners:
@@ -233,7 +251,7 @@ def consortium_in(
 ) -> Iterator[Consortium]:
     """Yield a consortium that is to be founded, and end its processes afterwards."""
     adopt_orphans()
-    port, environment, authority = reserved_port(), {}, None
+    ports, environment, authority = [reserved_port() for _ in range(SITES)], {}, None
     if has_clocks:
         environment["LD_PRELOAD"] = str(machine.build_clock_library(folder))
     if has_certificate:
@@ -241,9 +259,9 @@ def consortium_in(
         environment["SSL_CERT_FILE"] = str(authority.file)
     with ExitStack() as stack:
         program = stack.enter_context(closing(Program(**environment)))
-        sites = [Site(k, folder / f"s{k}", program, port, has_clock=has_clocks) for k in range(SITES)]
+        sites = [Site(k, folder / f"s{k}", program, ports, has_clock=has_clocks) for k in range(SITES)]
         for site in sites:
             if has_disks:
                 stack.enter_context(machine.small_disk(site.folder))
             stack.callback(site.kill)
-        yield Consortium(folder, sites, port, authority)
+        yield Consortium(folder, sites, authority)

@@ -8,7 +8,8 @@ are made where a fault has changed files, and at the end at all sites, where the
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
@@ -42,13 +43,14 @@ class Trial:
         self.operator = Operator(consortium, self.studies)
         self._certified = CertifiedRounds()
         self._stamps: dict[Path, tuple[int, int]] = {}
+        self._trusted_from = dict.fromkeys(self.sites, 0)  # the first of a site's events that counts
 
     # Watching
 
     def watch(self) -> None:
         """Check what the nodes have kept and reported so far against invariants 1 and 2."""
-        for site in self.sites:
-            invariants.require_no_blame(site.name, site.events)
+        for site, first in self._trusted_from.items():
+            invariants.require_no_blame(site.name, site.events[first:])
             for study in (CONSORTIUM, *self.studies.names):
                 self._check_events(site, study, self._events_if_changed(site, study))
 
@@ -58,6 +60,13 @@ class Trial:
         while time.monotonic() < deadline and not unless():
             self.watch()
             time.sleep(WATCH_SECONDS)
+
+    @contextmanager
+    def distrusting(self, liar: Site) -> Iterator[None]:
+        """Leave a site unwatched meanwhile: its node believes its own chain."""
+        del self._trusted_from[liar]
+        yield
+        self._trusted_from[liar] = len(liar.events)
 
     def _events_if_changed(self, site: Site, study: str) -> list[LedgerEvent]:
         folder = site.directory if study == CONSORTIUM else site.directory / "studies" / study
@@ -138,6 +147,18 @@ class Trial:
             compare = partial(self._require_pooled, study=study)
             self.eventually(partial(at_all_sites, compare, sites), RETRY_SECONDS)
 
+    def check_host_named(self, site: Site) -> None:
+        """Check a site that was handed an invalid block: it names the host, and has all its rounds."""
+        self.watch_for(self.patience, unless=lambda: site.page("/v1/node/health").status_code == 503)
+        had = {study: self._certified.rounds(site.name, study) for study in self.studies.names}
+        status, health = site.status(), site.page("/v1/node/health").json()
+        invariants.require_host_named(site.name, self.consortium.host.name, status, health)
+        for study, rounds in had.items():
+            invariants.require_not_behind(site.name, study, rounds, status)
+        for study in self.studies.names[:1] + self.studies.regressions[-1:]:
+            self._require_whole_bundle(site, study)
+        self._require_rounds_served(site, had[NETWORK])
+
     def check_end(self) -> None:
         """Let the last regression finish, and check every site's bundles and results."""
         while self.studies.running != [NETWORK]:
@@ -159,6 +180,16 @@ class Trial:
                 raise BrokenInvariantError(LIVE, f"the concern {concern['kind']} stays at {site.name}")
         for study, rounds in had.items():
             invariants.require_not_behind(site.name, study, rounds, status)
+
+    def _require_rounds_served(self, site: Site, had: frozenset[int]) -> None:
+        def served() -> set[int]:
+            links = site.page(f"/v1/studies/{NETWORK}").json()["study"]["links"]
+            listed = site.page(f"{links['federation']}/rounds?phase=CERTIFIED&limit=200").json()
+            return {entry["number"] for entry in listed.get("items", ())}
+
+        self.watch_for(VISIT_SECONDS, unless=lambda: max(had) in served())
+        if max(had) not in served():
+            raise BrokenInvariantError(FINAL, f"the pages of {site.name} lack round {max(had)} of {NETWORK}")
 
     def _bundle(self, site: Site, study: str) -> Path:
         return self.consortium.folder / f"{study}-{site.name}.zip"
