@@ -21,7 +21,7 @@ from ledgerfed.cli import options
 from ledgerfed.cli.audit import report_for_page
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter, log_as_json
-from ledgerfed.errors import ChainUnreachableError, ConfigurationError, LedgerFedError
+from ledgerfed.errors import ChainAwayError, ChainUnreachableError, ConfigurationError, LedgerFedError
 from ledgerfed.files import write_whole
 from ledgerfed.node.runtime.storage.directory import KEY, require_founded
 
@@ -305,7 +305,8 @@ def _following(app: FastAPI, indexing: Indexing, file: FederationFile, *, of_nod
     def report(
         ending: str, screen: Callable[[Study], Study] | None = None, audience: Audience | None = None
     ) -> bytes:
-        live = None if indexing.watch.sight().is_away else indexing.source.url
+        reads_copy = indexing.source.has_copy or indexing.watch.sight().is_away
+        live = None if reads_copy else indexing.source.url
         with chain_of(consortium_home(store.directory), live, or_copy=True) as url:
             return report_for_page(url, store, file, ending, screen, audience)
 
@@ -341,6 +342,7 @@ def _indexing(
     waits: bool,
 ) -> Indexing:
     """Return the indexer. Unless it `waits`, a chain that was named wrongly, or never read, is an error."""
+    from ledgerfed.node.runtime.chain.differences import ChainDiffersError
     from ledgerfed.node.runtime.chain.source import ChainSource
     from ledgerfed.node.runtime.storage.indexing import Indexing
     from ledgerfed.node.runtime.storage.workspace import chain_of
@@ -366,5 +368,10 @@ def _indexing(
         )
         found = Indexing(store, file, source, final)
         if not waits:
-            found.connect()
+            try:
+                found.connect()
+            except ChainAwayError as error:  # the indexer then reads the member's copy
+                if rpc is not None and not isinstance(error, ChainDiffersError):
+                    raise
+                say(f"serving what is known so far: {error}")
     return found

@@ -33,6 +33,7 @@ class Source:
     chain: SimulatedFederation
     movable: bool = False
     url: str = ""
+    has_copy: bool = False
 
     def ledger(self):
         return self.chain

@@ -36,6 +36,11 @@ class ChainSource:
         """Whether it is an embedded chain, which loses its last blocks when it is moved or restored."""
         return read_place(self._directory) is not None or (self._directory / OWN_CHAIN).exists()
 
+    @property
+    def has_copy(self) -> bool:
+        """Whether it is an embedded chain that another member hosts."""
+        return self._copies.at(self.url) is not None
+
     @classmethod
     def of_node(cls, directory: Path, file: FederationFile, url: str) -> ChainSource:
         """Return the chain of a node that was started with `url`; an embedded one may have moved since."""

@@ -47,6 +47,7 @@ class Indexing:
         self._began = time.time()
         self._caught_up = threading.Event()
         self._observer: Observer | None = None
+        self._has_indexed_copy = False  # since the chain last answered
 
     def of_study(self, store: Store, file: FederationFile) -> Indexing:
         """Return the indexer of a study's folder, which reads the same chain in the same way."""
@@ -92,7 +93,8 @@ class Indexing:
     def running(self, seconds: float, tell: Callable[[], None], *, from_copy: bool = False) -> Iterator[None]:
         """Follow the chain in a thread, as soon as it answers; `tell` is called when something may be new.
 
-        `from_copy`: first index the member's copy of the embedded chain.
+        `from_copy`: first index the member's copy of the embedded chain. That is also done whenever the host
+        cannot be followed.
         """
         stop = threading.Event()
 
@@ -109,10 +111,24 @@ class Indexing:
                 yield
             finally:
                 stop.set()
-                if from_copy or self._observer is not None:  # else it has written nothing, and may hang
+                # Otherwise it has written nothing, and may hang.
+                if from_copy or self._has_indexed_copy or self._observer is not None:
                     follower.join(END_SECONDS)
 
     def _ledger(self) -> LedgerGateway:
+        """Return the chain; if its host cannot be followed, index what the member's copy has, and raise."""
+        try:
+            ledger = self._followed_ledger()
+            if self.source.has_copy:
+                ledger.block_number()  # executes the host's new blocks
+        except ChainUnreachableError:
+            if self.source.has_copy and not self._has_indexed_copy:
+                self._index_copy()
+            raise
+        self._has_indexed_copy = False
+        return ledger
+
+    def _followed_ledger(self) -> LedgerGateway:
         # The index keeps its rounds as the node does, also where a restart would rebuild it.
         if read_final_rounds(self._home).lacking:
             raise ChainUnreachableError("the chain lacks rounds that this site has as certified")
@@ -156,6 +172,7 @@ class Indexing:
         return told
 
     def _index_copy(self) -> None:
+        self._has_indexed_copy = True
         try:
             with chain_of(self._home, None, or_copy=True) as url:
                 self._observer_of(connect(url, self._file)).advance()

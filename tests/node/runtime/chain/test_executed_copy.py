@@ -2,18 +2,21 @@
 
 import subprocess
 import sys
-from contextlib import closing
+from contextlib import ExitStack, closing
 from random import Random
 from unittest.mock import patch
 
 import pytest
 import rlp
 from support.chain.direct_rpc import DirectRpc
-from support.harness.waiting import PATIENCE
+from support.chain.index_contents import indexed
+from support.harness.ports import reserved_port
+from support.harness.waiting import PATIENCE, until
 
 from chain_devnet import DevnetServer
 from chain_devnet.pyevm import PyEvmBackend
 from chain_devnet.store import ChainStore
+from ledgerfed.cli.serve import _indexing
 from ledgerfed.errors import ChainAwayError, ChainUnreachableError, StoreError, VerificationError
 from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.ledger.deployment import require_released_constructor
@@ -29,6 +32,7 @@ from ledgerfed.node.runtime.chain.trials import History
 from ledgerfed.node.runtime.storage import workspace
 from ledgerfed.node.runtime.storage.workspace import chain_of, connect
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.store import open_store
 from ledgerfed.store.block_copy import FILE, FOLDER, BlockCopy
 from ledgerfed.store.chain_place import OWN_CHAIN, ChainPlace, keep, remember_chain
 
@@ -220,3 +224,26 @@ def test_during_a_move_no_reader_takes_blocks_from_the_former_host(host, copy, b
     keep(tmp_path, ChainPlace(1, host.file.addresses[2], built=True))
     assert source.ledger().state().round == 3
     assert all_of(copy) == host.branches["true"].blocks
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize("trouble", ["an invalid block", "another branch", "no answer", "a move"])
+def test_the_copy_is_indexed_while_the_host_cannot_be_followed(host, tmp_path, monkeypatch, trouble):
+    home, chain = host.directory(tmp_path), host.server.chain
+    keep(home, ChainPlace(0, host.file.addresses[0], built=True))
+    remember_chain(home, f"http://127.0.0.1:{reserved_port()}" if trouble == "no answer" else host.server.url)
+    with closing(ExecutedCopy(home, host.file.federation.chain_id)) as copy:
+        copy.extend(host.branches["true"].blocks)
+    host.serve("empty" if trouble == "another branch" else "true")
+    if trouble == "a move":
+        keep(home, ChainPlace(1, host.file.addresses[2]))
+        monkeypatch.setattr(workspace, "is_current", lambda *_: True)  # as a host that lies says
+    if trouble == "an invalid block":
+        chain.mine(1)
+        monkeypatch.setattr(chain, "raw_block", lambda _: b"\xc1\xc0")
+
+    with ExitStack() as stack:
+        store = stack.enter_context(open_store(home))
+        indexing = _indexing(stack, store, host.file, rpc=None, finality=None, waits=False)
+        with indexing.running(0.05, lambda: None):
+            until(lambda: indexing.is_begun() and indexed(store).round == 3, "the copy's rounds", seconds=30)
