@@ -37,12 +37,17 @@ def remedy_for_lost_contract(name: str) -> str:
     )
 
 
-def note_contract(folder: Path, start: Start, rpc: JsonRpc, all_starts: Collection[Start]) -> bool:
+def note_contract(
+    folder: Path, start: Start, rpc: JsonRpc, all_starts: Collection[Start], *, is_closed: bool
+) -> bool:
     """Return whether the chain has the contract of a study's `start`, and keep its folder's mark true."""
     address = to_hex(start.contract)
     is_there: bool = rpc.call("eth_getCode", address, "latest") != "0x"
-    # A proposer's next deployment takes the nonce of the lost one, and so its address.
-    if is_there and any(other.contract == start.contract and other != start for other in all_starts):
+    # A proposer's next deployment takes the nonce of the lost one, and so its address. The chain may show
+    # that contract before its signed start has arrived.
+    has_successor = any(other.contract == start.contract and other != start for other in all_starts)
+    may_get_successor = is_closed and is_contract_lost(folder)
+    if is_there and (has_successor or may_get_successor):
         blocks = {"fromBlock": hex(start.block), "toBlock": hex(start.block)}
         is_reached = int(rpc.call("eth_blockNumber"), 16) >= start.block
         is_there = is_reached and bool(rpc.call("eth_getLogs", {"address": address, **blocks}))

@@ -22,6 +22,9 @@ from ledgerfed.node.runtime.chain.round_check import has_round, renewed
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.storage.directory import PASSWORD
 from ledgerfed.node.runtime.storage.workspace import chain_of, connect
+from ledgerfed.node.runtime.studies.lost_contract import MARK, is_contract_lost, note_contract
+from ledgerfed.protocol.charter import Start
+from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.replay import FederationState
 from ledgerfed.protocol.replay.rounds import DisputeTrace
 from ledgerfed.store.block_copy import FOLDER
@@ -276,3 +279,13 @@ def test_only_an_agent_writes_down_a_round_of_a_later_epoch(host, south):
     assert renewed(view, before, 0).certificate.round == 3
     later = replace(view, epochs=(*view.epochs, replace(view.epoch, number=1, round=3)))
     assert renewed(later, before, 0).certificate.round == 2
+
+
+@pytest.mark.parametrize("is_own", [True, False])
+def test_a_closed_study_has_its_contract_back_only_if_it_is_in_the_block_of_its_start(host, tmp_path, is_own):
+    host.serve("early")
+    block = host.file.deployed_in if is_own else host.file.deployed_in - 1
+    start = Start(proposal=EMPTY, approvals=(), contract=host.file.federation.contract, block=block, time=1)
+    (tmp_path / MARK).touch()
+    assert note_contract(tmp_path, start, host.rpc, [start], is_closed=True) == is_own
+    assert is_contract_lost(tmp_path) != is_own
