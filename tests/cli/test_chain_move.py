@@ -109,7 +109,7 @@ def test_the_chain_moves_when_the_founder_is_gone_and_again_while_its_host_lives
         return (clinics / name).read_text()
 
     assert "reading this member's copy" in said("alone.log")
-    assert "executing the chain's blocks again" in said("alone.log")
+    assert "executing" not in said("alone.log")
     assert "VERIFIED" in said("alone.out")
     assert json.loads(said("west/founded.json"))["contract"] in said("config.out")
     assert f"this node runs the chain, at 127.0.0.1:{port + 2}" in said("south.log")
