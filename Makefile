@@ -109,7 +109,8 @@ spin:
 		apt-get update --quiet > /dev/null && DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet \
 		--no-install-recommends spin gcc libc6-dev > /dev/null; }
 
-# Ten random faults on four real nodes: `make test-faults SEED=7`. FAULTS="snapshot:0 kill:2" plays named ones.
+# A random fault of each family on four real nodes: `make test-faults SEED=7`. FAULTS="snapshot:0 false-block:2"
+# plays named ones, and ARGS="--in-one-process 200" so many seeds of a host that lies, without real nodes.
 # Full disks and packet faults need root, for namespaces of the run's own. ARGS=--help lists the kinds.
 test-faults: fault-programs $(VENV)/installed-test
 	@PATH="$$PATH:/usr/sbin" PYTHONPATH=.:tests $(BIN)/python -m support.faults $(or $(SEED),1) $(FAULTS) $(ARGS)

@@ -69,6 +69,23 @@ def test_a_reported_blame_is_found_and_a_late_update_is_none(event, detail):
         invariants.require_no_blame("s1", [{"event": event, "detail": detail}])
 
 
+@pytest.mark.parametrize(
+    "wrong",
+    [{"kind": "chain-away"}, {"stops": False}, {"what": "The host s2 has lied."}, {"remedy": "Wait."}],
+)
+def test_an_invalid_block_must_be_named_with_its_host_and_a_move(wrong):
+    def require(concern, in_health):
+        health = {"checks": [{"detail": in_health}]}
+        invariants.require_host_named("s1", "s0", {"concerns": [concern]}, health)
+
+    what, remedy = "The host s0 has lied.", "Run `ledgerfed chain move NAME`."
+    concern = {"kind": "invalid-block", "stops": True, "what": what, "remedy": remedy}
+    require(concern, in_health=what)
+    for unsound, in_health in ((concern | wrong, (concern | wrong)["what"]), (concern, "All is well.")):
+        with pytest.raises(BrokenInvariantError, match="invariant 3"):
+            require(unsound, in_health)
+
+
 def test_a_study_goes_on_only_if_the_site_sends_in_a_round_that_is_certified():
     class ReportingSite:
         name, runs, events = "s0", True, ()
@@ -121,8 +138,8 @@ def test_the_operator_does_what_a_remedy_names_and_never_gives_up_a_round(tmp_pa
 
 
 def test_a_seed_draws_the_same_faults_again_and_one_of_each_family():
-    faults = draw_faults(7, 10)
-    assert faults == draw_faults(7, 25)[:10] != draw_faults(8, 10)
+    faults = draw_faults(7, count := len(FAMILIES))
+    assert faults == draw_faults(7, 25)[:count] != draw_faults(8, count)
     assert [parse_fault(str(fault)) for fault in faults] == faults
     assert all({fault.kind for fault in faults} & {*family} for family in FAMILIES)
     assert FAULTS.keys() == {*KINDS}

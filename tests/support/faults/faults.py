@@ -35,6 +35,8 @@ SHORTEST_SECONDS, LONGEST_SECONDS = 8, 20
 """How long a passing fault lasts: at least for a round."""
 LONGEST_PARTITION_SECONDS = 40
 """Longer than the 30 s after which a member counts as silent."""
+REJOIN_SECONDS = 60
+"""So long a former host waits for the others to certify again what only its own branch has."""
 SWITCHED_OFF_SHARE = 0.5
 """How often a lying host is gone before the others vote."""
 
@@ -378,6 +380,9 @@ def _replace_liar(trial: Trial, kind: str, deceived: list[Site], rng: Random) ->
             trial.watch_for(trial.patience, unless=lambda: heir.reported("moved", after=seen[heir]))
             assert heir.reported("moved", after=seen[heir]), f"{heir.name} does not run the chain"
         _restart(trial, [liar], rng)
+        trial.watch_for(REJOIN_SECONDS, unless=lambda: liar.reported("moved", after=seen[liar]))
+        if not liar.reported("moved", after=seen[liar]) and liar.reported("rounds lacking", after=seen[liar]):
+            trial.operator.give_up_forged_rounds(liar)
         trial.await_rounds([NETWORK])
     for site in trial.sites:  # as it would at night; the earlier backup knows of no move
         site.back_up()

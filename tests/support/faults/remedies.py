@@ -4,7 +4,8 @@ Rules:
 - it can start the node, make room, renew the certificate, move a named file or folder away, restore the
   newest backup or a new one, and run a `ledgerfed` command that stands in backticks;
 - it moves the chain only away from a host whose block is invalid;
-- it never gives up a certified round or a study, whatever a concern offers;
+- it never gives up a certified round or a study, whatever a concern offers. Only a former host gives up what
+  was certified after its own invalid block;
 - it does one thing at a time, in the order of the text, and tries the next only if the concern stays.
 """
 
@@ -122,6 +123,14 @@ class Operator:
             site.run("chain", "move", heir.name, "--at", f"{LOOPBACK}:{heir.port}")
         self.done.append(f"the partners: run ledgerfed chain move {heir.name}")
         self._consortium.host = heir
+
+    def give_up_forged_rounds(self, liar: Site) -> None:
+        """Run the command with which `status` lets a former host follow the others' history."""
+        concerns = liar.status()["concerns"]
+        offered = re.search(r"`ledgerfed (chain move \S+ --without \S+)`", str(concerns))
+        assert offered, f"{liar.name} follows no chain, and has no way out: {concerns}"
+        liar.run(*offered[1].split())
+        self.done.append(f"{liar.name}: run ledgerfed {offered[1]}")
 
     def _is_worth_trying(self, site: Site, action: Action) -> bool:
         tries = self._tried[site.name, action]
