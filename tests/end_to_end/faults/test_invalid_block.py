@@ -21,18 +21,25 @@ pytestmark = [
 ]
 RECORDING = """
 def record_executions():
-    from chain_devnet import Chain
+    from shutil import copyfile
 
-    make_again = Chain._make_again
+    from chain_devnet import Chain
+    from ledgerfed.node.runtime.chain import recovery
+
+    make_again, bring_back = Chain._make_again, recovery.bring_back
 
     def recorded(chain, header, transactions):
         with open("executed", "a") as numbers:
             print(header.number, file=numbers)
         make_again(chain, header, transactions)
 
-    Chain._make_again = recorded
+    def before_serving(home, *more, **named):
+        copyfile(home / "chain.url", "read-before-serving")
+        bring_back(home, *more, **named)
+
+    Chain._make_again, recovery.bring_back = recorded, before_serving
 """
-"""A patch: the node lists each block of another's that it executes."""
+"""A patch: the node lists the blocks that it executes, and where its readers look once it is the host."""
 
 
 def test_members_name_the_host_keep_their_rounds_and_move_without_executing_a_block_again(tmp_path):
@@ -67,6 +74,7 @@ def test_members_name_the_host_keep_their_rounds_and_move_without_executing_a_bl
                 assert named not in site.page().text
             trial.check_bundles(partners[:2], [NETWORK])
 
+        assert f":{heir.port}" in (heir.folder / "read-before-serving").read_text()
         assert min(map(int, (heir.folder / "executed").read_text().split())) == invalid
         assert [path.parent.name for path in heir.directory.rglob("chain.sqlite")] == [OWN_CHAIN]
 

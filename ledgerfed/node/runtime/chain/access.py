@@ -416,7 +416,6 @@ class ChainAccess:
 
     def _serve(self, setup: NodeSetup, place: ChainPlace) -> ChainPlace:
         """Ask the members and run the chain: one that a move has brought here, or again after an appeal."""
-        from ledgerfed.node.runtime.chain.hosting import Hosting
         from ledgerfed.node.runtime.chain.member_copies import HEARING_SECONDS
         from ledgerfed.node.runtime.chain.recovery import bring_back, discard_copy
 
@@ -433,9 +432,7 @@ class ChainAccess:
             self._hosting.start()
             return place
 
-        ballot = read_ballot(home)
-        address = chain_address(home, setup.url, "" if ballot is None else ballot.listen)
-        hosting = Hosting(home, address, number=place.number, file=setup.file, signer=setup.signer)
+        hosting, address = _hosting_after_move(home, setup, place)
         name = name_of(setup.file, place.host)
         hosting.require_port(f"name another with `ledgerfed chain move {name} --listen HOST:PORT`")
         ask()
@@ -527,6 +524,9 @@ class _Meeting:
             tell=self._control.tell,
             pause=pause,
         )
+        # First: a host's readers believe the chain that they find, and must not find the former host's.
+        hosting, _ = _hosting_after_move(self._home, self._setup, place)
+        remember_chain(self._home, hosting.own_url)
         built = replace(place, built=True)
         keep(self._home, built)
         return built
@@ -572,6 +572,15 @@ def await_chain(
             with suppress(ChainAwayError):
                 connected_chain_id(chain, None)
                 return
+
+
+def _hosting_after_move(home: Path, setup: NodeSetup, place: ChainPlace) -> tuple[Hosting, str]:
+    """Return the chain that a move has brought to this node, not yet started, and its address."""
+    from ledgerfed.node.runtime.chain.hosting import Hosting
+
+    ballot = read_ballot(home)
+    address = chain_address(home, setup.url, "" if ballot is None else ballot.listen)
+    return Hosting(home, address, number=place.number, file=setup.file, signer=setup.signer), address
 
 
 def _answering(place: ChainPlace, setup: NodeSetup) -> str | None:
