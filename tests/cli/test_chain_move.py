@@ -118,7 +118,9 @@ def test_the_chain_moves_when_the_founder_is_gone_and_again_while_its_host_lives
         _certified(clinics / chain)
         for chain in (f"north/{FORMER_CHAIN}1", f"south/{FORMER_CHAIN}2", f"east/{OWN_CHAIN}")
     )
-    assert 0 < len(first) < len(second) < len(third)
+    # Before it hears of the move, the founder takes the members' newer blocks, which may have a round.
+    assert 0 < len(first) <= len(second)
+    assert 1 < len(second) < len(third)
     assert (second[: len(first)], third[: len(second)]) == (first, second)
     assert not any("two different" in said(f"{name}.log") for name in NAMES)
     assert not any(isinstance(event, Disputed) for event in read_directory(clinics / "east", None).events)
