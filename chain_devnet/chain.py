@@ -414,7 +414,7 @@ class Chain:
             environment = replace(environment, base_fee=0)
         execution = self._execute(environment, transactions) if transactions else nothing_on(self._head_root)
         block = assemble(self._head, environment, execution)
-        if block.hash != header.hash:
+        if block.hash != header.hash or len(execution.included) != len(transactions):
             raise InvalidBlockError(
                 f"block {header.number} is none of this chain: made again after block "
                 f"{self._head.header.number}, it comes out different"

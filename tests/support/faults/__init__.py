@@ -12,4 +12,14 @@
 | `invariants.py` | what must hold, as checks on values |
 | `trial.py` | waits until the consortium has recovered, and applies the invariants |
 | `play.py` | plays a schedule, and reports |
+
+A host that lies is also played in one process, by `lying_seeds.py`:
+
+| file | job |
+|---|---|
+| `lies.py` | what the host does by seed |
+| `lying_branches.py` | its true and forged branches |
+| `lying_members.py` | the members, wired as a node wires its agent; it follows changes of `chain/access.py` |
+| `lying_world.py` | shows each member a branch and answers |
+| `lying_invariants.py` | what must hold |
 """

@@ -20,6 +20,7 @@ import time
 import weakref
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
+from math import inf
 from pathlib import Path
 from secrets import token_hex
 from typing import Any, Final
@@ -127,8 +128,10 @@ class ExecutedCopy(JsonRpc):
         fields = json.loads(request)
         return json.dumps({"result": self.call(fields["method"], *fields["params"])})
 
-    def extend(self, blocks: Sequence[bytes]) -> bool:
+    def extend(self, blocks: Sequence[bytes], seconds: float = inf) -> bool:
         """Execute those of some consecutive blocks that are new; return whether the last is then the newest.
+
+        It ends early with the first block that it takes after so many `seconds`.
 
         Raises:
             InvalidBlockError: a block follows the newest, but breaks rule 1. Those before it were taken.
@@ -138,7 +141,7 @@ class ExecutedCopy(JsonRpc):
             with self._writing() as chain:
                 length = len(self)
                 try:
-                    has_taken_all = self._execute(blocks)
+                    has_taken_all = self._execute(blocks, time.monotonic() + seconds)
                 except InvalidBlockError as error:
                     invalid = error
             if self.certificates_from(length):  # rule 4
@@ -230,17 +233,19 @@ class ExecutedCopy(JsonRpc):
                     "executing this member's copy of the chain: %d of %d blocks", first, len(earlier)
                 )
 
-    def _execute(self, blocks: Sequence[bytes]) -> bool:
+    def _execute(self, blocks: Sequence[bytes], deadline: float = inf) -> bool:
         chain = self._chain
         for raw in blocks:
             try:
                 if parent_of(raw) == chain.head.hash:
                     chain.extend([raw])
+                    if time.monotonic() > deadline:
+                        break
                 elif not chain.knows(hash_of(raw)):
                     return False
             except (errors.InvalidBlockError, InvalidValueError) as error:
                 raise InvalidBlockError(chain.head.header.number + 1) from error
-        return not blocks or hash_of(blocks[-1]) == chain.head.hash
+        return not blocks or chain.raw_block(chain.head.header.number) == blocks[-1]
 
     @contextmanager
     def _reading(self) -> Iterator[Chain]:

@@ -10,8 +10,8 @@ Rules:
 3. It follows the chain again if that has all rounds that are written down. Otherwise it writes down what is
    lacking, for `status`.
 4. A member's copy of the embedded chain takes another branch only after executing it on trial. The branch
-   must also have the copy's founding, every certificate of it, and the end of each challenge window. In a
-   contract that the site does not know, certificates count only if two members have signed one.
+   must also have the copy's founding, every certificate of it, and the end of each challenge window
+   (`chain.holdings`).
 5. Before the copy gives up any transaction, the host gets GRACE_SECONDS to take the blocks (`chain.appeals`).
 6. A node gives up certificates only on its own people's word, and only those that they were shown.
 7. An invalid block is written down with its host, for `status`, until the chain is followed again.
@@ -30,8 +30,8 @@ from typing import TYPE_CHECKING, Final
 
 from ledgerfed.files import write_whole
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.chain.differences import ChainDiffersError, InvalidBlockError
+from ledgerfed.node.runtime.chain.holdings import holdings_after
 from ledgerfed.node.runtime.chain.lacking_rounds import (
     host_of,
     invalid_block_in_words,
@@ -40,20 +40,16 @@ from ledgerfed.node.runtime.chain.lacking_rounds import (
     remedy_for_lack,
     rounds_in_words,
 )
-from ledgerfed.node.runtime.chain.raw_blocks import has_transactions, hash_of
-from ledgerfed.node.runtime.chain.replica import PART_BLOCKS
+from ledgerfed.node.runtime.chain.raw_blocks import hash_of
 from ledgerfed.node.runtime.chain.round_check import (
     has_round,
     is_window_open_again,
     newest_round,
     renewed,
     replayed,
-    replayed_from,
     unproven,
 )
 from ledgerfed.node.runtime.progress import Reporter
-from ledgerfed.node.runtime.storage.directory import require_founded
-from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.replay import FederationState
 from ledgerfed.store.final_rounds import (
     Certificate,
@@ -165,49 +161,39 @@ class FinalityGuard:
 
     def _switch(self, copy: ExecutedCopy, fork: Fork) -> bool:
         """Let the copy take the host's branch if that is allowed; return whether it did (rules 4 and 5)."""
-        file = require_founded(self._home)
-        is_founded = copy.call("eth_getCode", to_hex(file.federation.contract), "latest") != "0x"
-        if is_founded and fork.shared <= file.deployed_in:  # a consortium may have no certificate yet
-            raise ChainDiffersError("lacks the federation's founding")
-
-        # 1. What the copy would give up. It may have rounds, or the ends of windows, that no agent has read.
-        held = self._signed_from(copy, fork.shared)
-        self._write_down_copy(copy, {certificate.contract for certificate in held})
-        unread = self._settled_but_unread(copy)
-        dropped: list[bytes] = []
-        for first in range(fork.shared, len(copy), PART_BLOCKS):
-            dropped += filter(has_transactions, copy.read(first, PART_BLOCKS))
+        held = holdings_after(fork.shared, copy, self._home, self._newest)
+        self._write_down_copy(copy, {certificate.contract for certificate in held.certificates})
         newest = hash_of(copy.read(len(copy) - 1, 1)[0])
         aside = copy.folder / f"dropped-from-{fork.shared}-{newest.hex()[:8]}.rlp"
 
-        # 2. What the branch has of that, by this member's own execution.
         def is_acceptable() -> bool:
+            # 1. What the branch lacks, by this member's own execution of it.
             states = self._replay_doubted(copy)
-            lacking = self._lacking_in(states) | (held - copy.certificates_from(fork.shared))
-            reopened = {
-                self._newest[contract].certificate
-                for contract, state in states.items()
-                if state is not None and is_window_open_again(state, self._newest[contract])
-            }
-            for settled in unread:
-                state = replayed(copy, settled)
-                if state is None or not has_round(state, settled):
-                    lacking.add(settled.certificate)
-                elif is_window_open_again(state, settled):
-                    reopened.add(settled.certificate)
-            if not lacking and (dropped or reopened) and self._awaits_host():
+            lacking, reopened = {*held.certificates} - copy.certificates_from(fork.shared), set()
+            rounds = [(self._newest[contract], state) for contract, state in states.items()]
+            rounds += [(unread, replayed(copy, unread)) for unread in held.unread]
+            for final, state in rounds:
+                if state is None or not has_round(state, final):
+                    lacking.add(final.certificate)
+                elif is_window_open_again(state, final):
+                    reopened.add(final.certificate)
+
+            # 2. The host may still take the blocks, or reach the window's end.
+            if not lacking and (held.blocks or reopened) and self._awaits_host():
                 self._note_lacking(())
                 return False
             if not self._goes_on_without(lacking | reopened):
                 return False
-            if dropped:
-                write_whole(aside, b"".join(dropped))
+
+            # 3. Nothing is given up before it is kept aside.
+            if held.blocks:
+                write_whole(aside, b"".join(held.blocks))
             self._adopt(states, given_up=lacking | reopened)
             return True
 
         has_switched = copy.switch(fork.shared, fork.blocks, is_acceptable)
-        if has_switched and dropped:
-            kept = f"the chain lacks {len(dropped)} blocks with transactions; they are kept in {aside}"
+        if has_switched and held.blocks:
+            kept = f"the chain lacks {len(held.blocks)} blocks with transactions; they are kept in {aside}"
             self._tell("note", kept)
         return has_switched
 
@@ -220,37 +206,6 @@ class FinalityGuard:
                     now = renewed(state, before, self.fork_depth)
                     with self._lock:
                         self._write_down({contract: now})
-
-    def _own_contracts(self) -> dict[bytes, int]:
-        """Return the first block of the consortium's contract, and of each study that this site knows."""
-        file = require_founded(self._home)
-        starts = [record.start.start for record in StudyBook(self._home).read().values() if record.start]
-        deployments = {start.contract: start.block for start in starts}
-        return deployments | {file.federation.contract: file.deployed_in}
-
-    def _signed_from(self, copy: ExecutedCopy, first: int) -> set[Certificate]:
-        """Return the copy's certificates from a block on, but not those that the host can make alone."""
-        certificates = copy.certificates_from(first)
-        contracts = self._own_contracts().keys() | self._newest.keys()
-        if any(certificate.contract not in contracts for certificate in certificates):
-            contracts |= copy.studies_with_rounds(require_founded(self._home))
-        return {certificate for certificate in certificates if certificate.contract in contracts}
-
-    def _settled_but_unread(self, copy: ExecutedCopy) -> list[NewestRound]:
-        """Return the copy's newest rounds whose windows have ended, where no agent has written them down.
-
-        A reader, such as an export, may have shown them as final.
-        """
-        deployments, settled = self._own_contracts(), []
-        written = {contract: newest.certificate.round for contract, newest in self._newest.items()}
-        certificates = copy.certificates_from(min(deployments.values()))
-        ahead = {found.contract for found in certificates if found.round > written.get(found.contract, 0)}
-        for contract in ahead & deployments.keys():
-            state = replayed_from(copy, contract, deployments[contract])
-            newest = None if state is None else newest_round(state, None, self.fork_depth)
-            if newest is not None and newest.is_settled:
-                settled.append(newest)
-        return settled
 
     def _replay_doubted(self, rpc: JsonRpc) -> _States:
         """Return the contracts whose newest rounds are not shown to stand by the hash of a block."""

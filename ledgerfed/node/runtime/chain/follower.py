@@ -10,6 +10,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import time
+from bisect import bisect_left
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -19,12 +20,12 @@ from ledgerfed.errors import ChainAwayError, LedgerFedError
 from ledgerfed.ledger.rpc import JsonRpc, data, quantity
 from ledgerfed.node.runtime.chain.differences import ChainDiffersError
 from ledgerfed.node.runtime.chain.executed_copy import AT_ONCE, ExecutedCopy
-from ledgerfed.node.runtime.chain.replica import shared_blocks
+from ledgerfed.node.runtime.chain.raw_blocks import hash_of
 
 LOOK_AHEAD: Final = 2000
 """Another branch is tried up to so many blocks beyond the copy's end: a lost certificate is sent again."""
 WORK_SECONDS: Final = 10.0
-"""After so long a node that catches up attends to votes: a host can make blocks without end."""
+"""After so long a node that catches up attends to votes: a host can make endless or costly blocks."""
 
 
 class CatchingUpError(ChainAwayError):
@@ -60,7 +61,7 @@ class Follower:
         while (first := len(self.copy)) < length:
             if time.monotonic() > deadline:
                 raise CatchingUpError(f"executing the chain's blocks: {first:,} of {length:,}")
-            self.copy.extend(self._fetch(range(first, min(length, first + AT_ONCE))))
+            self.copy.extend(self._fetch(range(first, min(length, first + AT_ONCE))), WORK_SECONDS)
             if len(self.copy) <= first:
                 raise ChainDiffersError
 
@@ -68,9 +69,15 @@ class Follower:
         """Return how the host's chain differs from the copy; None if it has all of the copy's blocks."""
         count = len(self.copy)
         length, _ = self._head()
-        if count <= length and self._fetch(range(count - 1, count)) == self.copy.read(count - 1, 1):
+
+        def is_replaced(number: int) -> bool:  # by the header: only a new block is executed
+            with asking_host(f"hand out its block {number}"):
+                block_hash = hash_of(self._fetch(range(number, number + 1))[0])
+            return not self.copy.knows(block_hash)
+
+        if count <= length and not is_replaced(count - 1):
             return None
-        shared = shared_blocks(self.copy, min(length, count), lambda n: self._fetch(range(n, n + 1))[0])
+        shared = bisect_left(range(min(length, count)), True, key=is_replaced)
         return Fork(shared, tuple(self._fetch(range(shared, min(length, count + LOOK_AHEAD)))))
 
     def _length_if_it_continues(self) -> int | None:

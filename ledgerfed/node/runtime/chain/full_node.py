@@ -27,7 +27,7 @@ from ledgerfed.ledger.shared_rpc import FRESH_SECONDS, KEPT_OF_A_STREAM, RECENT_
 from ledgerfed.ledger.transactions import block_gas_limit
 from ledgerfed.node.runtime.chain.differences import ChainDiffersError
 from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
-from ledgerfed.node.runtime.chain.follower import Follower, asking_host
+from ledgerfed.node.runtime.chain.follower import WORK_SECONDS, Follower, asking_host
 
 MOST_STREAMED: Final = 2000
 """So many streamed blocks wait for their execution; earlier ones are fetched again."""
@@ -152,7 +152,7 @@ class FullNode(JsonRpc):
             blocks = [self._streamed.popleft() for _ in range(len(self._streamed))]
             has_reached_newest = False
             try:
-                has_reached_newest = not blocks or self._copy.extend(blocks)
+                has_reached_newest = not blocks or self._copy.extend(blocks, WORK_SECONDS)
             finally:
                 if not has_reached_newest:
                     self._gaps += 1

@@ -21,9 +21,11 @@ from ledgerfed.errors import ChainAwayError, ChainUnreachableError, StoreError, 
 from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.ledger.deployment import require_released_constructor
 from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.ledger.rpc import data
 from ledgerfed.node.runtime.chain.differences import InvalidBlockError
 from ledgerfed.node.runtime.chain.embedded import EXECUTED_FILE
 from ledgerfed.node.runtime.chain.executed_copy import UNEXECUTED, ExecutedCopy
+from ledgerfed.node.runtime.chain.follower import Follower
 from ledgerfed.node.runtime.chain.raw_blocks import has_transactions
 from ledgerfed.node.runtime.chain.recovery import discard_copy, retire
 from ledgerfed.node.runtime.chain.source import ChainSource
@@ -247,3 +249,26 @@ def test_the_copy_is_indexed_while_the_host_cannot_be_followed(host, tmp_path, m
         indexing = _indexing(stack, store, host.file, rpc=None, finality=None, waits=False)
         with indexing.running(0.05, lambda: None):
             until(lambda: indexing.is_begun() and indexed(store).round == 3, "the copy's rounds", seconds=30)
+
+
+def test_a_true_header_with_a_further_transaction_that_cannot_run_is_invalid(copy, blocks):
+    number = max(place for place, raw in enumerate(blocks) if has_transactions(raw))
+    header, transactions, *rest = rlp.decode(blocks[number])
+    with pytest.raises(InvalidBlockError, match=f"block {number} "):
+        copy.extend([*blocks[:number], rlp.encode([header, 2 * transactions, *rest])])
+
+
+def test_after_its_time_a_copy_takes_no_further_block(copy, blocks):
+    assert not copy.extend(blocks, seconds=-1)
+    assert all_of(copy) == blocks[:2]
+
+
+def test_a_host_that_hollows_all_blocks_is_found_out_by_the_first_new_one(host, copy, blocks, monkeypatch):
+    copy.extend(blocks[: host.founded])
+    host.serve("early")
+    batch = host.rpc.batch
+    monkeypatch.setattr(host.rpc, "batch", lambda calls: [to_hex(hollow(data(raw))) for raw in batch(calls)])
+    follower = Follower(host.rpc, copy)
+    assert follower.fork() is None
+    with pytest.raises(InvalidBlockError):
+        follower.follow()
