@@ -68,7 +68,7 @@ FILES = {
 }
 """Kinds of files, each with a pattern of its paths in a node's directory."""
 OTHER = "other files"
-RECORD = r"blobs|signed documents|results|ledgerfed\.sqlite: journal|history\.cache|(chain|blocks)\.sqlite"
+RECORD = r"blobs|signed documents|results|ledgerfed\.sqlite: journal|history\.cache|chain\.sqlite"
 """Evidence, with what the node has signed and what it has made of it; and the blocks, with their events."""
 
 KNOWN_MISSES = {
