@@ -43,12 +43,14 @@ class Refusal(Enum):
 class Finality(Protocol):
     """What an agent needs of `node.runtime.chain.finality`, which guards all contracts of a node."""
 
-    times_given_up: int
     fork_depth: int
     """How many of its newest blocks the chain may replace; 0 for the embedded one."""
 
     def require(self, view: FederationState) -> None:
         """Raise a LedgerFedError if the node may not act on this state of a contract."""
+
+    def era(self, contract: bytes) -> int:
+        """Return a number that changes whenever the site's people give up rounds of this contract."""
 
 
 def is_embedded(finality: Finality | None) -> bool:
@@ -72,13 +74,13 @@ class SignedBranch:
         if self._finality is not None:
             view = self._chain.view
             entry = view.transcript + word(view.epoch.number)
-            self._signing.remembered(BRANCH, _era(self._finality), lambda: entry)
+            self._signing.remembered(BRANCH, self._era(self._finality), lambda: entry)
 
     def is_another(self) -> bool:
         """Return whether the validator is bound to a transcript that this round has not passed through."""
         if self._finality is None:
             return False
-        bound_to = self._signing.recalled(BRANCH, _era(self._finality))
+        bound_to = self._signing.recalled(BRANCH, self._era(self._finality))
         passed = [step.transcript for step in self._chain.view.current.steps]
         return bound_to is not None and bound_to[: len(EMPTY)] not in passed
 
@@ -86,7 +88,7 @@ class SignedBranch:
         """Bind the validator to a new epoch before it signs the handover, or return why it may not."""
         if self._finality is None:
             return None
-        key = _era(self._finality), epoch.transcript
+        key = self._era(self._finality), epoch.transcript
         if key not in self._refusals:
             seats = zip(epoch.committee, epoch.holders, strict=True)
             committee = keccak(b"".join(word(index) + address for index, address in sorted(seats)))
@@ -101,7 +103,7 @@ class SignedBranch:
         """Return what `hand_over` has returned for an epoch; None if it was not called."""
         if self._finality is None:
             return None
-        return self._refusals.get((_era(self._finality), epoch.transcript))
+        return self._refusals.get((self._era(self._finality), epoch.transcript))
 
     def has_left_office(self) -> bool:
         """Return whether the validator has handed the present round over to a later epoch (clause 3)."""
@@ -126,10 +128,9 @@ class SignedBranch:
         """Return round and bytes of this era's journal entries whose step begins with `step`."""
         if self._finality is None:
             return []
-        chain, era = self._chain, _era(self._finality).hex()
+        chain, era = self._chain, self._era(self._finality).hex()
         return self._signing.journal.steps(chain.view.federation, step, chain.index, suffix=era)
 
-
-def _era(finality: Finality) -> bytes:
-    """Return what the journal's entries are filed under: rounds that people gave up may be signed again."""
-    return finality.times_given_up.to_bytes(8, "big")
+    def _era(self, finality: Finality) -> bytes:
+        """Return what journal entries are filed under: rounds that people gave up may be signed again."""
+        return finality.era(self._chain.view.federation.contract).to_bytes(8, "big")

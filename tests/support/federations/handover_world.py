@@ -14,6 +14,9 @@ class Believed:
 
     times_given_up = fork_depth = 0
 
+    def era(self, _contract):
+        return self.times_given_up
+
     def __init__(self):
         self.results = defaultdict(set)
 

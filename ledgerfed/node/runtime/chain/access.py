@@ -36,7 +36,7 @@ from ledgerfed.ledger.block_feed import Polling
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.ledger.shared_rpc import SharedRpc
-from ledgerfed.membership.federation_file import name_of, own_index
+from ledgerfed.membership.federation_file import name_of
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.node.runtime.chain.appeals import APPEAL, Appeals, appeal
 from ledgerfed.node.runtime.chain.differences import InvalidBlockError
@@ -51,7 +51,8 @@ from ledgerfed.node.runtime.chain.embedded import (
     move_at,
 )
 from ledgerfed.node.runtime.chain.finality import FinalityGuard
-from ledgerfed.node.runtime.chain.move import ChainNotes, chain_address
+from ledgerfed.node.runtime.chain.meeting import POLL_SECONDS, Meeting, hosting_after_move
+from ledgerfed.node.runtime.chain.move import ChainNotes
 from ledgerfed.node.runtime.chain.replica import BLOCKS, Blocks, after_move, hand_out
 from ledgerfed.node.runtime.chain.stopped import reserved
 from ledgerfed.node.runtime.chain.waiver_links import exchanging
@@ -74,12 +75,10 @@ from ledgerfed.store.chain_place import (
     OWN_CHAIN,
     ChainPlace,
     keep,
-    read_ballot,
     read_place,
     remember_chain,
 )
 from ledgerfed.transport import Links
-from ledgerfed.transport.crowd import new_session
 from ledgerfed.transport.node_transport import NodeTransport
 from ledgerfed.transport.tunnel.session import last_failure
 from ledgerfed.transport.zenoh_transport import ZenohTransport
@@ -89,7 +88,6 @@ if TYPE_CHECKING:
     from ledgerfed.node.runtime.chain.full_node import FullNode
     from ledgerfed.node.runtime.chain.hosting import Hosting
 
-POLL_SECONDS: Final = 0.5
 COMPARE_SECONDS: Final = 2.0
 """Between two looks at a chain that lacks blocks of this node."""
 ENDPOINT_SECONDS: Final = 15.0
@@ -344,7 +342,7 @@ class ChainAccess:
         guard = self._guard = self._guard or FinalityGuard(self._home, self._control.tell)
         self._compared_at = -inf
         with ExitStack() as network:
-            meeting: _Meeting | None = None
+            meeting: Meeting | None = None
             while True:
                 # 1. Find the chain, or run it. To ask the members, a host needs links of its own.
                 self._follow_addresses()
@@ -374,7 +372,7 @@ class ChainAccess:
                 if meeting is None:
                     if url is None:
                         self._tell_waiting(setup, place)
-                    meeting = _Meeting(self._home, setup, self._control, network)
+                    meeting = Meeting(self._home, setup, self._control, network)
                 self._answer_on(meeting.transport, meeting.index, place)
                 before, place = place, meeting.step(place, self._opened_copy)
                 if place.number != before.number:
@@ -432,7 +430,7 @@ class ChainAccess:
             self._hosting.start()
             return place
 
-        hosting, address = _hosting_after_move(home, setup, place)
+        hosting, address = hosting_after_move(home, setup, place)
         name = name_of(setup.file, place.host)
         hosting.require_port(f"name another with `ledgerfed chain move {name} --listen HOST:PORT`")
         ask()
@@ -481,57 +479,6 @@ class ChainAccess:
             hosting.stop()
 
 
-class _Meeting:
-    """A node among the others while it follows no chain; its links last as long as `network`."""
-
-    def __init__(self, home: Path, setup: NodeSetup, control: Control, network: ExitStack) -> None:
-        file, signer = setup.file, setup.signer
-        self._home, self._setup, self._control = home, setup, control
-        self.index = own_index([peer.address for peer in file.members], file, signer.address)
-        transport = ZenohTransport(
-            federation=file.federation,
-            index=self.index,
-            signer=signer,
-            peers=file.members,
-            session=new_session(),
-            url=setup.url,
-            bind=setup.bind,
-            links=setup.links,
-        )
-        self.transport = network.enter_context(transport)
-        self._notes = ChainNotes(home, signer, self.transport, index=self.index, tell=control.tell)
-
-    def step(self, place: ChainPlace, copy: Callable[[], Blocks]) -> ChainPlace:
-        """Exchange notes once, or take the chain over if it is this node's; return where it is then."""
-        self.transport.require_sound()
-        if place.host != self._setup.signer.address or place.built:
-            self._control.pause(POLL_SECONDS)
-            return self._notes.look(place, away=True)
-        from ledgerfed.node.runtime.chain.recovery import take_over
-
-        def pause(seconds: float) -> None:
-            self._control.pause(seconds)
-            if self._notes.look(place, away=True).number != place.number:
-                raise Again
-
-        take_over(
-            self._home,
-            number=place.number,
-            copy=copy(),
-            file=self._setup.file,
-            index=self.index,
-            network=self.transport,
-            tell=self._control.tell,
-            pause=pause,
-        )
-        # First: a host's readers believe the chain that they find, and must not find the former host's.
-        hosting, _ = _hosting_after_move(self._home, self._setup, place)
-        remember_chain(self._home, hosting.own_url)
-        built = replace(place, built=True)
-        keep(self._home, built)
-        return built
-
-
 def endpoints_for_partners(home: Path) -> str:
     """Return where the embedded chain is now, for newcomers; empty on other chains, and during a move."""
     place = read_place(home)
@@ -572,15 +519,6 @@ def await_chain(
             with suppress(ChainAwayError):
                 connected_chain_id(chain, None)
                 return
-
-
-def _hosting_after_move(home: Path, setup: NodeSetup, place: ChainPlace) -> tuple[Hosting, str]:
-    """Return the chain that a move has brought to this node, not yet started, and its address."""
-    from ledgerfed.node.runtime.chain.hosting import Hosting
-
-    ballot = read_ballot(home)
-    address = chain_address(home, setup.url, "" if ballot is None else ballot.listen)
-    return Hosting(home, address, number=place.number, file=setup.file, signer=setup.signer), address
 
 
 def _answering(place: ChainPlace, setup: NodeSetup) -> str | None:

@@ -76,7 +76,6 @@ class FinalityGuard:
     Attributes:
         fork_depth: so many of its newest blocks the chain may replace; 0 for the embedded one.
         is_in_doubt: rule 2 holds.
-        times_given_up: how often the site's people have given up rounds that it had.
     """
 
     def __init__(
@@ -90,7 +89,7 @@ class FinalityGuard:
         self._forked_at: float | None = None
         self.fork_depth = fork_depth
         self.is_in_doubt = True
-        self.times_given_up = len([decision for decision in rounds.given_up if decision.certificates])
+        self._given_up = [decision.certificates for decision in rounds.given_up if decision.certificates]
 
     def require(self, view: FederationState) -> None:
         """Raise ChainDiffersError unless an agent may act on this state (rules 1 and 2)."""
@@ -111,6 +110,14 @@ class FinalityGuard:
                 has_changed = (now.transcript, now.is_settled) != (before.transcript, before.is_settled)
             if has_changed:
                 self._write_down({contract: now})
+
+    def era(self, contract: bytes) -> int:
+        """Return the number of the site's last decision to give up rounds of a contract; 0 before any."""
+        era = 0
+        for number, certificates in enumerate(self._given_up, start=1):
+            if any(certificate.contract == contract for certificate in certificates):
+                era = number
+        return era
 
     def look_again(self, rpc: JsonRpc) -> bool:
         """Return whether an endpoint still has all rounds, also of contracts that no agent reads (rule 2).
@@ -231,7 +238,7 @@ class FinalityGuard:
         # The decision is on disk before anything is given up.
         what = f"gave up {rounds_in_words(self._home, lacking)}, which the chain lacks"
         record_given_up(self._home, what, lacking)
-        self.times_given_up += 1
+        self._given_up.append(tuple(lacking))
         self._tell("rounds given up", f"this site {what}")
         return True
 

@@ -80,8 +80,8 @@ def invalid_block_in_words(home: Path, invalid: InvalidBlock) -> str:
     """Return the sentences that name the host of an invalid block."""
     host = name_of(require_founded(home), invalid.host)
     return (
-        f"The host {host} has handed out an invalid block {invalid.number}: executing it gives another. This "
-        "node keeps its copy, and signs nothing in any study."
+        f"The host {host} has handed out an invalid block {invalid.number}: executing it gives another "
+        "result. This node keeps its copy, and signs nothing in any study."
     )
 
 

@@ -224,6 +224,9 @@ def test_only_the_sites_people_give_a_round_up_and_the_site_records_it(host, sou
     assert [(entry["action"], entry["what"]) for entry in entries(south.home)] == [
         ("give up rounds", recorded.what)
     ]
+    for _ in range(2):  # its validator may sign these rounds again, and those of no other study
+        assert (south.guard.era(host.file.federation.contract), south.guard.era(bytes(20))) == (1, 0)
+        south.restart()
     host.serve("true")
     assert not south.acts_at_last(), "the decision holds once"
 
