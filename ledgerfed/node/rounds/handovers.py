@@ -80,9 +80,8 @@ class Handovers:
         self.named = frozenset(named)
         self.accepted: Collection[FederationFile] = ()
         self.voted: Collection[FederationFile] = ()
-        entries = signing.journal.steps(chain.view.federation, HELD, chain.index)
-        kept = (Handover(*_ENTRY.unpack(entry)) for _, entry in entries)
-        self._held = {(handover.transcript, handover.validator): handover for handover in kept}
+        self._held: dict[tuple[bytes, int], Handover] = {}  # by transcript and validator
+        self._loaded: set[bytes] = set()  # the transcripts whose handovers were read from the journal
         self._asked: tuple[object, int] = None, 0  # for which epoch peers were last asked, and in which block
         transport.serve(chain.index, HANDOVERS, lambda _, asked: answer_handovers(self.held, asked))
 
@@ -103,6 +102,7 @@ class Handovers:
 
     def believed(self, view: FederationState) -> FederationState:
         """Confirm the epochs of a state as far as possible; return it without the others' certificates."""
+        self._load(view)
         for file in self.accepted:
             # Only the first epoch that fits: the file may stay on the command line for good.
             if accepted := next((epoch for epoch in view.epochs[1:] if describes(file, epoch)), None):
@@ -137,6 +137,7 @@ class Handovers:
     def give(self) -> bool:
         """Hand over wherever this validator may (rule 3); return whether it has signed anything new."""
         view, signer = self._chain.view, self._signing.signer
+        self._load(view)
         confirmed, count = self.last_confirmed(view), len(self._held)
         if confirmed is None or self._transport.has_twin:
             return False
@@ -155,6 +156,7 @@ class Handovers:
 
     def take(self, view: FederationState, told: Iterable[Handover]) -> bool:
         """Keep those of the `told` handovers that fit a state's epochs; return whether any was new."""
+        self._load(view)
         epochs, count = {epoch.transcript: epoch for epoch in _successors(view)}, len(self._held)
         for handover in told:
             epoch = epochs.get(handover.transcript)
@@ -163,6 +165,17 @@ class Handovers:
             if is_signed(view, view.epochs[epoch.number - 1], handover):
                 self._keep(epoch, handover)
         return len(self._held) > count
+
+    def _load(self, view: FederationState) -> None:
+        """Read the handovers to a state's epochs from the journal, once for each epoch."""
+        for epoch in _successors(view):
+            if epoch.transcript in self._loaded:
+                continue
+            for validator in view.epochs[epoch.number - 1].committee:
+                entry = self._signing.recalled(f"{HELD}{validator}", epoch.transcript, epoch.round)
+                if entry is not None:
+                    self._held[epoch.transcript, validator] = Handover(*_ENTRY.unpack(entry))
+            self._loaded.add(epoch.transcript)
 
     def _keep(self, epoch: Epoch, handover: Handover) -> None:
         self._signing.record(f"{HELD}{handover.validator}", epoch.transcript, _packed(handover), epoch.round)

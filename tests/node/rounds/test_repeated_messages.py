@@ -223,7 +223,7 @@ class Round:
 
         later = replace(self.scored.epoch, number=1, transcript=self.after)
         view = replace(self.scored, epochs=(self.scored.epoch, later))
-        signing = Mock(journal=Mock(steps=lambda *_: ()))
+        signing = Mock(recalled=lambda *_: None)
         kept = Handovers(self.node.chain, signing, Mock())
         kept.take(view, map(handover, said))
         return not kept.missing(view, later)
