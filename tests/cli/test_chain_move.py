@@ -30,9 +30,9 @@ for name in ("north", "south", "east", "west", "hill", "vale"):
 """
 SCRIPT = """
 partners="south east west hill"
-rounds() { grep -c "members trained together" $1.log || true; }
+rounds() { awk '/members trained together/ { last = $2 } END { print last + 0 }' $1.log; }
 until_rounds() { for home in ${@:2}; do until [ $(rounds $home) -ge $1 ]; do sleep 0.5; done; done; }
-another_round() { wanted=$(($(rounds west) + 1)); PYTHON day.py; until_rounds $wanted west; }
+another_round() { wanted=$(($1 + 1)); PYTHON day.py; until_rounds $wanted west; }
 until_said() { for home in ${@:2}; do until grep -q "$1" $home.log; do sleep 0.5; done; done; }
 ledgerfed init north.csv --target visits --members 5
 ledgerfed up --dir north 2> north.log &
@@ -57,7 +57,7 @@ for name in $partners; do ledgerfed up --dir $name 2> $name.log & done
 hill=$!
 for name in $partners; do ledgerfed chain move south --dir $name; done
 until_said "following the chain of south" west
-another_round
+another_round 1  # by its number: a node that was killed may report round 1 again
 
 ledgerfed up --dir north 2> north.log &
 until_said "following the chain of south" north
@@ -70,7 +70,7 @@ ledgerfed up --dir hill 2> hill.log &
 $(ledgerfed invite vale --dir north) --data vale.csv --dir vale 2> vale.log &
 ledgerfed approve vale --yes --dir north
 until_said "following the chain of east" hill vale
-another_round
+another_round $(rounds west)
 ledgerfed audit export --dir hill -o moved.zip
 genesis=$(PYTHON -c 'import json; print(json.load(open("hill/founded.json"))["genesis_transcript"])')
 ledgerfed audit verify moved.zip --genesis $genesis --rpc "$(cat hill/chain.url)" > moved.out
