@@ -31,6 +31,7 @@ _FILES: Final = {
     "newcomers": "guests.json guests.lock door.json doors.json peers.txt",
     "votes": "votes.json votes.lock motions.json handovers.json announced.json",
     "chain": "chain.url chain.behind chain.place chain.vote chain.waiver deployments.sent block.seconds",
+    "validators": "chain.validator chain.validators",
     "finality": "chain.final chain.waits contract.lost",
     "node": f"directory.version private last-backup peers.json readers.json page.port {CLIENT_LOG}",
     "database": "ledgerfed.sqlite ledgerfed.sqlite-wal ledgerfed.sqlite-shm journal.heard",
