@@ -11,7 +11,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.chain_move import move
-from ledgerfed.cli.output import emit
+from ledgerfed.cli.output import emit, say
 from ledgerfed.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -25,29 +25,41 @@ chain_app.command()(move)
 
 @chain_app.command()
 def key(
-    address: Annotated[str, typer.Argument(help="IP or IP:PORT at which others reach your validator.")],
+    address: Annotated[
+        str | None, typer.Argument(help="IP or IP:PORT at which others reach your validator, if you run one.")
+    ] = None,
     folder: Folder = DEFAULT_FOLDER,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
 ) -> None:
     """Make your Besu validator's key, and print its line.
 
-    The line holds no secret; every member needs all lines for `ledgerfed chain init`.
+    Without an address, the line is only your account: you run no validator. The line holds no secret; every
+    member with a validator needs all lines for `ledgerfed chain init`.
 
     Example: ledgerfed chain key 192.0.2.7
     """
     from ledgerfed.membership.besu import Place
     from ledgerfed.node.runtime.chain.validator_files import own_validator
     from ledgerfed.node.runtime.storage.directory import own_signer
+    from ledgerfed.protocol.hashing import to_hex
+    from ledgerfed.store.study_folders import consortium_home
+    from ledgerfed.store.validator_note import ValidatorNote, write_validator_note
 
-    place = Place.from_text(address)
-    line = own_validator(folder, own_signer(directory).address, place).to_text()
-    emit({"line": line}, as_json=as_json, lines=[line])
+    if address is None:
+        line, node_url = to_hex(own_signer(directory).address), None
+    else:
+        place = Place.from_text(address)
+        validator = own_validator(folder, own_signer(directory).address, place)
+        line, node_url = validator.to_text(), place.node_url
+        write_validator_note(consortium_home(directory), ValidatorNote(validator.address, node_url))
+        say(f"your node will listen at {node_url}; open that port to all members")
+    emit({"line": line, "node_url": node_url}, as_json=as_json, lines=[line])
 
 
 @chain_app.command()
 def init(
-    lines: Annotated[list[str], typer.Argument(help="Each validator's line, from `ledgerfed chain key`.")],
+    lines: Annotated[list[str], typer.Argument(help="Each member's line, from `ledgerfed chain key`.")],
     later: Annotated[
         list[str] | None,
         typer.Option(
@@ -79,17 +91,23 @@ def init(
     from ledgerfed.protocol.hashing import keccak, to_hex
     from ledgerfed.protocol.quorum import faults_among
 
-    validators, others = ([*map(besu.Validator.from_text, texts)] for texts in (lines, later or ()))
+    validators, first_accounts = besu.read_lines(lines)
+    others, later_accounts = besu.read_lines(later or ())
+    accounts, removed = first_accounts + later_accounts, remove or ()
     chain_id, image = chain_id or besu.own_chain_id(validators), own_image(folder) if image is None else image
-    files = besu.chain_files(validators, others, chain_id, block_time, removed=remove or (), image=image)
+    files = besu.chain_files(
+        validators, others, chain_id, block_time, removed=removed, image=image, accounts=accounts
+    )
     written = write_chain_files(folder, files)
-    allowed = {one.address for one in besu.allowed_members(validators, others, remove or ())}
+    nodes, alone = besu.allowed_lists(validators, others, removed, accounts)
+    allowed = {one.address for one in nodes}
     absent = [to_hex(one.address) for one in validators if one.address not in allowed]
     spare, digest = faults_among(len(validators)), keccak(written.genesis).hex()[:16]
     said = [
         f"wrote {', '.join(written.names)} into {folder}",
         *_changes(written, is_usual_genesis=written.genesis == files[besu.GENESIS].encode()),
-        f"chain id {chain_id}, {len(validators)} validators of which {spare} may fail",
+        f"chain id {chain_id}, {len(validators)} validators of which {spare} may fail, "
+        f"and {len(alone)} {'member' if len(alone) == 1 else 'members'} without a validator",
         *(
             f"validator {address} is not allowed, and counts as failed until the others have voted it out "
             "(qbft_proposeValidatorVote); do that before you restart"
@@ -102,6 +120,7 @@ def init(
     about = {
         "chain_id": chain_id,
         "validators": len(validators),
+        "members_without_validator": len(alone),
         "genesis": digest,
         "files": [str(folder / name) for name in files],
         "edited": [str(folder / name) for name in written.edited],

@@ -3,7 +3,8 @@
 Rules:
 - a member's validator key is made on its own machine; the others get only its `Validator` line;
 - the files follow from the lines alone, in any order, so each member can write them and compare the genesis;
-- later and removed members change the allowlists, and never the genesis;
+- a member without a validator gives only its account;
+- such members, later and removed ones change the allowlists, and never the genesis;
 - only listed nodes may connect, and only listed accounts may send transactions; gas is free;
 - JSON-RPC listens on loopback, for the member's own node.
 
@@ -27,12 +28,14 @@ from ledgerfed.membership.besu_settings import IMAGE as IMAGE
 from ledgerfed.protocol.hashing import keccak, require_range, to_hex
 
 P2P_PORT: Final = 30303
+NODE_PORT_OFFSET: Final = 1000
 RPC_URL: Final = "http://127.0.0.1:8545"
 FEWEST_VALIDATORS: Final = 4
 GAS_LIMIT: Final = 30_000_000
 GENESIS, KEY, DATA, OWN = "genesis.json", "validator.key", "data", ".env"
 PERMISSIONS: Final = "permissions.toml"
 _BFT_MIX_HASH: Final = "0x63746963616c2062797a616e74696e65206661756c7420746f6c6572616e6365"
+_ACCOUNT: Final = re.compile(r"0x[0-9a-f]{40}")
 _LINE: Final = re.compile(r"(0x[0-9a-f]{40}):enode://([0-9a-f]{128})@(\S+)")
 _BEACON_ROOTS: Final = "0x000F3df6D732807Ef1319fB7B8bB8522d0Beac02"
 _BEACON_ROOTS_CODE: Final = (
@@ -51,6 +54,12 @@ class Place:
 
     def __str__(self) -> str:
         return f"[{self.host}]:{self.port}" if self.host.version == 6 else f"{self.host}:{self.port}"
+
+    @property
+    def node_url(self) -> str:
+        """Where the node of the validator's member listens."""
+        above, below = self.port + NODE_PORT_OFFSET, self.port - NODE_PORT_OFFSET
+        return f"wss://{Place(self.host, above if above <= 65535 else below)}"
 
     @staticmethod
     def from_text(text: str) -> Place:
@@ -93,12 +102,23 @@ class Validator:
     @staticmethod
     def from_text(text: str) -> Validator:
         """Parse a line, also one that a mail program has broken; InvalidValueError: it is none."""
-        found = _LINE.fullmatch("".join(text.split()).lower())
+        found = _LINE.fullmatch(_bare(text))
         if found is None:
             raise InvalidValueError(
-                f"{text[:24]!r}… is no validator's line; copy all that `ledgerfed chain key` has printed"
+                f"{text[:24]!r}… is no member's line; copy all that `ledgerfed chain key` has printed"
             )
         return Validator(bytes.fromhex(found[1][2:]), bytes.fromhex(found[2]), Place.from_text(found[3]))
+
+
+def read_lines(texts: Sequence[str]) -> tuple[list[Validator], list[bytes]]:
+    """Return the validators, and the accounts that stand alone; InvalidValueError: a line is neither."""
+    validators, accounts = [], []
+    for text in texts:
+        if _ACCOUNT.fullmatch(_bare(text)):
+            accounts.append(bytes.fromhex(_bare(text)[2:]))
+        else:
+            validators.append(Validator.from_text(text))
+    return validators, accounts
 
 
 def extra_data(addresses: Sequence[bytes]) -> bytes:
@@ -140,6 +160,21 @@ def allowed_members(
     return sorted(set(members) - gone, key=lambda one: one.address)
 
 
+def allowed_lists(
+    validators: Sequence[Validator],
+    later: Sequence[Validator],
+    removed: Sequence[str],
+    accounts: Sequence[bytes],
+) -> tuple[list[Validator], list[bytes]]:
+    """Return the `allowed_members`, and the allowed `accounts` that none of them has; raises as that does."""
+    alone, gone = {to_hex(account): account for account in accounts}, {*map(_bare, removed)}
+    in_lines = {to_hex(one.account) for one in allowed_members(validators, later)}
+    only_alone = alone.keys() - in_lines
+    nodes = allowed_members(validators, later, [text for text in removed if _bare(text) not in only_alone])
+    left = {account for text, account in alone.items() if text not in gone}
+    return nodes, sorted(left - {one.account for one in nodes})
+
+
 def chain_files(
     validators: Sequence[Validator],
     later: Sequence[Validator],
@@ -148,21 +183,24 @@ def chain_files(
     *,
     removed: Sequence[str] = (),
     image: str = IMAGE,
+    accounts: Sequence[bytes] = (),
 ) -> dict[str, str]:
     """Return the text of each file by its name; only the `validators` are in the genesis.
 
+    The `accounts` are those of members without a validator.
     Raises:
         InvalidValueError: there are too few validators to lose one, `image` is malformed, or as
             `allowed_members`.
     """
-    nodes = allowed_members(validators, later, removed)
+    nodes, alone = allowed_lists(validators, later, removed, accounts)
     if len(validators) < FEWEST_VALIDATORS:
         raise InvalidValueError(
             f"QBFT stops when one of {len(validators)} validators fails; give the lines of "
-            f"{FEWEST_VALIDATORS} or more"
+            f"{FEWEST_VALIDATORS} or more, each from `ledgerfed chain key IP`"
         )
-    enodes, accounts = [one.enode for one in nodes], sorted({to_hex(one.account) for one in nodes})
-    allowed = f"nodes-allowlist = {_json(enodes)}accounts-allowlist = {_json(accounts)}"
+    enodes = [one.enode for one in nodes]
+    senders = sorted({to_hex(one.account) for one in nodes} | {*map(to_hex, alone)})
+    allowed = f"nodes-allowlist = {_json(enodes)}accounts-allowlist = {_json(senders)}"
     return {
         GENESIS: _json(_genesis(sorted(one.address for one in validators), chain_id, block_seconds)),
         "static-nodes.json": _json(enodes),
@@ -195,8 +233,12 @@ def own_values(place: Place, user: str) -> str:
     return "".join(f"VALIDATOR_{name}={value}\n" for name, value in values.items())
 
 
+def _bare(text: str) -> str:
+    return "".join(text.split()).lower()
+
+
 def _named(text: str, members: Sequence[Validator]) -> list[Validator]:
-    wanted = "".join(text.split()).lower()
+    wanted = _bare(text)
     found = [one for one in members if wanted in (one.to_text(), to_hex(one.account))]
     if not found:
         raise InvalidValueError(

@@ -15,6 +15,7 @@ from support.transport.rewriting_proxy import rewritten
 
 from ledgerfed.membership.besu import Place, extra_data
 from ledgerfed.node.runtime.storage.directory import own_signer
+from ledgerfed.store.validator_note import ValidatorNote, read_validator_note
 
 NAMES = ("north", "south", "east", "west", "late")
 
@@ -99,6 +100,10 @@ def test_a_validators_key_is_kept_and_never_silently_replaced(members, tmp_path)
     ("arguments", "words"),
     [
         (lambda lines: ["init", *lines[:3]], "4 or more"),
+        (lambda lines: ["init", *lines[:3], lines[3][:42]], "4 or more"),
+        (lambda lines: ["init", *lines[:4], lines[4][:41]], "copy all"),
+        (lambda lines: ["init", *lines[:4], lines[4][:43]], "copy all"),
+        (lambda _: ["key", ""], "no IP address"),
         (lambda lines: ["init", *lines[:3], lines[0]], "each member's line once"),
         (lambda lines: ["init", *lines[:3], lines[3][:100]], "copy all"),
         (lambda _: ["key", "north.example"], "no IP address"),
@@ -111,6 +116,36 @@ def test_bad_input_gets_one_line_and_writes_nothing(members, tmp_path, monkeypat
     ended = called("chain", *arguments(members[1]))
     assert (ended.code, ended.err.count("\n"), list(tmp_path.iterdir())) == (2, 1, [])
     assert words in ended.err
+
+
+@pytest.mark.parametrize(
+    ("address", "url"),
+    [
+        ("192.0.2.7", "wss://192.0.2.7:31303"),
+        ("[2001:DB8::1]:64535", "wss://[2001:db8::1]:65535"),
+        ("192.0.2.7:64536", "wss://192.0.2.7:63536"),
+    ],
+)
+def test_the_node_learns_its_validator_and_where_to_listen(members, tmp_path, address, url):
+    node = members[0] / "late" / "node"
+    command = ("chain", "key", address, "-o", str(tmp_path), "--dir", str(node))
+    ended = called(*command)
+    sealer = bytes.fromhex(Account.from_key((tmp_path / "validator.key").read_text()).address[2:])
+    assert read_validator_note(node) == ValidatorNote(sealer, url)
+    assert url in ended.err
+    told = json.loads(called(*command, "--json").out)
+    assert (f"{told['line']}\n", told["node_url"]) == (ended.out, url)
+
+
+def test_a_member_without_a_validator_prints_its_account_and_deletes_nothing(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    node, command = tmp_path / "node", ("chain", "key", "--dir", "node")
+    ended = called(*command)
+    assert ended.out == f"0x{own_signer(node).address.hex()}\n"
+    assert (list(tmp_path.iterdir()), read_validator_note(node)) == ([node], None)
+    called(*command, "192.0.2.7")
+    before = sorted(tmp_path.rglob("*"))
+    assert (called(*command).out, sorted(tmp_path.rglob("*"))) == (ended.out, before)
 
 
 def test_an_ipv6_address_needs_no_brackets_without_a_port():

@@ -132,6 +132,25 @@ def test_a_later_line_replaces_the_members_earlier_one(running, newer):
     assert _files(running)["genesis.json"] == RELEASED["files"]["genesis.json"]
 
 
+def test_accounts_alone_change_only_the_allowlist_of_accounts(tmp_path):
+    first, second = "0x" + "c1" * 20, "0x" + "c2" * 20
+    _init(tmp_path)
+    before = _files(tmp_path)
+    given = (first, first, LINES[0][:42], "--later", f"{second[:20]}\r\n {second[20:]}".upper())
+    assert "4 validators of which 1 may fail, and 2 members without a" in _init(tmp_path, *given).out
+    assert _allowed(tmp_path) == _entries(*LINES, first, second)
+    assert _files(tmp_path) | {"permissions.toml": before["permissions.toml"]} == before
+    told = json.loads(_init(tmp_path, *given, "--remove", second.upper(), "--json").out)
+    assert (told["validators"], told["members_without_validator"]) == (4, 1)
+    assert (told["no_longer_allowed"], _allowed(tmp_path)) == ([second], _entries(*LINES, first))
+
+
+@pytest.mark.parametrize(("removed", "left"), [(LINES[0], {LINES[0][:42]}), (LINES[0][:42], set())])
+def test_a_member_with_both_kinds_of_line_loses_its_validator_or_all(running, removed, left):
+    assert _init(running, "--later", LINES[0][:42], "--remove", removed).code == 0
+    assert _allowed(running) == _entries(*LINES[1:]) | left
+
+
 def test_founders_and_later_members_are_removed_without_another_genesis(running):
     first, second, third = _line("b5", "55", 5), _line("b5", "66", 5), _line("b7", "77", 7)
     later = ("--later", first, "--later", second, "--later", third)
