@@ -27,6 +27,7 @@ import math
 import time
 from collections.abc import Callable, Sequence
 from functools import lru_cache, partial
+from itertools import takewhile
 from threading import Lock, Thread
 from typing import Any, Final
 
@@ -142,7 +143,20 @@ class Failover(JSONBaseProvider):
         """Use only endpoints of this chain from now on."""
         with self._lock:
             if chain_id != self._chain_id and len(self._endpoints) > 1:
-                self._chain_id, self._is_qualified, self._head = chain_id, False, 0
+                self._is_qualified, self._head = False, 0
+            self._chain_id = chain_id  # also with one endpoint, since more may be listed later
+
+    def relist(self, urls: Sequence[str], timeout: float, head: int) -> None:
+        """Replace the endpoints, and turn to the first. No block above `head` counts as seen any more."""
+        known = {endpoint.url: endpoint for endpoint in self._endpoints}
+        listed = [known.pop(url, None) or Endpoint(url, timeout) for url in urls]
+        with self._lock:
+            self._endpoints, self._head = listed, min(self._head, head)
+            if self.in_use is not listed[0]:
+                self.in_use, self._is_qualified = listed[0], False
+                self.switches += 1
+        for endpoint in known.values():
+            endpoint.close()
 
     def close(self) -> None:
         """Close all connections."""
@@ -234,7 +248,7 @@ class Failover(JSONBaseProvider):
 
     def _return_to_preferred(self) -> None:
         """Switch to the first endpoint that qualifies among those listed before the one in use."""
-        for endpoint in self._endpoints[: self._endpoints.index(self.in_use)]:
+        for endpoint in takewhile(lambda listed: listed is not self.in_use, self._endpoints):
             try:
                 self._switch_to(endpoint, " again", may_lag=False)
             except ChainUnreachableError as fault:

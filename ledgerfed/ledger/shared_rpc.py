@@ -32,7 +32,7 @@ from math import inf
 from typing import Any, Final
 
 from ledgerfed.ledger.block_feed import BlockFeed, Polling
-from ledgerfed.ledger.rpc import JsonRpc, quantity
+from ledgerfed.ledger.rpc import TIMEOUT, JsonRpc, quantity
 
 FRESH_SECONDS: Final = 0.1
 """So long a cached head is returned as the head (rule 1)."""
@@ -62,6 +62,7 @@ class SharedRpc(JsonRpc):
         may_feed: the chain is an embedded one, which streams its blocks once somebody calls `watch`.
         polling: how often the feed polls a chain without a stream. With neither this nor `may_feed` there is
             no feed, and each reader polls by itself.
+        timeout: the seconds that an endpoint may take for one request.
     """
 
     def __init__(
@@ -71,8 +72,9 @@ class SharedRpc(JsonRpc):
         *,
         may_feed: bool = False,
         polling: Polling | None = None,
+        timeout: float = TIMEOUT,
     ) -> None:
-        super().__init__(url)
+        super().__init__(url, timeout=timeout)
         self._feed: BlockFeed | None = None
         if may_feed or polling:
             self._feed = BlockFeed(

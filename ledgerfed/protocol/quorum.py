@@ -70,6 +70,10 @@ class Threshold(Generic[Member]):
         """Return how many are needed besides these members."""
         return max(0, self.needed - self.count(members))
 
+    def spare(self, members: Iterable[Member]) -> int:
+        """Return how many of these members can be done without."""
+        return max(0, self.count(members) - self.needed)
+
     def is_met(self, members: Iterable[Member]) -> bool:
         """Return whether these members are enough."""
         return not self.missing(members)

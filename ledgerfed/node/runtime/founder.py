@@ -5,10 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
-from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, shown_url
 from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.fitness import require_fit
 from ledgerfed.ledger.rpc import JsonRpc, pausing_by
+from ledgerfed.membership.besu import RPC_URL
 from ledgerfed.membership.endpoint_note import read_endpoint_note
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitees import Invitees
@@ -41,7 +42,17 @@ from ledgerfed.node.runtime.storage.directory import (
 from ledgerfed.node.runtime.storage.inputs import require_table_spared
 from ledgerfed.node.runtime.task import Task, task_named
 from ledgerfed.protocol.totals import DeclaredSize
+from ledgerfed.store.chain_place import FILE as CHAIN_URL
+from ledgerfed.store.chain_place import (
+    FORMER_CHAIN,
+    OWN_CHAIN,
+    PLACE,
+    read_place,
+    remember_chain,
+    remembered_chain,
+)
 from ledgerfed.store.study_folders import study_folders
+from ledgerfed.store.validator_note import read_validator_note
 
 
 def run_founder(
@@ -80,15 +91,20 @@ def run_founder(
     )
     with control.running(control.stop), pausing_by(pause), port, ChainAccess(home, control) as chain:
         if by_url is None:
+            if founded(home) is None and read_validator_note(home) is not None:
+                remedy = f"for your validators, stop it and run `ledgerfed up --rpc {RPC_URL}`"
+                tell("warning", f"this node founds on the embedded chain, which it hosts; {remedy}")
             rpc, reached = chain.host(founder, public)
             told = reached if public is None else for_partners(reached, public)
         else:
             rpc, told = by_url, for_partners(by_url, public)
+            if founded(home) is None:
+                _choose_chain(home, rpc, tell)
         with founders_endpoint(home, founder, rpc, told, control):
             if founded(home) is None:
                 await_chain(rpc, tell, pause=pause)
                 if by_url is not None:  # before anybody is approved for it
-                    require_fit(JsonRpc(rpc), trial_payload(decisions.members))
+                    _require_fit(home, rpc, decisions.members)
                 guests = await_partners(Invitees(home), decisions.members - 1, tell, pause)
                 pace = block_seconds_in(home) if by_url is None else block_seconds(home, JsonRpc(rpc), pause)
                 found(home, founder, rpc, pace, guests, tell, pause, stake)
@@ -97,6 +113,29 @@ def run_founder(
                 startup, family=founder.family, modalities=founder.places, client=founder.client
             )
             run_node(home, startup, run, control, chain)
+
+
+def _choose_chain(home: Path, rpc: str, tell: Reporter) -> None:
+    """Keep a founder on this chain through restarts before the founding, even if it has not answered yet."""
+    if read_place(home) is not None:  # an earlier start has begun an embedded chain
+        from ledgerfed.node.runtime.chain.recovery import move_away
+
+        if (home / OWN_CHAIN).exists():
+            move_away(home, f"{FORMER_CHAIN}0")
+        (home / PLACE).unlink()
+    if rpc == remembered_chain(home):
+        remedy = f"--rpc names another, and without {home / CHAIN_URL} it is the embedded one"
+        tell("note", f"founding on the chain at {shown_url(rpc)}, as at the last start; {remedy}")
+    remember_chain(home, rpc)
+
+
+def _require_fit(home: Path, rpc: str, members: int) -> None:
+    """Raise ConfigurationError, and forget the chain, if no federation of so many can run there."""
+    try:
+        require_fit(JsonRpc(rpc), trial_payload(members))
+    except ConfigurationError:
+        (home / CHAIN_URL).unlink(missing_ok=True)
+        raise
 
 
 def _completed(task: Task, home: Path, founder: Founder, tell: Reporter) -> Founder:

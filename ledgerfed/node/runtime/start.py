@@ -10,11 +10,11 @@ from pathlib import Path
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.membership.endpoint_note import read_endpoint_note
-from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import spelled
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings_file import read_founder
+from ledgerfed.node.runtime.chain.validators.endpoints import direct_endpoints, usual_listening
 from ledgerfed.node.runtime.control import Control
 from ledgerfed.node.runtime.health.last_error import noting_error
 from ledgerfed.node.runtime.members.addresses import add_peers
@@ -42,7 +42,6 @@ from ledgerfed.node.runtime.task import task_for
 from ledgerfed.store.chain_place import OWN_CHAIN, read_place, remembered_chain
 from ledgerfed.store.privacy import keep_private
 from ledgerfed.transport.peer import peer_url
-from ledgerfed.transport.tunnel.address import is_tunnelled
 
 
 def start_node(
@@ -83,12 +82,15 @@ def start_node(
             startup = remembered(directory)
         if peers:
             add_peers(directory, peers)
+            startup = remembered(directory)
         port = port or PortOptions()
         if startup is None and port.are_for_listening:
             raise ConfigurationError(
                 f"--bind and --certificate are for partners; set them under [own] in {file}"
             )
         if startup is not None:
+            if listen is None and startup.address is None:
+                listen = usual_listening(directory)
             listen = listen and listening_address(directory, listen, control.tell)
             require_one_port(port, listen or startup.address, *further_addresses(directory))
         remember_options(directory, port)
@@ -165,12 +167,13 @@ def _start_founder(
 
 
 def _founded_on(home: Path, founder: Founder) -> str | None:
-    """Return the endpoints that a founder used last; None before the founding or on the embedded chain."""
-    if (home / OWN_CHAIN).exists() or read_place(home) is not None or not (home / FOUNDED).exists():
+    """Return the endpoints that a founder used last; None at its first start, or on the embedded chain."""
+    if (home / OWN_CHAIN).exists() or read_place(home) is not None:
         return None
-    last = remembered_chain(home)
-    is_embedded = f"://127.0.0.1:{founder.port + CHAIN_PORT}" in (last or "")  # and its folder is lost
-    return None if is_embedded or is_tunnelled(last or "") else last
+    last = remembered_chain(home) or ""
+    if f"://127.0.0.1:{founder.port + CHAIN_PORT}" in last:  # the embedded one, whose folder is lost
+        return None
+    return ",".join(direct_endpoints(last)) or None  # its node finds the members' ports by itself
 
 
 def _last_told(home: Path, founder: Founder) -> str | None:

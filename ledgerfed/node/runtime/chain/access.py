@@ -10,7 +10,8 @@ Rules for the embedded chain, whose host a quorum can replace (`runtime.chain.vo
 - no node takes part on a chain that has an invalid block, or lacks one of its certified rounds
   (`runtime.chain.finality`). It stays among the others meanwhile, hands out its copy, and can vote.
 
-On any other chain, a node that misses a final round stays connected, and compares until that is back.
+On any other chain, a node that misses a final round stays connected, and compares until that is back. If
+members run that chain's validators, it reads through whichever of them is sound (`runtime.chain.validators`).
 """
 
 from __future__ import annotations
@@ -27,9 +28,12 @@ from typing import TYPE_CHECKING, Final, Self
 from ledgerfed.errors import (
     ChainAwayError,
     ChainUnreachableError,
+    ConfigurationError,
     InvalidValueError,
     LedgerFedError,
+    NoMemberError,
     NotFoundError,
+    VerificationError,
     shown_url,
 )
 from ledgerfed.ledger.block_feed import Polling
@@ -55,6 +59,7 @@ from ledgerfed.node.runtime.chain.meeting import POLL_SECONDS, Meeting, hosting_
 from ledgerfed.node.runtime.chain.move import ChainNotes
 from ledgerfed.node.runtime.chain.replica import BLOCKS, Blocks, after_move, hand_out
 from ledgerfed.node.runtime.chain.stopped import reserved
+from ledgerfed.node.runtime.chain.validators.endpoints import has_member_validators
 from ledgerfed.node.runtime.chain.waiver_links import exchanging
 from ledgerfed.node.runtime.chain.waiving import Waiving
 from ledgerfed.node.runtime.control import Control, Pause
@@ -80,6 +85,7 @@ from ledgerfed.store.chain_place import (
 )
 from ledgerfed.transport import Links
 from ledgerfed.transport.node_transport import NodeTransport
+from ledgerfed.transport.tunnel.address import place_of
 from ledgerfed.transport.tunnel.session import last_failure
 from ledgerfed.transport.zenoh_transport import ZenohTransport
 
@@ -87,11 +93,14 @@ if TYPE_CHECKING:
     from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
     from ledgerfed.node.runtime.chain.full_node import FullNode
     from ledgerfed.node.runtime.chain.hosting import Hosting
+    from ledgerfed.node.runtime.chain.validators.watch import ValidatorWatch
 
 COMPARE_SECONDS: Final = 2.0
 """Between two looks at a chain that lacks blocks of this node."""
 ENDPOINT_SECONDS: Final = 15.0
 """Between two looks at whether another chain than the embedded one still has the final rounds."""
+DOUBT_SECONDS: Final = 90.0
+"""An error that ends the node at a member's port twice within this time does end it."""
 AWAKE: Final = "chain awake"
 """Asks the host not to let the chain rest; it does not say for which study."""
 
@@ -111,6 +120,8 @@ class ChainAccess:
         self._appeals = Appeals()
         self._rpc: SharedRpc | FullNode | None = None
         self._full_node: FullNode | None = None
+        self._validators: ValidatorWatch | None = None
+        self._doubted_at: dict[str, float] = {}
         self._compared_at = -inf
         self._reservation = ExitStack()
         self.waiving = Waiving()
@@ -162,12 +173,39 @@ class ChainAccess:
         The node's one port is open from before then: the others may have to meet there to bring it back.
         """
         port = opened_port(self._home, setup.signer, setup.url, "give another --listen, or --bind")
-        with port, self._awaited(setup) as url:
+        with port, self._awaited(self._with_validators(setup)) as url:
             self._rpc = rpc = self._connection(url, setup, polling)
             try:
                 yield url
+            except (ConfigurationError, RpcError, VerificationError) as error:
+                if isinstance(error, NoMemberError) or not self._leaves_port(error):
+                    raise
+                raise Again from None
             finally:
                 rpc.close_feed()
+
+    def _with_validators(self, setup: NodeSetup) -> NodeSetup:
+        """Return the setup with all members' endpoints, if they run the validators, and watch these."""
+        chain_id = setup.file.federation.chain_id
+        if self._validators is None and has_member_validators(self._home, chain_id, setup.rpc):
+            from ledgerfed.node.runtime.chain.validators.watch import ValidatorWatch
+
+            self._validators = ValidatorWatch(self._home, setup, self._control.tell)
+            self._reservation.enter_context(self._validators.running())
+        return setup if self._validators is None else replace(setup, rpc=self._validators.url)
+
+    def _leaves_port(self, error: LedgerFedError) -> bool:
+        """Return whether the node tries another endpoint after an error that would end it.
+
+        A member must not end other members' nodes by its answers. An error that comes back at a port soon,
+        after the others were tried, is not that member's doing.
+        """
+        port = None if self._validators is None else self._validators.leave_port()
+        if port is None or time.monotonic() - self._doubted_at.get(port, -inf) < DOUBT_SECONDS:
+            return False
+        self._doubted_at[port] = time.monotonic()
+        self._control.tell("warning", f"leaving the member's port {place_of(port)}: {error}")
+        return True
 
     @property
     def rpc(self) -> JsonRpc | None:
@@ -189,7 +227,8 @@ class ChainAccess:
         if self._place is None:
             fork_depth = max(1, setup.file.config.windows.challenge)
             self._guard = self._guard or FinalityGuard(self._home, self._control.tell, fork_depth=fork_depth)
-            rpc = SharedRpc(url, polling=polling)
+            watch = self._validators
+            rpc = SharedRpc(url, polling=polling) if watch is None else watch.connection(polling)
             rpc.expect(setup.file.federation.chain_id)
             self._compare(partial(self._guard.admits, rpc))  # if it does not, the agents wait
             return rpc
@@ -223,7 +262,8 @@ class ChainAccess:
         """Hand out the embedded chain's blocks, tend the chain if it runs here, and follow its moves."""
         setup, agent = running.setup, running.agent
         place, hosting = self._place, self._hosting
-        remember_chain(self._home, setup.rpc)
+        if self._validators is None:  # else that keeps the list
+            remember_chain(self._home, setup.rpc)
         if place is None:
             yield self._look_at_endpoint
             return
@@ -287,6 +327,8 @@ class ChainAccess:
         if self._place is not None:
             self._follow_moves(away=True)
         elif self._guard is not None and self._guard.is_in_doubt:
+            if self._validators is not None and self._is_comparison_due(COMPARE_SECONDS):
+                self._validators.leave_port()  # another member may have the rounds
             self._look_at_endpoint(COMPARE_SECONDS)
 
     def while_failing(self) -> None:

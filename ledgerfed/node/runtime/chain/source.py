@@ -13,6 +13,7 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.node.runtime.chain.embedded import is_host, known_place
 from ledgerfed.node.runtime.storage.workspace import connect
 from ledgerfed.store.chain_place import OWN_CHAIN, read_place, remembered_chain
+from ledgerfed.store.validator_sight import read_validator_sight
 
 if TYPE_CHECKING:
     from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
@@ -43,9 +44,10 @@ class ChainSource:
 
     @classmethod
     def of_node(cls, directory: Path, file: FederationFile, url: str) -> ChainSource:
-        """Return the chain of a node that was started with `url`; an embedded one may have moved since."""
+        """Return the chain of a node that was started with `url`; the node may know better ones since."""
         source = cls(directory, file, url)
-        if read_place(directory) is not None and source._remembered:  # every move notes a place
+        may_have_moved = read_place(directory) is not None  # every move notes a place
+        if source._remembered and (may_have_moved or read_validator_sight(directory) is not None):
             source.url = source._remembered
         return source
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.node.runtime.health.concerns import Concern, listed, span
+from ledgerfed.node.runtime.health.spare_machines import SpareMachines
 from ledgerfed.node.runtime.health.standing import LedgerSummary, RosterSummary
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.replay.words import Names
@@ -26,6 +27,7 @@ class Dependencies:
     `owner` is the owner's name or address. `standing` is None until the node has read the chain; `away` are
     the members that it does not hear. `backup_age` is in seconds, None if no backup is known of.
     `is_secure`: only sums of updates are opened. `caveats` are those of a committee of two or three.
+    `spare` is None unless members run the chain's validators.
     """
 
     chain_host: str | None
@@ -40,6 +42,7 @@ class Dependencies:
     is_secure: bool = False
     caveats: tuple[str, ...] = ()
     is_signing_keyless: bool = False
+    spare: SpareMachines | None = None
 
 
 def weak_points(layout: Dependencies, name: Names) -> tuple[Concern, ...]:
@@ -66,11 +69,20 @@ def _chain(layout: Dependencies) -> Iterator[Concern]:
             "several validators needs nobody's help: `ledgerfed chain init` sets one up for a new "
             "federation.",
         )
+    elif layout.spare is not None and layout.spare.running <= layout.spare.needed:
+        yield Concern(
+            "validators",
+            "The chain has no validator to spare.",
+            "Start each missing one, and its member's node. A node offers its validator if it listens, and "
+            "`ledgerfed chain key IP` was run for its directory. Vote out a validator that is lost for good, "
+            "and add another (docs/how-to/validators.md).",
+        )
     elif layout.endpoints < 2:
         yield Concern(
             "one-endpoint",
             "This node knows only one endpoint of the chain.",
-            "Give it several, with commas between them: `ledgerfed up --rpc URL,URL`.",
+            "Give it several, with commas between them: `ledgerfed up --rpc URL,URL`. Members that run "
+            "validators offer them to each other instead (docs/how-to/validators.md).",
         )
 
 

@@ -41,6 +41,7 @@ from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.released import keep_released
 from ledgerfed.store.privacy import is_private
+from ledgerfed.store.validator_note import read_validator_note
 from ledgerfed.transport.in_process import ASIDE
 from ledgerfed.transport.tls import TlsKey
 from ledgerfed.transport.tunnel.address import is_one_port, place_of
@@ -63,6 +64,8 @@ def host_of(home: Path, signer: Signer, note: EndpointNote) -> Host:
     if members and (embedded := endpoints_for_partners(home)):
         is_named = startup is None and chain_host(home) == signer.address  # `--public-rpc` may name another
         chain = note.chain if is_named else embedded
+    elif is_one_port(door) and chain_host(home) is None and read_validator_note(home) is not None:
+        chain = ",".join(endpoints(f"{chain},{door}{TlsKey(signer).pin}"))  # it offers its validator there
     anchors = "" if note.decisions.anchor_chain == NO_ANCHOR_CHAIN else note.decisions.anchor_chain
     notices = read_notices(home, members) if is_private(home) else {}
     return Host(
