@@ -53,6 +53,7 @@ def key(
         validator = own_validator(folder, own_signer(directory).address, place)
         line, node_url = validator.to_text(), place.node_url
         write_validator_note(consortium_home(directory), ValidatorNote(validator.address, node_url))
+        _open_to_validator(folder)
         say(f"your node will listen at {node_url}; open that port to all members")
     emit({"line": line, "node_url": node_url}, as_json=as_json, lines=[line])
 
@@ -99,6 +100,7 @@ def init(
         validators, others, chain_id, block_time, removed=removed, image=image, accounts=accounts
     )
     written = write_chain_files(folder, files)
+    _open_to_validator(folder, *files, *written.names)
     nodes, alone = besu.allowed_lists(validators, others, removed, accounts)
     allowed = {one.address for one in nodes}
     absent = [to_hex(one.address) for one in validators if one.address not in allowed]
@@ -129,6 +131,13 @@ def init(
         "validators_not_allowed": absent,
     }
     emit(about, as_json=as_json, lines=said)
+
+
+def _open_to_validator(folder: Path, *names: str) -> None:
+    from ledgerfed.node.runtime.chain.validator_user import open_to_validator
+
+    if told := open_to_validator(folder, names):
+        say(told)
 
 
 def _changes(written: ChainFiles, *, is_usual_genesis: bool) -> Iterator[str]:

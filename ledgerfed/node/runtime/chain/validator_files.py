@@ -31,6 +31,7 @@ from ledgerfed.membership.besu import (
     own_values,
 )
 from ledgerfed.membership.besu_settings import COMPOSE, CONFIG, image_in, is_unedited
+from ledgerfed.node.runtime.chain.validator_user import validator_user
 from ledgerfed.protocol.signature import address_of
 
 NEW: Final = ".new"
@@ -69,8 +70,8 @@ def own_validator(folder: Path, account: bytes, place: Place) -> Validator:
         address_of(secret)
     except (ValueError, InvalidValueError) as error:
         raise ConfigurationError(f"{path} holds no key of 64 hexadecimal digits; bring it back") from error
-    owner = folder.stat()
-    write_whole(folder / OWN, own_values(place, f"{owner.st_uid}:{owner.st_gid}").encode())
+    uid, gid = validator_user(folder)
+    write_whole(folder / OWN, own_values(place, f"{uid}:{gid}").encode())
     return Validator(account, PrivateKey(secret).public_key.to_bytes(), place)
 
 
