@@ -9,6 +9,7 @@ Rules:
    such as speed or the proofs in an audit bundle.
 2. An endpoint's refusal, or an answer of another form than Ethereum's, is a finding. Only an endpoint that
    does not answer raises an error.
+3. A check that fails after one that it builds on gives no advice of its own.
 
 A check lets an `RpcError` through where it has nothing particular to say, and `_run_check` grades that. Such
 an error is `unavailable` if the endpoint lacks the method, and `passing` if the call may succeed later.
@@ -19,7 +20,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Any, Final
 
@@ -193,8 +194,8 @@ class _Trial:
             if holds_back and quantity(self.head.get("baseFeePerGas") or "0x0") == 0:
                 return Grade.WARNS, (
                     f"Besu {'.'.join(besu.groups())} mines no transaction of an account without money, even "
-                    "where gas is free; every validator needs 26.7.1 or later, or the setting "
-                    "`tx-pool-enable-balance-check = false`"
+                    "where gas is free; every validator needs 26.7.1 or later, the sequenced pool, or with "
+                    "the layered pool `tx-pool-enable-balance-check = false`"
                 )
         return Grade.OK, f"it is {name[:80]!r}"
 
@@ -229,6 +230,8 @@ _OPTIONAL_CHECKS: Final[tuple[_Check, ...]] = (
     ("accounts", _Trial.check_accounts),
     ("client", _Trial.check_client),
 )
+_BUILDS_ON: Final = {"deployment": "rules"}
+"""For a check, the earlier one without which it cannot pass (rule 3)."""
 
 
 def findings(rpc: JsonRpc, payload: bytes) -> Iterator[Finding]:
@@ -241,8 +244,14 @@ def findings(rpc: JsonRpc, payload: bytes) -> Iterator[Finding]:
     yield Finding(
         "chain", Grade.OK, f"chain id {quantity(rpc.call('eth_chainId'))}, block {trial.head_number:,}"
     )
+    failed = set[str]()
     for check in _REQUIRED_CHECKS:
-        yield _run_check(trial, check, Grade.FAILS)
+        finding = _run_check(trial, check, Grade.FAILS)
+        if finding.grade is Grade.FAILS:
+            failed.add(finding.check)
+            if (cause := _BUILDS_ON.get(finding.check)) in failed:
+                finding = replace(finding, detail=f"it depends on the check {cause!r} above")
+        yield finding
     for check in _OPTIONAL_CHECKS:
         yield _run_check(trial, check, Grade.WARNS)
 

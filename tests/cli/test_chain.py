@@ -13,7 +13,10 @@ from support.harness.node_processes import called, write_tables
 from support.harness.ports import reserved_port
 from support.transport.rewriting_proxy import rewritten
 
+from ledgerfed.errors import WaitTimeoutError
+from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.besu import Place, extra_data
+from ledgerfed.node.runtime import founding
 from ledgerfed.node.runtime.storage.directory import own_signer
 from ledgerfed.store.validator_note import ValidatorNote, read_validator_note
 
@@ -193,6 +196,28 @@ def test_an_unfit_chain_is_named_with_its_cause(options, failed, words):
         code, found = _checked(url)
     assert (code, _failed(found)) == (2, failed)
     assert words in found[failed[0]][1]
+
+
+@pytest.mark.integration
+def test_a_check_that_fails_by_an_earlier_one_gives_no_advice(anvil):
+    with running_anvil("--hardfork", "shanghai") as url:
+        old = _checked(url)[1]
+    with provider(anvil, without=("eth_estimateGas",)) as proxy:
+        without_estimates = _checked(proxy.url)[1]
+    for found, advice in ((old, "rules of Cancun"), (without_estimates, "enable eth_estimateGas")):
+        assert advice in found["rules"][1]
+        assert found["deployment"] == ("failed", "it depends on the check 'rules' above")
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("chain_id", "words"),
+    [("1337", "needs a block time$"), ("1234567890", "has stopped.*two thirds.*ledgerfed status.*QBFT")],
+)
+def test_a_founder_gets_the_advice_for_its_kind_of_chain_if_no_blocks_come(monkeypatch, chain_id, words):
+    monkeypatch.setattr(founding, "STILL_SECONDS", 0.0)
+    with running_anvil("--chain-id", chain_id) as url, pytest.raises(WaitTimeoutError, match=words):
+        founding.measured_block_seconds(JsonRpc(url), lambda _: None)
 
 
 @pytest.mark.integration

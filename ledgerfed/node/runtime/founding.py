@@ -12,11 +12,12 @@ from typing import Final
 from ledgerfed.errors import WaitTimeoutError
 from ledgerfed.files import write_whole
 from ledgerfed.ledger.anchors import found_anchors
-from ledgerfed.ledger.chain import block_number, read_header
+from ledgerfed.ledger.chain import block_number, connected_chain_id, read_header
 from ledgerfed.ledger.deployment import KEPT, creation_payload, deploy
 from ledgerfed.ledger.funding import fund_unpaid, unpaid
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.stall import stall_advice
 from ledgerfed.membership.declared_sizes import as_filed, founding_roster, sizes_in_words
 from ledgerfed.membership.federation_file import (
     FOUNDED,
@@ -134,9 +135,8 @@ def measured_block_seconds(chain: JsonRpc, pause: Pause) -> float:
     deadline = time.monotonic() + STILL_SECONDS
     while (newest := block_number(chain)) < TIMED_BLOCKS:
         if time.monotonic() > deadline:
-            raise WaitTimeoutError(
-                f"{chain.shown} made no block for {STILL_SECONDS:g} s; a development chain needs a block time"
-            )
+            advice = stall_advice(connected_chain_id(chain, None))
+            raise WaitTimeoutError(f"{chain.shown} made no block for {STILL_SECONDS:g} s; {advice}")
         pause(POLL_SECONDS)
     first = max(1, newest - 50)
     spent = read_header(chain, newest).timestamp - read_header(chain, first).timestamp

@@ -153,7 +153,12 @@ def test_a_contract_of_other_rules_ends_the_node_at_its_first_look(new_world: Ca
         _service(world, 0, []).run()
 
 
-def test_a_chain_that_stands_still_is_reported_once_a_minute(new_world: Callable) -> None:
+@pytest.mark.parametrize("is_for_development", [True, False])
+def test_a_chain_that_stands_still_is_reported_once_a_minute(
+    new_world: Callable, monkeypatch: pytest.MonkeyPatch, is_for_development: bool
+) -> None:
+    if not is_for_development:
+        monkeypatch.setattr("ledgerfed.ledger.stall.DEMO_CHAIN_IDS", ())
     world = new_world()
     world.start(0)
     told: list[Progress] = []
@@ -169,7 +174,8 @@ def test_a_chain_that_stands_still_is_reported_once_a_minute(new_world: Callable
     _service(world, 0, told, stop=stop, clock=clock, mail=mail).run()
     stalls = [p for p in told if p.step == "stall"]
     assert 2 <= len(stalls) <= 3
-    assert "a development chain needs a block time" in stalls[0].detail
+    assert ("a development chain needs a block time" in stalls[0].detail) == is_for_development
+    assert ("more than two thirds" in stalls[0].detail) != is_for_development
 
 
 def test_a_chain_that_stays_away_is_told_once_and_then_every_five_minutes(new_world: Callable) -> None:
