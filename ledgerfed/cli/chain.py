@@ -146,6 +146,8 @@ def _changes(written: ChainFiles, *, is_usual_genesis: bool) -> Iterator[str]:
 
     for name in written.edited:
         yield f"kept {name}, which you have edited; nothing in {name}{NEW} applies until you copy it over"
+    if written.has_kept_bonsai:
+        yield "the settings stay those for a Bonsai database, since Besu cannot change a database's format"
     if written.has_replaced_genesis:
         yield "replaced genesis.json, which was that of another chain; no blocks are stored here"
     elif not is_usual_genesis:

@@ -24,7 +24,7 @@ _EARLIER: Final = (
 """The keccak-256 of the files that earlier releases wrote, without the line of the image."""
 _REFERENCE: Final = r"[A-Za-z0-9][A-Za-z0-9_./:@-]*[A-Za-z0-9_]"
 _IMAGE_LINE: Final = re.compile(rf"^    image: ({_REFERENCE})\n", re.MULTILINE)
-CONFIG_TEXT: Final = """\
+BONSAI_CONFIG_TEXT: Final = """\
 data-path = "/chain/data"
 genesis-file = "/chain/genesis.json"
 node-private-key-file = "/chain/validator.key"
@@ -45,6 +45,20 @@ rpc-http-port = 8545
 rpc-http-api = ["ETH", "NET", "WEB3"]
 host-allowlist = ["localhost", "127.0.0.1"]
 """
+"""The settings up to 0.4.0. A database that was made under them has the format Bonsai, and keeps them."""
+_BALANCE_CHECK: Final = re.compile(r"^#.*\ntx-pool-enable-balance-check.*\n", re.MULTILINE)
+"""An option of the layered pool; Besu refuses it with the sequenced pool, which checks no balances."""
+_ENTERPRISE: Final = """\
+# The settings of Besu's profile ENTERPRISE. A line `profile` in this file would not apply them.
+data-storage-format = "FOREST"
+sync-min-peers = 1
+remote-connections-limit-enabled = false
+tx-pool = "SEQUENCED"
+tx-pool-no-local-priority = true
+tx-pool-limit-by-account-percentage = 0.15
+rpc-http-max-active-connections = 300
+"""
+CONFIG_TEXT: Final = _BALANCE_CHECK.sub("", BONSAI_CONFIG_TEXT) + _ENTERPRISE
 _COMPOSE: Final = """\
 # One validator. `ledgerfed chain key` writes this machine's values into .env.
 services:
@@ -87,4 +101,5 @@ def image_in(compose: str) -> str:
 def is_unedited(text: str) -> bool:
     """Return whether a release has written this file so, whichever image it names."""
     bare = _IMAGE_LINE.sub("", text)
-    return bare in (CONFIG_TEXT, _IMAGE_LINE.sub("", _COMPOSE)) or keccak(bare.encode()).hex() in _EARLIER
+    written = (CONFIG_TEXT, BONSAI_CONFIG_TEXT, _IMAGE_LINE.sub("", _COMPOSE))
+    return bare in written or keccak(bare.encode()).hex() in _EARLIER

@@ -9,10 +9,16 @@ import rlp
 from eth_account import Account
 from support.harness.node_processes import called
 
+from ledgerfed.membership.besu_settings import CONFIG_TEXT
 from ledgerfed.protocol.hashing import keccak
 
 RELEASED = json.loads(Path(__file__).with_name("released_besu.json").read_text())
 LINES = RELEASED["lines"]
+CONFIG_0_4_0 = RELEASED["files"]["config.toml"].replace(
+    "rpc-http-enabled",
+    "# Besu 26.4.0 to 26.7.0 would mine no transaction of an account without money.\n"
+    "tx-pool-enable-balance-check = false\nrpc-http-enabled",
+)
 
 
 def _line(account, key, host):
@@ -47,12 +53,55 @@ def running(tmp_path):
     return tmp_path
 
 
-def test_a_new_chain_has_a_released_image_bounded_logs_and_no_check_of_balances(tmp_path):
+def test_a_new_chain_has_a_released_image_bounded_logs_and_the_settings_of_a_private_chain(tmp_path):
     _init(tmp_path)
     files = _files(tmp_path)
     assert "    image: hyperledger/besu:26.8.0\n" in files["compose.yaml"]
     assert "max-size: 20m" in files["compose.yaml"]
-    assert tomllib.loads(files["config.toml"])["tx-pool-enable-balance-check"] is False
+    settings = tomllib.loads(files["config.toml"])
+    assert settings["data-storage-format"] == "FOREST"
+    assert settings["min-gas-price"] == 0
+    # Besu refuses the layered pool's options with this pool, and by default keeps 5 transactions of a sender.
+    assert {name: value for name, value in settings.items() if name.startswith("tx-pool")} == {
+        "tx-pool": "SEQUENCED",
+        "tx-pool-min-gas-price": 0,
+        "tx-pool-no-local-priority": True,
+        "tx-pool-limit-by-account-percentage": 0.15,
+    }
+
+
+@pytest.mark.parametrize("config", [RELEASED["files"]["config.toml"], CONFIG_0_4_0], ids=["0.3", "0.4"])
+def test_earlier_settings_are_renewed_only_as_far_as_their_database_allows(running, config):
+    (running / "config.toml").write_text(config)
+    for _ in range(2):
+        assert "for a Bonsai database" in _init(running).out
+        assert _files(running)["config.toml"] == CONFIG_0_4_0
+    (running / "data" / "blocks").unlink()
+    _init(running)
+    (running / "data" / "blocks").touch()
+    assert "Bonsai" not in _init(running).out
+    assert "FOREST" in _files(running)["config.toml"]
+    assert "config.toml.new" not in _files(running)
+
+
+@pytest.mark.parametrize("kind", ["BONSAI", "FOREST"])
+@pytest.mark.parametrize("config", [None, CONFIG_0_4_0, CONFIG_TEXT], ids=["lost", "earlier", "new"])
+def test_the_settings_follow_a_database_that_tells_its_format(running, config, kind):
+    (running / "config.toml").unlink()
+    if config:
+        (running / "config.toml").write_text(config)
+    metadata = json.dumps({"v2": {"format": kind, "version": 3}}, indent=2, separators=(",", " : "))
+    (running / "data" / "DATABASE_METADATA.json").write_text(metadata)
+    assert _init(running).code == 0
+    assert tomllib.loads(_files(running)["config.toml"]).get("data-storage-format", "BONSAI") == kind
+
+
+def test_a_database_that_an_edited_compose_file_keeps_elsewhere_keeps_its_format(running):
+    (running / "data" / "blocks").unlink()
+    compose = running / "compose.yaml"
+    compose.write_text(compose.read_text().replace("- .:/chain", "- .:/chain\n      - /blocks:/chain/data"))
+    _init(running)
+    assert _files(running)["config.toml"] == CONFIG_0_4_0
 
 
 def test_the_genesis_has_the_contract_of_eip_4788(tmp_path):
@@ -73,7 +122,8 @@ def test_an_earlier_chain_keeps_its_genesis_and_gets_the_new_settings(running, h
         (running / "data" / "blocks").unlink()
     ended, genesis = _init(running), RELEASED["files"]["genesis.json"]
     _init(running / "new")
-    assert _files(running) == _files(running / "new") | {"genesis.json": genesis} != _files(running / "new")
+    kept = {"genesis.json": genesis} | ({"config.toml": CONFIG_0_4_0} if has_started else {})
+    assert _files(running) == _files(running / "new") | kept != _files(running / "new")
     assert keccak(genesis.encode()).hex()[:16] in ended.out
     assert "a later member copies it" in ended.out
 
@@ -115,7 +165,8 @@ def test_an_edited_file_is_kept_and_the_new_one_put_beside_it(running, name):
     assert f"kept {name}, which you have edited" in _init(running).out
     assert json.loads(_init(running, "--json").out)["edited"] == [str(running / name)]
     _init(running / "new")
-    assert (_files(running)[name], _files(running)[f"{name}.new"]) == (edited, _files(running / "new")[name])
+    new = _files(running / "new") | {"config.toml": CONFIG_0_4_0}
+    assert (_files(running)[name], _files(running)[f"{name}.new"]) == (edited, new[name])
 
 
 @pytest.mark.parametrize(

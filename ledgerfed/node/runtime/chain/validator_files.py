@@ -3,6 +3,7 @@
 Rules:
 - a genesis file of the same chain is kept as it is; another is replaced only if no chain can have run on it;
 - settings and compose file are replaced only if they are unedited; else the new text is put beside them;
+- a database keeps settings of its storage format, since Besu opens it with no others;
 - the allowlists follow from the lines alone, and the caller learns which entries they lose.
 """
 
@@ -30,12 +31,15 @@ from ledgerfed.membership.besu import (
     is_same_chain,
     own_values,
 )
-from ledgerfed.membership.besu_settings import COMPOSE, CONFIG, image_in, is_unedited
+from ledgerfed.membership.besu_settings import BONSAI_CONFIG_TEXT, COMPOSE, CONFIG, image_in, is_unedited
 from ledgerfed.node.runtime.chain.validator_user import validator_user
 from ledgerfed.protocol.signature import address_of
 
 NEW: Final = ".new"
 """Ends the name of a file's new text, beside the edited file."""
+_METADATA: Final = "DATABASE_METADATA.json"
+"""Besu notes its database's storage format in this file."""
+_FOREST: Final = re.compile(r"""^\s*data-storage-format\s*=\s*["']forest""", re.MULTILINE | re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +54,7 @@ class ChainFiles:
     genesis: bytes
     has_replaced_genesis: bool
     dropped: tuple[str, ...]
+    has_kept_bonsai: bool = False
 
 
 def own_validator(folder: Path, account: bytes, place: Place) -> Validator:
@@ -59,7 +64,7 @@ def own_validator(folder: Path, account: bytes, place: Place) -> Validator:
         ConfigurationError: the key is damaged, or missing from a folder with a chain's data.
     """
     path, data = folder / KEY, folder / DATA
-    if not path.exists() and data.is_dir() and any(data.iterdir()):
+    if not path.exists() and _has_run(folder):
         raise ConfigurationError(f"{path} is missing, and {data} holds a chain; bring the key back")
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     data.mkdir(exist_ok=True)
@@ -92,6 +97,8 @@ def write_chain_files(folder: Path, files: Mapping[str, str]) -> ChainFiles:
     is_kept = before is not None and is_same_chain(before, files[GENESIS])
     if not is_kept:
         _require_no_chain(folder, has_genesis=before is not None, edited=edited)
+    if has_kept_bonsai := _may_hold_bonsai(folder, edited):
+        files = {**files, CONFIG: BONSAI_CONFIG_TEXT}
     texts = {name + NEW if name in edited else name: text for name, text in files.items()}
     if is_kept:
         del texts[GENESIS]
@@ -105,12 +112,24 @@ def write_chain_files(folder: Path, files: Mapping[str, str]) -> ChainFiles:
         genesis=(folder / GENESIS).read_bytes(),
         has_replaced_genesis=before is not None and not is_kept,
         dropped=tuple(sorted(allowed_before - _allowed(files[PERMISSIONS]))),
+        has_kept_bonsai=has_kept_bonsai,
     )
 
 
+def _has_run(folder: Path) -> bool:
+    return (folder / DATA).is_dir() and any((folder / DATA).iterdir())
+
+
+def _may_hold_bonsai(folder: Path, edited: Sequence[str]) -> bool:
+    """Go by the database, or else by the settings so far: edited files may keep a database elsewhere."""
+    if found := re.search(r'"format"\s*:\s*"(\w+)"', _text(folder / DATA / _METADATA)):
+        return found[1] != "FOREST"
+    may_have_run = _has_run(folder) or (bool(edited) and (folder / GENESIS).exists())
+    return may_have_run and not _FOREST.search(_text(folder / CONFIG))
+
+
 def _require_no_chain(folder: Path, *, has_genesis: bool, edited: Sequence[str]) -> None:
-    data = folder / DATA
-    has_run = data.is_dir() and any(data.iterdir())
+    data, has_run = folder / DATA, _has_run(folder)
     if has_run and not has_genesis:
         raise ConflictError(f"{folder / GENESIS} is missing, and {data} holds a chain; copy another member's")
     remedy = (
