@@ -37,6 +37,8 @@ PERMISSIONS: Final = "permissions.toml"
 _BFT_MIX_HASH: Final = "0x63746963616c2062797a616e74696e65206661756c7420746f6c6572616e6365"
 _ACCOUNT: Final = re.compile(r"0x[0-9a-f]{40}")
 _LINE: Final = re.compile(r"(0x[0-9a-f]{40}):enode://([0-9a-f]{128})@(\S+)")
+_UNSEEN: Final = re.compile(r"[\s\u200b\ufeff\udcfe\udcff]")
+"""Spaces and byte-order marks; that of UTF-16 comes from the shell as two bytes that are no text."""
 _BEACON_ROOTS: Final = "0x000F3df6D732807Ef1319fB7B8bB8522d0Beac02"
 _BEACON_ROOTS_CODE: Final = (
     "0x3373fffffffffffffffffffffffffffffffffffffffe14604d57602036146024575f5ffd5b5f35801560495762001fff"
@@ -111,13 +113,18 @@ class Validator:
 
 
 def read_lines(texts: Sequence[str]) -> tuple[list[Validator], list[bytes]]:
-    """Return the validators, and the accounts that stand alone; InvalidValueError: a line is neither."""
+    """Return the validators, and the accounts that stand alone; InvalidValueError: a line is neither.
+
+    A line begins at its `0x`, however a mail program and the shell have broken or joined the `texts`.
+    """
+    if "" in texts:
+        raise InvalidValueError("a line is empty; give all that `ledgerfed chain key` has printed")
     validators, accounts = [], []
-    for text in texts:
-        if _ACCOUNT.fullmatch(_bare(text)):
-            accounts.append(bytes.fromhex(_bare(text)[2:]))
+    for line in filter(None, re.split("(?=0x)", _bare("".join(texts)))):
+        if _ACCOUNT.fullmatch(line):
+            accounts.append(bytes.fromhex(line[2:]))
         else:
-            validators.append(Validator.from_text(text))
+            validators.append(Validator.from_text(line))
     return validators, accounts
 
 
@@ -234,7 +241,7 @@ def own_values(place: Place, user: str) -> str:
 
 
 def _bare(text: str) -> str:
-    return "".join(text.split()).lower()
+    return _UNSEEN.sub("", text).lower()
 
 
 def _named(text: str, members: Sequence[Validator]) -> list[Validator]:

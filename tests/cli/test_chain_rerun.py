@@ -1,6 +1,8 @@
 """`ledgerfed chain init`: what Besu needs in its files, and what a second run keeps."""
 
 import json
+import os
+import textwrap
 import tomllib
 from pathlib import Path
 
@@ -202,6 +204,25 @@ def test_a_member_with_both_kinds_of_line_loses_its_validator_or_all(running, re
     assert _allowed(running) == _entries(*LINES[1:]) | left
 
 
+@pytest.mark.parametrize(
+    "saved",
+    [
+        lambda line: f"{line}\r\n\r\n".encode("utf-8-sig"),
+        lambda line: f"{line}\r\n".encode("utf-16"),
+        lambda line: f"{line}\r".encode(),
+        lambda line: f"{line}\u200b".encode(),
+        lambda line: f"{textwrap.fill(line, 42)}\n".encode(),
+        lambda line: f"{line[:-2]}\n{line[-2:]}\n".encode(),
+    ],
+    ids=["marks", "UTF-16", "CR", "no line ends", "broken after the account", "broken in the port"],
+)
+def test_lines_are_read_as_the_shell_gives_them_from_any_file(tmp_path, saved):
+    lines = [*LINES[:2], "0x" + "c1" * 20, *LINES[2:]]
+    words = b"".join(map(saved, lines)).replace(b"\0", b"").split(b"\n")
+    assert called("chain", "init", *map(os.fsdecode, filter(None, words)), "-o", str(tmp_path)).code == 0
+    assert _allowed(tmp_path) == _entries(*lines)
+
+
 def test_founders_and_later_members_are_removed_without_another_genesis(running):
     first, second, third = _line("b5", "55", 5), _line("b5", "66", 5), _line("b7", "77", 7)
     later = ("--later", first, "--later", second, "--later", third)
@@ -221,6 +242,9 @@ def test_founders_and_later_members_are_removed_without_another_genesis(running)
         ([part for line in LINES for part in ("--remove", line)], "no member would be left"),
         (["--later", LINES[0].replace("192.0.2.1", "192.0.2.2")], "the address of another"),
         (["--image", "besu\n    privileged: true"], "no name of an image"),
+        (["--later", ""], "a line is empty"),
+        (["--later", "north"], "no member's line"),
+        (["0x" + "c1" * 19, "0x" + "c2" * 20], "no member's line"),
         (["--image", ""], "no name of an image"),
     ],
 )
