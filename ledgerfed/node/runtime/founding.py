@@ -6,6 +6,7 @@ import time
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import pairwise
 from pathlib import Path
 from typing import Final
 
@@ -16,7 +17,7 @@ from ledgerfed.ledger.chain import block_number, connected_chain_id, read_header
 from ledgerfed.ledger.deployment import KEPT, creation_payload, deploy
 from ledgerfed.ledger.funding import fund_unpaid, unpaid
 from ledgerfed.ledger.gateway import LedgerGateway
-from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc import JsonRpc, quantity
 from ledgerfed.ledger.stall import stall_advice
 from ledgerfed.membership.declared_sizes import as_filed, founding_roster, sizes_in_words
 from ledgerfed.membership.federation_file import (
@@ -48,6 +49,8 @@ PACE: Final = "block.seconds"
 POLL_SECONDS: Final = 0.5
 TIMED_BLOCKS: Final = 3
 STILL_SECONDS: Final = 120.0
+STALL_FACTOR: Final = 5
+"""A gap between two blocks that is so many times the median is no block time."""
 
 
 def found(
@@ -139,8 +142,17 @@ def measured_block_seconds(chain: JsonRpc, pause: Pause) -> float:
             raise WaitTimeoutError(f"{chain.shown} made no block for {STILL_SECONDS:g} s; {advice}")
         pause(POLL_SECONDS)
     first = max(1, newest - 50)
+    blocks = newest - first
     spent = read_header(chain, newest).timestamp - read_header(chain, first).timestamp
-    return max(spent / (newest - first), 0.05)
+
+    # A chain that has stood still once, while validators were away, is not slower for that.
+    if blocks > TIMED_BLOCKS and spent > blocks:
+        calls = [("eth_getBlockByNumber", (hex(number), False)) for number in range(first, newest + 1)]
+        times = [quantity(block["timestamp"]) for block in chain.batch(calls) if block is not None]
+        gaps = sorted(later - earlier for earlier, later in pairwise(times))
+        usual = [gap for gap in gaps if gap <= STALL_FACTOR * max(1, gaps[len(gaps) // 2])]
+        spent, blocks = sum(usual), len(usual)
+    return max(spent / blocks, 0.05)
 
 
 keep_released(__name__)

@@ -39,7 +39,7 @@ from ledgerfed.node.runtime.chain.validators.heads import (
 from ledgerfed.node.runtime.node_setup import NodeSetup
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.inputs import file_stamp
-from ledgerfed.protocol.quorum import Threshold, at_least, faults_among
+from ledgerfed.protocol.quorum import FEWEST_TOLERANT, Threshold, at_least, faults_among
 from ledgerfed.store.chain_place import remember_chain, remembered_chain
 from ledgerfed.store.validator_note import read_validator_note
 from ledgerfed.store.validator_sight import (
@@ -178,7 +178,9 @@ class ValidatorWatch:
     def _ask(self, candidates: dict[bytes, str]) -> dict[bytes, Head]:
         """Return the heads that come in time (rule 3); an endpoint that still hangs is not asked again."""
         sight, now = self._sight, time.monotonic()
-        is_complete = bool(sight.validators) and sight.validators <= {*sight.sealers.values()}
+        is_complete = len(sight.validators) >= FEWEST_TOLERANT and sight.validators <= {
+            *sight.sealers.values()
+        }
         if is_complete and now - self._asked_all_at < SELDOM_SECONDS:
             pairs = candidates.items()
             candidates = {
@@ -248,4 +250,5 @@ class ValidatorWatch:
 
     def _witnesses(self, sources: Collection[str]) -> Threshold[JsonRpc]:
         others = [self._probe(url) for url in self._sound if url not in sources]
-        return at_least(min(faults_among(max(1, len(self._sight.validators))), len(others)), others)
+        liars = faults_among(max(FEWEST_TOLERANT, len(self._sight.validators)))
+        return at_least(min(liars, len(others)), others)
