@@ -95,6 +95,8 @@ class StudyView:
         """Yield the same for people."""
         study = self.summary
         yield f"{study.name}: {study.state}; {study.detail}"
+        if study.wait is not None and study.wait.steps:
+            yield study.wait.steps
         if study.proposed_at is not None:
             when = clock(study.proposed_at)
             yield f"Proposed by {study.proposer} at {when}, for {study.least} members or more"

@@ -255,6 +255,9 @@ def _card(request: Request, study: ListedStudy, outputs: Sequence[str] = ()) -> 
         ways = ways_on(summary, study.record)
         told = _TOLD_BY_A_WAIT if summary.wait is not None else ()
         concerns = [concern for concern in concerns if concern.kind not in told]
+    steps = summary.wait.steps if summary.wait is not None else ""
+    if steps:
+        concerns = [concern for concern in concerns if concern.kind != QUORUM_MISSING]
     replies = ("approve {} TABLE", "decline {} --reason TEXT") if summary.part is Part.ASKED else ()
     tone = "good" if summary.state in _GOOD else "wait" if summary.state in _PENDING else "none"
     is_asked = summary.part is Part.ASKED and bool(item.waits)
@@ -266,6 +269,7 @@ def _card(request: Request, study: ListedStudy, outputs: Sequence[str] = ()) -> 
         "progress": progress_of(summary, outputs),
         "reason_for_it": _reason_for_it(summary),
         "ways": ways,
+        "steps": steps,
         "is_due": bool(item.waits) if ways is None else is_asked or ways.is_due,
         "concerns": concerns,
         "warnings": study_warnings(study) if item.warnings else [],  # the schema drops their plain form

@@ -35,7 +35,8 @@ class FormDesk:
 
     def __init__(self, request: Request) -> None:
         self.drafts, self._site = DraftDesk(request), SiteDesk(request).site
-        summaries = (study.summary for study in request.app.state.studies.readable(request))
+        summaries = [study.summary for study in request.app.state.studies.readable(request)]
+        self._waits = {study.name: study.wait for study in summaries}
         self._studies = [study.name for study in summaries if study.task in TASKS and not study.is_root]
 
     def open_new(self, data: str, task: Any) -> DraftChoices:
@@ -61,7 +62,11 @@ class FormDesk:
         assert study is not None
         data = self._data_set(data or data_set_used(self.drafts.home, name))
         choices_of = opening.choices_of_successor if extends else opening.choices_of_copy
-        return choices_of(study, data, self.drafts.codebook(data))
+        choices = choices_of(study, data, self.drafts.codebook(data))
+        wait = self._waits.get(name)
+        if extends and wait is not None and wait.to_propose is not None:
+            return replace(choices, name=wait.to_propose.name, invite=wait.to_propose.members)
+        return choices
 
     def read(self, filled: FilledForm) -> DraftChoices:
         """Return the choices of a form, after its upload and its button; FieldError: either is refused."""

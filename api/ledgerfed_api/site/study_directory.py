@@ -22,6 +22,7 @@ from ledgerfed.node.runtime.health.concerns import Concern
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.choosing import is_bare
 from ledgerfed.node.runtime.studies.condition import StudyState
+from ledgerfed.node.runtime.studies.member_names import member_names
 from ledgerfed.node.runtime.studies.overview import DAMAGED, StudySummary, study_overview
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
@@ -89,9 +90,8 @@ class StudyDirectory:
         return is_study(self._directory) or self.is_consortium()
 
     def names_by_address(self) -> dict[bytes, str]:
-        """Return the names of the consortium's members."""
-        file = require_founded(self._home)
-        return dict(zip(file.addresses, file.names, strict=True))
+        """Return the names of the consortium's present and former members."""
+        return member_names(StudyBook(self._home), require_founded(self._home))
 
     def readable(self, request: Request) -> list[ListedStudy]:
         """Return the studies that a request may read, oldest first; raises as `everything`."""
@@ -127,6 +127,8 @@ class StudyDirectory:
         for summary in filter(self._is_served, summaries):
             record = None if summary.is_root else records.get(summary.name)
             shown = _without_secrets(summary, record, told, at_home=at_home)
+            if shown.wait is not None and len(told) < len(summaries):  # its steps may name another study
+                shown = replace(shown, wait=replace(shown.wait, steps="", to_propose=None))
             listed = self._listed(shown, record, request, at_home=at_home)
             found.append((replace(listed, top=top_of(request.scope)), _covers(scope, summary.folder)))
         return found

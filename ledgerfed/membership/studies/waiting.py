@@ -16,11 +16,12 @@ from __future__ import annotations
 import shlex
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
+from datetime import UTC, datetime
 from enum import StrEnum
 from typing import Final
 
 from ledgerfed.membership.studies.record import Stage, StudyRecord
-from ledgerfed.protocol.charter import FEWEST_IN_STUDY, Charter
+from ledgerfed.protocol.charter import FEWEST_IN_STUDY, LAST_TIME, Charter
 from ledgerfed.protocol.hashing import to_hex
 
 HOUR, DAY = 3_600, 86_400
@@ -130,6 +131,14 @@ class Remainder:
     unconsenting: tuple[str, ...]
 
 
+@dataclass(frozen=True, slots=True)
+class Successor:
+    """A free `name` for a study's successor, and the `members` to invite."""
+
+    name: str
+    members: tuple[str, ...]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Wait:
     """A study waits for something of its `awaited` members, by name, `until` a Unix time.
@@ -140,6 +149,9 @@ class Wait:
         at_deadline: what follows at `until`.
         is_own: the others wait for a document that this site signs.
         remainder: with whom the study can go on; None if it cannot do with fewer.
+        steps: sentences on how to go on without a site that may be lost (`runtime.studies.lost_site`), for
+            which it has waited `since` a Unix time; empty if it waits for none. They may name other studies.
+        to_propose: the successor that those steps begin with, until somebody has proposed one.
     """
 
     awaits: Awaits
@@ -152,6 +164,9 @@ class Wait:
     action: Action = Action.SHOW
     member: str | None = None
     remainder: Remainder | None = None
+    steps: str = ""
+    since: int | None = None
+    to_propose: Successor | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -298,6 +313,11 @@ class Waiting:
 
     def _names(self, addresses: Iterable[bytes]) -> tuple[str, ...]:
         return tuple(self.members.get(one) or to_hex(one) for one in addresses)
+
+
+def clock(moment: int) -> str:
+    """Return a Unix time as people read it."""
+    return datetime.fromtimestamp(min(moment, LAST_TIME), UTC).strftime("%Y-%m-%d %H:%M UTC")
 
 
 def takeover_time(record: StudyRecord, present: Collection[bytes]) -> int:

@@ -148,7 +148,7 @@ def test_a_removal_says_what_follows_for_the_studies_that_it_concerns(sites, tab
     )
     notes = effect_on_studies(home, require_founded(home), 4)
     assert "removed from its studies too (cohort, later)" in notes[0]
-    assert notes[-1].endswith(f"later --expose 0x{sites.address(cohort).hex()}`")
+    assert notes[-1].endswith(f"later --expose {cohort}`")
     assert approvals_needed(folder, four := without_place(file, 4)) == ()
     assert "study approve later --least 3" in approvals_needed(folder, without_place(four, 3))[0]
     assert approvals_needed(home, four) is None
@@ -166,7 +166,7 @@ def test_the_consortiums_own_study_counts_with_a_member_that_was_removed_since(s
     note_a_sum(home, file := replace(require_founded(home), configuration=config))
     write_federation_file(home / FOUNDED, without_place(file, 4))
     found = {one.earlier: one.site for one in Exposures(home).of(sites.record("north", "later"))}
-    assert found == dict.fromkeys(("root", "cohort"), f"0x{sites.address(cohort).hex()}")
+    assert found == dict.fromkeys(("root", "cohort"), cohort)
 
 
 def test_a_closed_study_counts_with_its_sums_though_a_member_left_it_afterwards(sites, table, cohort):

@@ -6,7 +6,6 @@ from dataclasses import replace
 
 import pytest
 
-from ledgerfed.display.remedies import in_study
 from ledgerfed.node.runtime.chain.watch import ChainSight
 from ledgerfed.node.runtime.health.concerns import concerns
 from ledgerfed.node.runtime.health.standing import Attends, LedgerSummary, NodeSight, RosterSummary, Turnout
@@ -54,9 +53,8 @@ def test_an_absent_relayer_is_named_with_the_time_of_the_takeover() -> None:
     )
 
 
-def test_a_study_refers_to_the_plain_status_for_who_runs_the_chain() -> None:
-    text = said(None, replace(CHAIN, is_away=True))["chain-away"]
-    assert "`status` without --study says who runs it" in in_study(text, "net")
+def test_the_plain_status_does_not_refer_to_itself_for_who_runs_the_chain() -> None:
+    assert "--study" not in said(None, replace(CHAIN, is_away=True))["chain-away"]
 
 
 def test_too_few_members_for_the_updates_are_a_missing_quorum_too() -> None:

@@ -139,6 +139,7 @@ _OF_OTHERS: Final = (
 """These are not told while the chain is away: its host also passes the members' messages on."""
 _ENDED: Final = (StudyState.ELSEWHERE, StudyState.LEFT, StudyState.CLOSED)
 _ASK_THEM: Final = "`ledgerfed status` on a member's own machine gives its reason and the remedy."
+_WHO_RUNS_IT: Final = "`status` without --study says who runs it, and what to do if that machine is lost."
 _OWN_LINE: Final = "This node hears nobody, so first check this machine's own network connection."
 
 
@@ -245,9 +246,21 @@ def _of_study(
         found = tuple(
             one for one in found if one.kind in (NODE_STOPPED, CHAIN_AWAY, MODEL_DRIFTS, DRIFT_UNMEASURED)
         )
+    found = tuple(
+        replace(one, remedy=f"{one.remedy} {_WHO_RUNS_IT}") if one.kind == CHAIN_AWAY else one
+        for one in found
+    )
     reason = condition.reason.rstrip(".")
     way_out = "" if wait is None or wait.awaits is Awaits.SITE else f"{way_out_in_words(wait)}."
-    if way_out:
+    if wait is not None and wait.steps and at_home:
+        way_out = wait.steps
+        found = tuple(
+            replace(one, remedy=way_out, members=one.members or wait.awaited, since=wait.since)
+            if one.stops and one.kind in _OF_OTHERS
+            else one
+            for one in found
+        )
+    elif way_out:
         found = tuple(
             replace(one, remedy=_add_for_it(one.remedy, way_out))
             if one.stops and one.kind in _OF_OTHERS
@@ -397,6 +410,8 @@ def _worst_of(study: StudySummary) -> Concern | None:
     remedy = worst.remedy
     # If this site is among those that send nothing, its reason and its way out are known here.
     for cause in (one for one in own if one.kind == NODE_SITS_OUT):
+        if worst.what.endswith(f": {cause.what.partition(': ')[2]}"):  # the pause has that reason already
+            continue
         way_out = cause.what.replace("study approve NAME", f"study approve {study.name}")
         remedy = _add_for_it(remedy, way_out)
     what = f"{named} is held up. {worst.what}"
@@ -408,11 +423,13 @@ def _of_proposal(study: StudySummary) -> Concern | None:
     wait = study.wait
     if wait is None or study.part is not Part.APPROVED:
         return None
+    what = f"The study {study.name!r} does not start: {awaited_in_words(wait)}."
+    if wait.steps:
+        return Concern(STUDY_UNSTARTED, what, wait.steps, members=wait.awaited, since=wait.since)
     if wait.awaits is Awaits.ANSWERS and time.time() < (study.deadline or 0):
         return None
     if wait.awaits is Awaits.START and time.time() < wait.until - HOUR + STARTING_SECONDS:
         return None
-    what = f"The study {study.name!r} does not start: {awaited_in_words(wait)}."
     return Concern(STUDY_UNSTARTED, what, f"{way_out_in_words(wait)}.", members=wait.awaited)
 
 
@@ -526,10 +543,7 @@ def _chain_away(seen: ChainSight, now: float) -> Concern:
             what += f": {seen.error}"
     else:
         what = f"The chain has made no block after {seen.block} for {span(now - seen.moved)}"
-    remedy = (
-        "Start the node or the validators that run it; rounds then go on by themselves. `status` without "
-        "--study says who runs it, and what to do if that machine is lost."
-    )
+    remedy = "Start the node or the validators that run it; rounds then go on by themselves."
     return Concern(CHAIN_AWAY, what if what.endswith((".", "?")) else f"{what}.", remedy, stops=True)
 
 

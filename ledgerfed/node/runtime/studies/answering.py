@@ -43,6 +43,7 @@ from ledgerfed.node.runtime.storage.directory import (
 from ledgerfed.node.runtime.storage.inputs import require_table_spared
 from ledgerfed.node.runtime.studies.check_hash import check_hash, require_checked
 from ledgerfed.node.runtime.studies.disclosing import may_load
+from ledgerfed.node.runtime.studies.member_names import member_names
 from ledgerfed.node.runtime.studies.new_modality import refusal_in_study
 from ledgerfed.node.runtime.studies.overview import summary_named
 from ledgerfed.node.runtime.studies.recording import about, about_data, add_own_answer
@@ -270,7 +271,7 @@ def approve_study(
     file, signer = _member_of(book.home)
     record = _named(book, name)
     _require_open(record, signer.address)
-    proposal, folder, exposed = record.proposal, record.folder, _exposed(file, brought.expose)
+    proposal, folder, exposed = record.proposal, record.folder, _exposed(book, file, brought.expose)
     least, lowers = _least_of(record, signer.address, brought.least, read_policy(book.home).least_members)
     outline = Outline.proposed(proposal, is_proposer=signer.address == proposal.author)
     require_allowed(book.home, name, outline, len(record.invited))
@@ -368,7 +369,7 @@ def answer_study(
     """
     book = StudyBook(home)
     file, signer = _member_of(book.home)
-    record, me, exposes = _named(book, name), signer.address, _exposed(file, expose)
+    record, me, exposes = _named(book, name), signer.address, _exposed(book, file, expose)
     _require_invited(record, me)
     if {*exposes} - {me}:
         raise InvalidValueError(
@@ -515,10 +516,12 @@ def _addresses(file: FederationFile, names: Sequence[str]) -> tuple[bytes, ...]:
     return tuple(file.addresses[index] for name, index in places.items() if name in names)
 
 
-def _exposed(file: FederationFile, names: Sequence[str]) -> tuple[bytes, ...]:
-    """Return the addresses of members by their names; one that has left the consortium has only that."""
-    former = (from_hex("--expose", name, 20) for name in names if name.startswith("0x"))
-    return *_addresses(file, [name for name in names if not name.startswith("0x")]), *former
+def _exposed(book: StudyBook, file: FederationFile, names: Sequence[str]) -> tuple[bytes, ...]:
+    """Return the addresses of present or former members, from their names or their addresses."""
+    former = {name: one for one, name in member_names(book, file).items() if name not in file.places}
+    former |= {name: from_hex("--expose", name, 20) for name in names if name.startswith("0x")}
+    present = _addresses(file, [name for name in names if name not in former])
+    return *present, *(former[name] for name in names if name in former)
 
 
 def _invited(file: FederationFile, proposer: bytes, names: Sequence[str]) -> tuple[bytes, ...]:

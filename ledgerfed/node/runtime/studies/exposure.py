@@ -37,6 +37,7 @@ from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.node.runtime.studies.disclosing import may_load
 from ledgerfed.node.runtime.studies.lost_contract import is_contract_lost
+from ledgerfed.node.runtime.studies.member_names import member_names
 from ledgerfed.node.runtime.studies.rosters import FILE as ROSTERS
 from ledgerfed.node.runtime.studies.rosters import Rosters, read_rosters
 from ledgerfed.node.runtime.task import task_for
@@ -56,18 +57,20 @@ _Members = frozenset[bytes]
 class Exposure:
     """The difference of the `study` and the `earlier` one shows the figures of the `site`.
 
-    The members that are `awaited` have not accepted that; all by their names.
+    The members that are `awaited` have not accepted that; all by their names. The site itself `may_answer`
+    if it is a member of the consortium, and invited to the study.
     """
 
     study: str
     earlier: str
     site: str
     awaited: tuple[str, ...]
+    may_answer: bool = True
 
     def __str__(self) -> str:
         own_way = f"{self.site} can allow that with --expose {self.site} in its answer; else"
-        if self.site.startswith("0x"):
-            own_way = "A former member can sign nothing, so"
+        if not self.may_answer:
+            own_way = f"{self.site} has no part in it and can sign nothing, so"
         return (
             f"its difference from {self.earlier!r} would show the figures of {self.site}. {own_way} each of "
             f"{', '.join(self.awaited)} must run `ledgerfed study approve {self.study} --expose {self.site}`"
@@ -181,9 +184,15 @@ class Exposures:
         membership = _Membership(file, read_rosters(self._book.home))
         rosters = [one.intersection(staying) for one in membership.in_force(record)]
         found = self._awaited(record, rosters, self._totals(record, rosters[-1], membership))
-        names = {file.addresses[index]: name for name, index in file.places.items()}
+        names, answering = member_names(self._book, file), {*record.invited} & {*file.addresses}
         return [
-            Exposure(record.name, earlier, _name(names, site), tuple(_name(names, one) for one in awaited))
+            Exposure(
+                study=record.name,
+                earlier=earlier,
+                site=_name(names, site),
+                awaited=tuple(_name(names, one) for one in awaited),
+                may_answer=site in answering,
+            )
             for (earlier, site), awaited in found.items()
             if awaited or with_accepted
         ]
@@ -251,13 +260,13 @@ class Exposures:
 def effect_of_removal(record: StudyRecord, leaving: Collection[bytes], *, expels: bool = False) -> list[str]:
     """Return a sentence for each exposure that a study's first sum would wait for without these members.
 
-    A removal that `expels` them from the consortium leaves only their addresses to name them by.
+    After a removal that `expels` them from the consortium, they can sign nothing.
     """
     file = require_founded(consortium_home(record.folder))
     members = zip(file.names, file.addresses, strict=True)
-    former = {name: to_hex(address) for name, address in members if expels and address in leaving}
+    former = {name for name, address in members if expels and address in leaving}
     found = Exposures(record.folder).among(record, {*record.founders} - {*leaving})
-    named = (replace(one, site=former.get(one.site, one.site)) for one in found)
+    named = (replace(one, may_answer=one.may_answer and one.site not in former) for one in found)
     return [f"{record.name!r} then waits, since {one}" for one in named]
 
 

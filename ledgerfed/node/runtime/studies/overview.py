@@ -7,10 +7,9 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
-from datetime import UTC, datetime
 from enum import StrEnum
 from pathlib import Path
 from typing import Any, Final
@@ -22,6 +21,7 @@ from ledgerfed.membership.secure_settings import mode_of
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.membership.studies.waiting import Action, Awaits, Wait, Waiting
+from ledgerfed.membership.studies.waiting import clock as clock
 from ledgerfed.node.runtime.health.standing import read_sight
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.member_record import remembered
@@ -29,9 +29,11 @@ from ledgerfed.node.runtime.storage.showcase import is_simulated
 from ledgerfed.node.runtime.studies.condition import StudyState, study_condition
 from ledgerfed.node.runtime.studies.final_bundle import FINAL
 from ledgerfed.node.runtime.studies.lacking import lack_of
+from ledgerfed.node.runtime.studies.lost_site import with_steps_to_go_on, with_steps_to_start
+from ledgerfed.node.runtime.studies.member_names import member_names
 from ledgerfed.node.runtime.studies.member_versions import member_versions, upgrades_in_words
 from ledgerfed.node.runtime.studies.roles import own_address
-from ledgerfed.protocol.charter import LAST_TIME, Stance
+from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.task import CONSORTIUM, FORECAST, RISK, STATISTICS
@@ -145,7 +147,10 @@ def study_overview(directory: Path) -> tuple[StudySummary, ...]:
         for name, error in book.damaged.items()
     )
     versions = member_versions(file, read_sight(book.home))
-    proposed = (_of_record(record, file, own, known, versions) for record in records.values())
+    names = member_names(book, file)
+    proposed = (
+        _of_record(record, file, own, known, versions, names, records.values()) for record in records.values()
+    )
     return *root, *proposed, *damaged
 
 
@@ -165,11 +170,6 @@ def node_runs(directory: Path) -> bool:
     """Return whether the site's node runs, and so tells the other members what the site signs."""
     node = read_sight(consortium_home(directory))
     return node is not None and node.runs
-
-
-def clock(moment: int) -> str:
-    """Return a Unix time as people read it."""
-    return datetime.fromtimestamp(min(moment, LAST_TIME), UTC).strftime("%Y-%m-%d %H:%M UTC")
 
 
 def _of_root(home: Path, file: FederationFile) -> StudySummary:
@@ -204,12 +204,15 @@ def _of_record(
     own: bytes,
     known: Mapping[bytes, str],
     versions: Mapping[str, str | None],
+    names: Mapping[bytes, str],
+    studies: Collection[StudyRecord],
 ) -> StudySummary:
-    proposal, names = record.proposal, dict(zip(file.addresses, file.names, strict=True))
+    proposal = record.proposal
     answers = tuple(_reply(record, address, names) for address in record.invited)
     before, study, part = proposal.predecessor, record.federation, _part(record, own)
     waiting = Waiting(record, {file.addresses[index]: name for name, index in file.places.items()}, own)
-    wait = waiting.of_proposal(int(time.time()))
+    if (wait := waiting.of_proposal(int(time.time()))) is not None:
+        wait = with_steps_to_start(wait, waiting)
     asked = [answer.member for answer in answers if answer.part is Part.ASKED]
     upgrades = upgrades_in_words(proposal.settings, asked, versions) if asked else ""
     on_upgrades = f"{upgrades}; " if upgrades else ""
@@ -241,7 +244,7 @@ def _of_record(
     if record.runs_at(own) and summary.state != StudyState.FINISHED:
         with suppress(LedgerFedError):  # its condition has that error
             if (lack := lack_of(record, file, own)) is not None:
-                wait = waiting.of_rounds(lack)
+                wait = with_steps_to_go_on(waiting.of_rounds(lack), waiting, lack, studies)
                 on_wait = "" if wait.awaits is Awaits.SITE else f"; {wait_in_words(wait)}"
                 detail = summary.detail + on_wait
                 return replace(summary, detail=detail, wait=wait, waits=_own_turn(record, own, wait))
@@ -256,6 +259,8 @@ def _own_turn(record: StudyRecord, own: bytes, wait: Wait | None) -> str | None:
 
 def wait_in_words(wait: Wait) -> str:
     """Return for whom a study waits, and its next command, as a clause."""
+    if wait.steps and wait.action is Action.CLOSE:  # closing is only the last of them
+        return f"{awaited_in_words(wait)}. `ledgerfed status` has the steps to a successor"
     return f"{awaited_in_words(wait)}. {way_out_in_words(wait)}"
 
 
