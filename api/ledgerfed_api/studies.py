@@ -12,6 +12,7 @@ from fastapi import Request
 from ledgerfed.errors import NotFoundError, StoreError
 from ledgerfed.node.runtime.health.standing import STOPPED_SECONDS
 from ledgerfed.node.runtime.results import proposal_in, with_local_results
+from ledgerfed.node.runtime.studies.lost_site import with_lacking_sites
 from ledgerfed.protocol.model import decode_model
 from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.task import CONSORTIUM
@@ -46,7 +47,7 @@ def results_of(view: View, request: Request) -> tuple[RoundRecord, Results, Stud
     if config.plan is not None:
         found, study = study_of(view, is_released=False)
         study = screen_study(request, home, study)
-        results = study.results(name)
+        results = with_lacking_sites(home, study.results(name))
     else:
         found, study = view.round("latest"), None
         newest = certified_rounds(view, None, ROUNDS if view.network is None else WATCHED_ROUNDS)

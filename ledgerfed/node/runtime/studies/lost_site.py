@@ -20,6 +20,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 from itertools import count
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from ledgerfed.display.wording import Wording, compose, join
 from ledgerfed.membership.studies.book import StudyBook
@@ -35,6 +36,9 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.store.names import read_names
 from ledgerfed.store.study_folders import consortium_home, is_study
+
+if TYPE_CHECKING:
+    from ledgerfed.results.value import Results
 
 
 def with_steps_to_start(wait: Wait, waiting: Waiting) -> Wait:
@@ -71,7 +75,7 @@ def with_steps_to_go_on(wait: Wait, waiting: Waiting, lack: Lack, studies: Colle
         return wait
     if wait.awaits is Awaits.FIRST_SUM:
         step = (
-            f"If not, each of the others runs `{wait.command}`, which {wait.does}. The study has opened "
+            f"If not, each of the others runs `{wait.command}`, which {wait.does}. It has opened "
             "no sum, so it needs no successor, and its own sums expose nobody."
         )
         return _with_steps(wait, wait.awaited, lack.since, Wording(step))
@@ -85,7 +89,7 @@ def with_steps_to_go_on(wait: Wait, waiting: Waiting, lack: Lack, studies: Colle
     if successor is None:
         to_propose = Successor(_free_name(record), staying)
         step, wait = _proposing(record, to_propose, without), replace(wait, to_propose=to_propose)
-    elif successor.start is not None and study_condition(successor.folder).certified:
+    elif successor.start is not None and study_condition(successor.folder).last_round:
         step = compose(
             "Its successor {!r} has taken over, without {}. {} ends this study; its results so far stay.",
             successor.name,
@@ -108,18 +112,21 @@ def with_steps_to_go_on(wait: Wait, waiting: Waiting, lack: Lack, studies: Colle
     return _with_steps(wait, wait.awaited, lack.since, step)
 
 
-def note_on_lacking_sites(folder: Path) -> list[str]:
-    """Return a sentence for a study's results if it lacks sites that it, or its predecessor, began with."""
+def with_lacking_sites(folder: Path, results: Results) -> Results:
+    """Return a plan's results; those of a successor are headed by the predecessor's sites that they lack."""
     if not is_study(folder):
-        return []
+        return results
     book = StudyBook(folder)
-    record, present = book.record_in(folder), require_founded(folder).addresses
-    earlier = (one for one in book.read().values() if one.proposal.hash() == record.proposal.predecessor)
-    began = [*record.founders, *(member for study in earlier for member in study.founders)]
-    names = member_names(book, require_founded(book.home))
-    lacking = [names.get(member, to_hex(member)) for member in dict.fromkeys(began) if member not in present]
-    return (
-        [f"These results lack {', '.join(lacking)}, which the study has gone on without."] if lacking else []
+    record, names = book.record_in(folder), member_names(book, require_founded(book.home))
+    earlier = (
+        study for study in book.read().values() if study.proposal.hash() == record.proposal.predecessor
+    )
+    lacking = [member for study in earlier for member in study.founders if member not in record.founders]
+    if not lacking:
+        return results
+    sites = ", ".join(names.get(member, to_hex(member)) for member in lacking)
+    return replace(
+        results, heading=f"These results lack {sites}, which took part in the study before this one."
     )
 
 
@@ -149,9 +156,9 @@ def _proposing(record: StudyRecord, successor: Successor, without: str) -> Wordi
     else:
         risk = f"The difference between the two studies' sums can show the figures of {without}"
     return compose(
-        "To go on without {}, run the same plan on the same files in a successor. {} {}. The successor sends "
-        "nothing until each of its members has accepted that, unless an exposed site has allowed it before. "
-        "Close this study last.",
+        "To go on without {} for good, run the same plan on the same files in a successor. {} {}. If that "
+        "exposes one or two sites that have not allowed it, the successor pauses until each of its members "
+        "has accepted it. Close this study last.",
         without,
         steps,
         risk,
@@ -167,7 +174,7 @@ def _successor(
         has_lost = any(study.stance_of(member) is Stance.APPROVE for member in lost)
         if study.proposal.predecessor != predecessor or study.proposal.task != STATISTICS or has_lost:
             continue
-        if own in study.founders and study_condition(study.folder).certified:
+        if own in study.founders and study_condition(study.folder).last_round:
             return study
         is_willing = own in study.invited and study.stance_of(own) in (None, Stance.APPROVE)
         may_start = replace(waiting, record=study).of_proposal(int(time.time())) is not None
