@@ -20,10 +20,12 @@ from ledgerfed.errors import StoreError
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.membership.studies.waiting import Action, Awaits
 from ledgerfed.node.runtime.health.concerns import (
+    MEMBERS_SIT_OUT,
     MEMBERS_UNHEARD,
     NODE_SITS_OUT,
     QUORUM_MISSING,
     TERMS_CHANGED,
+    TOO_FEW_UPDATES,
 )
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.member_record import FILE as MEMBER_FILE
@@ -183,9 +185,10 @@ def _new_drafts(request: Request, study: StudySummary) -> dict[str, str]:
     form, name, links = f"{top_of(request.scope)}/propose", quote(study.name, safe=""), {}
     is_stuck = study.wait is not None and study.wait.action is Action.CLOSE
     is_over_here = study.state in _NEEDING_A_SUCCESSOR or study.part in (Part.DECLINED, Part.MISSED)
+    has_successor = study.wait is not None and bool(study.wait.steps) and study.wait.to_propose is None
     if study.state == StudyState.FINISHED:
         links["Extend this study"] = f"{form}?predecessor={name}"
-    elif study.contract is not None and (is_stuck or is_over_here):
+    elif study.contract is not None and (is_stuck or is_over_here) and not has_successor:
         links["Draft a successor"] = f"{form}?predecessor={name}"
     return links | {"Copy as a new draft": f"{form}?copy={name}"}
 
@@ -253,7 +256,9 @@ def _card(request: Request, study: ListedStudy, outputs: Sequence[str] = ()) -> 
         from ledgerfed_api.pages.answer_form import ways_on  # only a site with people loads the SDK
 
         ways = ways_on(summary, study.record)
-        told = _TOLD_BY_A_WAIT if summary.wait is not None else ()
+        told: tuple[str, ...] = _TOLD_BY_A_WAIT if summary.wait is not None else ()
+        if summary.state == StudyState.PAUSED:  # nobody's node is at fault
+            told += (TOO_FEW_UPDATES, MEMBERS_SIT_OUT)
         concerns = [concern for concern in concerns if concern.kind not in told]
     steps = summary.wait.steps if summary.wait is not None else ""
     if steps:

@@ -193,7 +193,8 @@ def test_a_researchers_form_invites_the_others_and_a_reader_of_one_study_hears_o
         assert f'name="name" value="{SUCCESSOR}"' in form
         assert re.findall(r'value=""(\w+)"" data-as="json" checked', html.unescape(form)) == [*THREE]
         follow(world, "south")
-        assert SUCCESSOR in researcher.get(f"/studies/{STUDY}").text
+        page = researcher.get(f"/studies/{STUDY}").text
+        assert (SUCCESSOR in page, "Draft a successor" in page) == (True, False)
         reader = client_of(app)
         key = json.loads(world.sites.done("north", "key", "reader", "guest", "--study", STUDY, "--json"))[
             "key"

@@ -151,6 +151,7 @@ def test_the_pages_lead_custodians_without_a_shell_to_the_same(tmp_path):
         for name in survivors:
             browser.get(f"{urls[name]}/studies/liver-2")
             browser.sees("Accept that the difference from liver shows the figures of west", "#standing")
+            assert "check their nodes" not in browser.text("#standing")
             look(browser, f"exposure-{name}")
             browser.press("Accept that the difference", confirms=True)
             until(lambda: "Accept that the difference" not in browser.text("#standing"))

@@ -48,7 +48,7 @@ def with_steps_to_start(wait: Wait, waiting: Waiting) -> Wait:
     if record.proposal.task != STATISTICS or not unheard >= {*wait.awaited}:
         return wait
     if wait.awaits is Awaits.START and wait.action is Action.START and not record.is_hurried:
-        step = f"If not, `{wait.command}` {wait.does}; the others can then vote to go on without it."
+        step = f"If not, `{wait.command}` {wait.does}."
         return _with_steps(wait, wait.awaited, wait.until - HOUR, Wording(step))
     if wait.awaits is not Awaits.ANSWERS or remainder is None:
         return wait
