@@ -62,9 +62,10 @@ def lose_the_proposer_after_a_sum(sites, lost):
 def assert_pooled(sites, rows, survivors):
     rows = rows[rows["site"].isin(survivors)]
     pooled = sm.PHReg(rows["days"], rows[["age"]], rows["dead"], strata=rows["site"], ties="efron").fit()
+    tolerance = 0.001 * pooled.bse[0]  # the accuracy that docs/measurements/statistics.md states
     for name in survivors:
         fit = lf.open(sites.home(name) / "studies" / "liver-2").results["survival"]
-        np.testing.assert_allclose([fit.params, fit.bse], [pooled.params, pooled.bse], rtol=1e-6)
+        np.testing.assert_allclose([fit.params, fit.bse], [pooled.params, pooled.bse], atol=tolerance)
 
 
 @contextmanager
