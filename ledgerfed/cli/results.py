@@ -130,6 +130,7 @@ def _of_directory(home: Path, *, release: bool) -> Results:
     from ledgerfed.node.runtime.results import results_in, study_in, with_backlog
     from ledgerfed.node.runtime.storage.backlog import read_backlog
     from ledgerfed.node.runtime.storage.directory import require_founded
+    from ledgerfed.node.runtime.studies.lost_site import with_lacking_sites
     from ledgerfed.protocol.replay.words import namer
     from ledgerfed.store.names import read_names
 
@@ -142,7 +143,7 @@ def _of_directory(home: Path, *, release: bool) -> Results:
             f"nothing is released of {home}, whose rounds are given up; see `ledgerfed status`"
         )
     released = replace(study_in(home, config), is_released=True)
-    return with_backlog(home, released.results(namer(read_names(home))))
+    return with_backlog(home, with_lacking_sites(home, released.results(namer(read_names(home)))))
 
 
 def _of_bundle(

@@ -59,12 +59,13 @@ def open_member(directory: str | Path) -> Any:
 def results_in(home: Path) -> Results:
     """Return the results in a member's directory, which needs no chain, or in a simulation's workspace."""
     from ledgerfed.audit.model_validations import last_fit
+    from ledgerfed.node.runtime.studies.lost_site import with_lacking_sites
     from ledgerfed.report.scheme_results import audited_results, model_results
 
     config, name = require_founded(home).config, namer(read_names(home))
     manifests: Sequence[Manifest] = ()
     if config.plan is not None:
-        certified = study_in(home, config).results(name)
+        certified = with_lacking_sites(home, study_in(home, config).results(name))
     elif _is_members(home):
         manifests = task_for(config).kept_manifests(home)
         certified = model_results(config, manifests, name, proposal=proposal_in(home))

@@ -117,6 +117,7 @@ def test_the_commands_in_status_lead_to_a_finished_successor_without_the_founder
             assert (name, "approve liver-2 --expose north --yes") in followed
             concerns = json.loads(sites.done(name, "status", "--json"))["concerns"]
             assert [concern for concern in concerns if concern["kind"].startswith("study-")] == []
+            assert sites.done(name, "results", "--study", "liver-2").startswith("These results lack north,")
     assert_pooled(sites, rows, survivors)
 
 
