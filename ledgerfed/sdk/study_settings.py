@@ -35,11 +35,15 @@ from ledgerfed.sdk.own_files import OwnFiles, inherited_files, own_files
 from ledgerfed.sdk.signature import declared
 from ledgerfed.sdk.task_options import chosen_among
 from ledgerfed.sdk.values import source_of
+from ledgerfed.store.validator_sight import read_validator_sight
 from ledgerfed.tasks.network.settings import NetworkDecisions
 from ledgerfed.tasks.products import inputs_of
+from ledgerfed.transport.crowd import CROWD
 
 UNWRITTEN: Final = Path("the file that --write makes")
 """What notes call the settings' file if the proposer has asked for none."""
+WINDOW_SECONDS_WITHOUT_HOST: Final = 30
+"""The contract passes a lost machine's turn on only after half a window; a crowd needs the longer one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,6 +91,8 @@ def write_study_settings(asked: Asked, file: Path, called: Path) -> Notes:
         propose: Callable[[Request], Proposal] = task.propose
     else:
         propose, request = _successor(asked, given["predecessor"], wanted, file)
+    if asked.members < CROWD and read_validator_sight(asked.home) is not None:
+        request = replace(request, window_seconds=WINDOW_SECONDS_WITHOUT_HOST)
     with column_naming(given):
         written = write_proposal(lambda request: propose(replace(request, file=called)), request)
     return Notes(of_table=_for_a_study(written.table_notes), of_choices=_for_a_study(written.choices))

@@ -19,6 +19,8 @@ from ledgerfed.protocol.hashing import keccak
 from ledgerfed.version import EARLIER, VERSION, numbers_of
 
 CROWD: Final = 16
+AWAY_SECONDS: Final = 20.0
+"""All are greeted twice in this time, times the `crowd_factor`. Who says nothing in it is not counted on."""
 _USUAL_MEMBERS: Final = 12
 _RANDOM_BYTES: Final = 21
 _TAGGED_BYTES: Final = _RANDOM_BYTES + 3

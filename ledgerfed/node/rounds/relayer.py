@@ -26,6 +26,7 @@ A journal entry is filed under the transcript that it is about: `opened_at` when
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ledgerfed.consensus.authenticate import score_root, seal_root
@@ -46,6 +47,8 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
 from ledgerfed.protocol.quorum import at_least, quorum
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
+from ledgerfed.transport.crowd import AWAY_SECONDS, crowd_factor
+from ledgerfed.transport.node_transport import NodeTransport
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
@@ -59,6 +62,13 @@ SEAL, ANCHOR, SENT = "seal", "anchor", "sent certificate"
 def acknowledged(index: int) -> str:
     """Return the journal step under which member `index`'s leaf is stored before its receipt is signed."""
     return f"leaf {index}"
+
+
+def _long_silent(transport: object) -> list[int]:
+    """Return the members that were heard once, and have missed two greetings since; none in a simulation."""
+    peers = transport.sights() if isinstance(transport, NodeTransport) else ()
+    longest = AWAY_SECONDS * crowd_factor(len(peers) + 1)
+    return [peer.index for peer in peers if peer.silent is not None and peer.silent > longest]
 
 
 class Relayer:
@@ -83,6 +93,7 @@ class Relayer:
             fractions of the window.
         awaited: returns the members that lose more than a round by being late, or None. They get a whole
             window, and nobody else is waited for.
+        away: returns the members that have long been silent; nobody waits for their leaves.
     """
 
     def __init__(
@@ -99,8 +110,10 @@ class Relayer:
         seeing: Callable[[bytes], Collection[int]] | None = None,
         pacing: Pacing | None = None,
         awaited: Callable[[], Collection[int] | None] = lambda: None,
+        away: Callable[[], Collection[int]] = tuple,
     ) -> None:
         self._awaited_members = awaited
+        self._members_away = away
         self._confirmers_of = seeing
         self._pacing = pacing
         self._chain = chain
@@ -140,6 +153,7 @@ class Relayer:
             seeing=seeing,
             pacing=pacing,
             awaited=awaited,
+            away=partial(_long_silent, node.ports.transport),
         )
 
     def acknowledge(self) -> None:
@@ -197,8 +211,8 @@ class Relayer:
         if awaited is not None:
             return committed.issuperset(awaited)
         # The registry keeps the place of a member that has left, as VACANT.
-        members = [address for address in self._chain.view.members if address != VACANT]
-        return len(committed) >= len(members)
+        members = {index for index, address in enumerate(self._chain.view.members) if address != VACANT}
+        return committed.issuperset(members.difference(self._members_away()))
 
     def _has_time_for_leaves(self) -> bool:
         """Return whether there is still time to wait for more leaves.

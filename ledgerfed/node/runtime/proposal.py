@@ -33,7 +33,8 @@ class Request:
     """The arguments of `init`: the `file` to write, for a federation of so many `members`.
 
     `name` is None unless the founder chose one. `source`, `modalities`, `client` and `options` are as in
-    `runtime.site.Site`. `of_study`: the settings are those of a study in a consortium.
+    `runtime.site.Site`. `of_study`: the settings are those of a study in a consortium. With `window_seconds`,
+    a task whose rounds go on without a lost machine begins from that time for each phase, not from its usual.
     """
 
     file: Path
@@ -46,6 +47,7 @@ class Request:
     options: Mapping[str, Any] = field(default_factory=dict)
     tell: Reporter | None = None
     of_study: bool = False
+    window_seconds: int | None = None
 
     def founder(self, settings: Settings, *, subject: str = "", **fields: Any) -> Founder:
         """Return a founder with these settings on free ports of this machine; `fields` are `Founder`'s.

@@ -34,7 +34,7 @@ def propose(request: Request) -> Proposal:
     """
     founder, found, encodings = surveyed(request)
     assert isinstance(founder.decisions, Decisions)
-    decisions = replace(founder.decisions, privacy=request.privacy)
+    decisions = replace(founder.decisions, privacy=request.privacy, window_seconds=request.window_seconds)
     return Proposal(
         replace(founder, decisions=decisions),
         table_notes=found.notes,

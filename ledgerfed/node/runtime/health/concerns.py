@@ -19,6 +19,7 @@ from ledgerfed.display.wording import Wording, join
 from ledgerfed.errors import RESTORE, LedgerFedError
 from ledgerfed.membership.ballot_box import in_words, open_motions
 from ledgerfed.membership.consent import open_offers
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.studies.policy import read_policy
 from ledgerfed.membership.studies.waiting import HOUR, Awaits, Wait
 from ledgerfed.node.runtime.chain.lacking_rounds import (
@@ -29,6 +30,7 @@ from ledgerfed.node.runtime.chain.lacking_rounds import (
     remedy_for_lack,
 )
 from ledgerfed.node.runtime.chain.watch import ChainSight
+from ledgerfed.node.runtime.health.spare_machines import failing_validators
 from ledgerfed.node.runtime.health.standing import (
     Abort,
     Attends,
@@ -61,6 +63,7 @@ from ledgerfed.store.names import read_names
 from ledgerfed.store.port_note import read_port_note
 from ledgerfed.store.site_setup import has_setup
 from ledgerfed.store.study_folders import consortium_home, is_study, study_folders
+from ledgerfed.store.validator_sight import read_validator_sight
 from ledgerfed.transport import peers_note
 from ledgerfed.transport.certificate import Certificate
 
@@ -187,6 +190,8 @@ def concerns_in(
     found = _with_lost_blocks(consortium_home(home), found, at_home=at_home)
     for cause in [one for one in found if one.kind == CHAIN_AWAY]:
         found = tuple(one for one in found if not _follows_from(one, cause))
+        if at_home:
+            found = tuple(_with_validators(home, one) if one is cause else one for one in found)
     found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
     if disk_usage(home).free >= FULL_BYTES:
         return found
@@ -218,6 +223,23 @@ def _with_lost_blocks(home: Path, found: tuple[Concern, ...], *, at_home: bool) 
     else:
         return found
     return (_for_reader(cause, at_home), *(one for one in found if one.kind not in consequences))
+
+
+def _with_validators(home: Path, chain_away: Concern) -> Concern:
+    """Return the concern with the validators that fail, if members run them."""
+    sight, folder = read_validator_sight(home), consortium_home(home)
+    if sight is None or not (folder / FOUNDED).exists():
+        return chain_away
+    failing = failing_validators(sight, read_federation_file(folder / FOUNDED))
+    cause = (
+        "; ".join(failing) or "all validators that this node knows answer, so they may not reach each other"
+    )
+    remedy = (
+        "The chain needs more than two thirds of its validators, linked to each other. Start those that are "
+        "missing, and their members' nodes; rounds then go on by themselves. QBFT's timeout doubles while it "
+        "waits, so restart all validators if no block comes soon after that."
+    )
+    return replace(chain_away, what=f"{chain_away.what} {cause[0].upper()}{cause[1:]}.", remedy=remedy)
 
 
 def _follows_from(concern: Concern, chain_away: Concern) -> bool:

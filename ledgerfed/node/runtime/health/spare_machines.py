@@ -49,13 +49,7 @@ def spare_machines(
     """Return how many machines may fail; `away` are the members that the node does not hear."""
     chain, running = quorum(sight.validators), sight.running
     spare = chain.spare(running)
-    missing = [
-        f"the validator of {name_of(file, member)} {health}"
-        for member, health in sight.health.items()
-        if health is not Health.SOUND
-    ]
-    if unoffered := len(sight.validators - {*sight.sealers.values()}):
-        missing.append(f"no member's node offers {unoffered} of them")
+    missing = failing_validators(sight, file)
     if len(sight.validators) < FEWEST_TOLERANT:
         missing.append(f"it takes {FEWEST_TOLERANT} validators to lose one")
 
@@ -68,3 +62,15 @@ def spare_machines(
         if len(standing.committee) == standing.quorum:
             missing.append("every member of the committee must sign")
     return SpareMachines(spare, len(sight.validators), len(running), chain.needed, tuple(missing))
+
+
+def failing_validators(sight: ValidatorSight, file: FederationFile) -> list[str]:
+    """Return a clause for each validator that is not sound, and one for those that nobody offers."""
+    failing = [
+        f"the validator of {name_of(file, member)} {health}"
+        for member, health in sight.health.items()
+        if health is not Health.SOUND
+    ]
+    if unoffered := len(sight.validators - {*sight.sealers.values()}):
+        failing.append(f"no member's node offers {unoffered} of the validators")
+    return failing

@@ -32,14 +32,12 @@ from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.released import keep_released
 from ledgerfed.store.names import read_names
+from ledgerfed.transport.crowd import AWAY_SECONDS as AWAY_SECONDS
 from ledgerfed.transport.crowd import crowd_factor, slack
 from ledgerfed.transport.peers_note import NOTE_SECONDS, PeersNote
-from ledgerfed.transport.zenoh_transport import LONGEST_PAUSE
 from ledgerfed.version import VERSION
 
 SHORTEST_PAUSE: Final = 0.5
-AWAY_SECONDS: Final = 2 * LONGEST_PAUSE
-"""A member that has said nothing for so long has missed a question, and is not counted on."""
 
 
 class StateReporter:

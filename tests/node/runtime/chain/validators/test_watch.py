@@ -178,4 +178,8 @@ def test_a_members_client_that_is_no_validator_does_not_count(members):
     sight = read_validator_sight(members.homes[HOSPITAL])
     sight.sealers[members.file.addresses[3]] = bytes(20)
     found = spare_machines(sight, members.file, COMMITTEE, ())
-    assert (found.may_fail, found.running, found.missing) == (0, 3, ("no member's node offers 1 of them",))
+    assert (found.may_fail, found.running, found.missing) == (
+        0,
+        3,
+        ("no member's node offers 1 of the validators",),
+    )
