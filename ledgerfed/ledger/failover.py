@@ -149,7 +149,7 @@ class Failover(JSONBaseProvider):
     def relist(self, urls: Sequence[str], timeout: float, head: int) -> None:
         """Replace the endpoints, and turn to the first. No block above `head` counts as seen any more."""
         known = {endpoint.url: endpoint for endpoint in self._endpoints}
-        listed = [known.pop(url, None) or Endpoint(url, timeout) for url in urls]
+        listed = [known.pop(url) if url in known else Endpoint(url, timeout) for url in urls]
         with self._lock:
             self._endpoints, self._head = listed, min(self._head, head)
             if self.in_use is not listed[0]:

@@ -77,7 +77,7 @@ ports = {}  # 1: that port alone; 3: the next two too, as earlier releases need;
 _OF_STUDY: Final = """\
 # The settings of a study, for `ledgerfed study propose NAME --file FILE`. All members will see what follows
 # from them; --dry-run shows that, and signs nothing.
-{model}{least}{of_privacy}
+{model}{least}{of_privacy}{window}
 [own]  # what concerns this member alone
 {data}"""
 _NO_ADDRESS: Final = "localhost:1"

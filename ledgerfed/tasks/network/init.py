@@ -20,7 +20,7 @@ from ledgerfed.protocol.network.basis import NetworkBasis
 from ledgerfed.results.network.harm import PLAIN_LOSS
 from ledgerfed.tasks.network.app_plan import plan_with_app
 from ledgerfed.tasks.network.founding import Genesis
-from ledgerfed.tasks.network.settings import MOST_SECONDS, WINDOW_SECONDS, NetworkDecisions, model_in_words
+from ledgerfed.tasks.network.settings import MOST_SECONDS, NetworkDecisions, model_in_words
 from ledgerfed.tasks.network.traffic import estimate_traffic, traffic_in_words, window_seconds
 from ledgerfed.tasks.network.vector_task import decisions_of
 
@@ -65,8 +65,8 @@ def measured(
     decisions = replace(
         decisions, plan=decisions.plan.for_founding(has_refitted_loss=genesis.has_refitted_loss)
     )
-    if request.window_seconds is not None:
-        decisions = replace(decisions, **dict.fromkeys(WINDOW_SECONDS, request.window_seconds))
+    if (seconds := request.window_seconds) is not None:
+        decisions = replace(decisions, commit_seconds=seconds, score_seconds=seconds, certify_seconds=seconds)
     config = decisions.to_found(genesis.basis).configuration(decisions.members, BLOCK_SECONDS)
     traffic = estimate_traffic(config, decisions.members)
     scoring = max(decisions.score_seconds, ceil(SLOWER * (decisions.members + 1) * genesis.seconds))

@@ -55,11 +55,10 @@ def spare_machines(
 
     if standing is not None:
         silent = [index for index in standing.committee if index in away]
-        spare = min(
-            spare, at_least(standing.quorum, standing.committee).without(silent).spare(standing.committee)
-        )
+        committee = at_least(standing.quorum, standing.committee)
+        spare = min(spare, committee.without(silent).spare(standing.committee))
         missing += [f"{file.names[index]} is not heard" for index in silent if index < len(file.names)]
-        if len(standing.committee) == standing.quorum:
+        if not committee.spare(standing.committee):
             missing.append("every member of the committee must sign")
     return SpareMachines(spare, len(sight.validators), len(running), chain.needed, tuple(missing))
 

@@ -1,5 +1,7 @@
 """What a node's directory keeps of its chain and its peers, and what follows from a member's validator."""
 
+import tomllib
+
 import pytest
 from support.chain.anvil_process import running_anvil
 from support.federations import consortium
@@ -11,7 +13,6 @@ from chain_devnet import DevnetServer
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.node.runtime import founder, start
 from ledgerfed.node.runtime.chain.validators.endpoints import usable_here, validator_url
 from ledgerfed.node.runtime.control import Control, Stopped
@@ -136,4 +137,4 @@ def test_a_forecast_study_on_validators_has_shorter_windows(tmp_path, has_valida
     if has_validators:
         write_validator_sight(sites.home("north"), ValidatorSight())
     sites.done("north", "study", "propose", "visits", table, "--purpose", "To plan", "--write", file)
-    assert read_founder(file).decisions.window_seconds == seconds
+    assert tomllib.loads(file.read_text()).get("window_seconds") == seconds
