@@ -42,7 +42,7 @@ from ledgerfed.transport.crowd import CROWD
 
 UNWRITTEN: Final = Path("the file that --write makes")
 """What notes call the settings' file if the proposer has asked for none."""
-WINDOW_SECONDS_WITHOUT_HOST: Final = 30
+WINDOW_SECONDS_WITHOUT_HOST: Final = 25
 """The contract passes a lost machine's turn on only after half a window; a crowd needs the longer one."""
 
 

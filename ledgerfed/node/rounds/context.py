@@ -159,7 +159,7 @@ class NodeContext:
         )
         self.chain = chain = ChainView(index, config, unread, name=self._name_member)
         self.inbox = inbox = Inbox(chain)
-        self.timing = Timing(chain, inbox)
+        self.timing = Timing(chain, inbox, transport)
         self.signing = Signing(chain, ports.journal, transport, ports.signer)
         self.reporter = Reporter(chain, on_progress)
         self.fetcher = Fetcher(chain, transport, blobs, self.work)

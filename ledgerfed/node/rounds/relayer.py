@@ -26,7 +26,6 @@ A journal entry is filed under the transcript that it is about: `opened_at` when
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator
-from functools import partial
 from typing import TYPE_CHECKING
 
 from ledgerfed.consensus.authenticate import score_root, seal_root
@@ -47,8 +46,6 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
 from ledgerfed.protocol.quorum import at_least, quorum
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
-from ledgerfed.transport.crowd import AWAY_SECONDS, crowd_factor
-from ledgerfed.transport.node_transport import NodeTransport
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
@@ -62,13 +59,6 @@ SEAL, ANCHOR, SENT = "seal", "anchor", "sent certificate"
 def acknowledged(index: int) -> str:
     """Return the journal step under which member `index`'s leaf is stored before its receipt is signed."""
     return f"leaf {index}"
-
-
-def _long_silent(transport: object) -> list[int]:
-    """Return the members that were heard once, and have missed two greetings since; none in a simulation."""
-    peers = transport.sights() if isinstance(transport, NodeTransport) else ()
-    longest = AWAY_SECONDS * crowd_factor(len(peers) + 1)
-    return [peer.index for peer in peers if peer.silent is not None and peer.silent > longest]
 
 
 class Relayer:
@@ -93,7 +83,6 @@ class Relayer:
             fractions of the window.
         awaited: returns the members that lose more than a round by being late, or None. They get a whole
             window, and nobody else is waited for.
-        away: returns the members that have long been silent; nobody waits for their leaves.
     """
 
     def __init__(
@@ -110,10 +99,8 @@ class Relayer:
         seeing: Callable[[bytes], Collection[int]] | None = None,
         pacing: Pacing | None = None,
         awaited: Callable[[], Collection[int] | None] = lambda: None,
-        away: Callable[[], Collection[int]] = tuple,
     ) -> None:
         self._awaited_members = awaited
-        self._members_away = away
         self._confirmers_of = seeing
         self._pacing = pacing
         self._chain = chain
@@ -153,7 +140,6 @@ class Relayer:
             seeing=seeing,
             pacing=pacing,
             awaited=awaited,
-            away=partial(_long_silent, node.ports.transport),
         )
 
     def acknowledge(self) -> None:
@@ -212,7 +198,7 @@ class Relayer:
             return committed.issuperset(awaited)
         # The registry keeps the place of a member that has left, as VACANT.
         members = {index for index, address in enumerate(self._chain.view.members) if address != VACANT}
-        return committed.issuperset(members.difference(self._members_away()))
+        return committed.issuperset(members.difference(self._timing.away()))
 
     def _has_time_for_leaves(self) -> bool:
         """Return whether there is still time to wait for more leaves.
@@ -281,7 +267,7 @@ class Relayer:
         One that has sent no leaf and has not confirmed the seal either was waited for before the seal.
         """
         view, pool = self._chain.view, self._inbox.pool
-        validators = set(view.active_validators) - view.discredited
+        validators = set(view.active_validators).difference(view.discredited, self._timing.away())
         if self._signing.sits_out:
             validators.discard(self._chain.index)
         if self._confirmers_of is None:

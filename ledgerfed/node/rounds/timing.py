@@ -21,7 +21,10 @@ from typing import Final
 
 from ledgerfed.node.rounds.chain_view import ChainView
 from ledgerfed.node.rounds.inbox import Inbox
+from ledgerfed.protocol.quorum import quorum
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.transport.crowd import AWAY_SECONDS, crowd_factor
+from ledgerfed.transport.node_transport import NodeTransport
 
 SPARE: Final = 8
 """Validators stop waiting for updates when 1/SPARE of the window is left, for scoring and anchoring."""
@@ -35,12 +38,27 @@ class Timing:
             while too few are. `node.rounds.witnesses` sets it.
     """
 
-    def __init__(self, chain: ChainView, inbox: Inbox) -> None:
+    def __init__(self, chain: ChainView, inbox: Inbox, transport: object = None) -> None:
         self._chain = chain
+        self._transport = transport
         self._inbox = inbox
         self.quorum_since = 0
         # A round and its phase, and the block in which this node first asked about them.
         self._receiving_since: tuple[tuple[bytes, Phase], int] | None = None
+
+    def away(self) -> set[int]:
+        """Return the members that are not worth waiting for: they were heard once, and have long been silent.
+
+        There are none in a simulation. Nor are there any without a quorum: the fault may be this node's line.
+        """
+        peers = self._transport.sights() if isinstance(self._transport, NodeTransport) else ()
+        longest = AWAY_SECONDS * crowd_factor(len(peers) + 1)
+        silent = {peer.index for peer in peers if peer.silent is not None and peer.silent > longest}
+        if silent and not quorum(self._chain.view.committee).without(silent).is_met(
+            self._chain.view.committee
+        ):
+            return set()
+        return silent
 
     def is_idle(self) -> bool:
         """Return whether a transaction sent now finds the round idle."""

@@ -9,6 +9,7 @@ cannot be told from a member that trickles on purpose, so both get time, and bot
 4. A member has *stalled* if none of its shards came for a *pause*: PAUSE for each validator. In the next
    MEMORY rounds its update is given up after such a pause. So is that of a member whose update in the last
    certified round did not arrive, or was rejected because of an earlier proven fault (quarantine).
+5. If the wait of rule 1 is too short to sit out an OUTAGE, a member that has long been silent gets no time.
 
 OUTAGE and the pauses are in sixteenths of the commit window. By default a sixteenth is 2.5 s.
 
@@ -67,6 +68,8 @@ class UpdateWait:
         config = node.chain.config
         pause = max(1, config.windows.commit * max(SHORTEST_PAUSE, PAUSE * len(config.committee)) // 16)
         outage = max(pause, config.windows.commit * OUTAGE // 16)
+        if node.chain.view.window * TRANSFER_EIGHTHS // 8 < outage:  # rule 5
+            missing -= node.timing.away()
         is_awaited = False
         for index in missing:
             silence = self._measure_silence(index)

@@ -213,8 +213,12 @@ class Validator:
         """Return whether an update that a member has committed to is missing, and there is time to wait."""
         if self._pacing is not None:  # a network's updates are awaited by how long they take to arrive
             return self._pacing.awaits_updates(self._held_updates())
-        leaves = self._inbox.pool.effective_leaves()  # those that the ledger has fixed
-        return self._timing.should_wait(spare=SPARE) and len(self._held_updates()) < len(leaves)
+        due = {*self._inbox.pool.effective_leaves()}  # those that the ledger has fixed
+        if (
+            not self._chain.config.roster and not self._chain.config.has_descent
+        ):  # these lose more than a round
+            due -= self._timing.away()
+        return self._timing.should_wait(spare=SPARE) and not self._held_updates().issuperset(due)
 
     def _held_updates(self) -> frozenset[int]:
         """Return the members whose opened updates are here in full; missing bytes are requested."""

@@ -53,6 +53,13 @@ def test_a_minutes_outage_is_awaited_and_a_member_that_is_gone_only_once():
     assert [validator.scores_at([2, inf]) for _ in range(3)] == [92, 12, 12]
 
 
+@pytest.mark.parametrize(("window", "expected"), [(400, 90), (40, 0)])
+def test_a_long_silent_member_is_awaited_only_if_the_window_can_outlast_an_outage(window, expected):
+    validator = Validator()
+    validator.chain.view.window, validator.timing.away = window, lambda: {0}
+    assert validator.scores_at([inf]) == expected
+
+
 def test_a_member_that_trickles_just_in_time_slows_one_round_and_not_the_next():
     validator = Validator()
     assert [validator.scores_at([89, 178, 267]) for _ in range(2 * MEMORY)] == [267] + [10] * (2 * MEMORY - 1)

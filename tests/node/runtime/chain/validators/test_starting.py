@@ -130,7 +130,7 @@ def test_a_night_without_blocks_is_no_block_time():
         assert measured_block_seconds(JsonRpc(server.url), lambda _: None) == 2
 
 
-@pytest.mark.parametrize(("has_validators", "seconds"), [(False, None), (True, 30)])
+@pytest.mark.parametrize(("has_validators", "seconds"), [(False, None), (True, 25)])
 def test_a_forecast_study_on_validators_has_shorter_windows(tmp_path, has_validators, seconds):
     sites, table, file = consortium.on_paper(tmp_path), tmp_path / "north.csv", tmp_path / "study.toml"
     daily(names=("north",))[["ds", "y"]].to_csv(table, index=False)
