@@ -14,6 +14,7 @@ CI_RECORD := build/test-ci.jsonl
 BASE ?= HEAD
 CLIENTS := tests/clients/node_modules/.package-lock.json
 HARDHAT := tests/hardhat/node_modules/.package-lock.json
+VALIDATORS := tests/support/validators/node_modules/.package-lock.json
 PROGRAMS := $(VENV)/programs/installed
 BROWSER := $(VENV)/browser/installed
 R := $(VENV)/r/installed
@@ -72,8 +73,8 @@ test-changed: lint $(CLIENTS)
 	test ! -s build/reached.txt || $(PYTEST) @build/reached.txt || test $$? = 5
 
 # What CI runs after `make test`. Tests that have failed run once more, one at a time.
-test-ci: chromium spin
-	$(MAKE) --jobs 2 $(CLIENTS) $(TORCH)/installed $(FLOWER)/installed docs analyse
+test-ci: chromium spin fault-programs
+	$(MAKE) --jobs 2 $(CLIENTS) $(VALIDATORS) $(TORCH)/installed $(FLOWER)/installed docs analyse
 	rm -f $(CI_RECORD)
 	$(MAKE) --jobs 2 --keep-going ci-without-torch ci-with-torch || \
 		$(MAKE) --jobs 1 ci-without-torch ci-with-torch ALONE="-n 0 --exitfirst"
@@ -86,7 +87,7 @@ ci-with-torch:
 		$$(grep -rl --include 'test_*.py' mark.torch tests)
 
 # The same command goes on after a stop or a failure. The run after a complete one begins anew.
-test-all: chromium spin system-programs lint analyse docs $(CLIENTS) $(HARDHAT) $(BROWSER) $(R) $(API_CLIENTS) $(FLOWER)/installed
+test-all: chromium spin system-programs fault-programs lint analyse docs $(CLIENTS) $(HARDHAT) $(VALIDATORS) $(BROWSER) $(R) $(API_CLIENTS) $(FLOWER)/installed
 	$(ON_DISK) $(PYTEST) -n 2 -m "not torch" --hypothesis-profile "more examples" --continue-from=$(RECORD)
 	mv $(RECORD) $(RECORD).complete
 
@@ -111,8 +112,9 @@ spin:
 
 # A random fault of each family on four real nodes: `make test-faults SEED=7`. FAULTS="snapshot:0 false-block:2"
 # plays named ones, and ARGS="--in-one-process 200" so many seeds of a host that lies, without real nodes.
-# Full disks and packet faults need root, for namespaces of the run's own. ARGS=--help lists the kinds.
-test-faults: fault-programs $(VENV)/installed-test
+# ARGS=--validators plays a seed on four validators and five members, with no host.
+# That, full disks and packet faults need root, for namespaces of the run's own. ARGS=--help lists the kinds.
+test-faults: fault-programs $(VENV)/installed-test $(if $(findstring --validators,$(ARGS)),$(VALIDATORS))
 	@PATH="$$PATH:/usr/sbin" PYTHONPATH=.:tests $(BIN)/python -m support.faults $(or $(SEED),1) $(FAULTS) $(ARGS)
 
 # Debian's nftables and iproute2 drop packets; a small C library shifts a node's clock.
@@ -320,8 +322,8 @@ $(PROGRAMS) $(BROWSER) $(R): $(VENV)/%/installed: requirements/%.txt $(VENV)/ins
 	$(BIN)/python scripts/install_programs.py $< $(@D)
 	@touch $@
 
-# anvil, cast, viem and ethers; Hardhat. No package's own scripts are run.
-$(CLIENTS) $(HARDHAT): tests/%/node_modules/.package-lock.json: tests/%/package-lock.json $(PROGRAMS)
+# anvil, cast, viem and ethers; Hardhat; the client that stands in for Besu. No package's own scripts are run.
+$(CLIENTS) $(HARDHAT) $(VALIDATORS): tests/%/node_modules/.package-lock.json: tests/%/package-lock.json $(PROGRAMS)
 	PATH="$(abspath $(VENV)/programs/bin):$$PATH" npm ci --prefix tests/$* --ignore-scripts --no-audit \
 		--no-fund --loglevel error
 	@touch $@
@@ -356,4 +358,4 @@ screenshots: $(CLIENTS) $(BROWSER)
 	PYTHONPATH=tests $(BIN)/python scripts/screenshots.py docs/page.png
 
 clean:
-	rm -rf $(VENV) ledgerfed-demo dist build tests/clients/node_modules
+	rm -rf $(VENV) ledgerfed-demo dist build tests/clients/node_modules tests/support/validators/node_modules

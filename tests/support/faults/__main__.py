@@ -16,8 +16,11 @@ from pathlib import Path
 
 from support.faults import machine
 from support.faults.play import play
-from support.faults.schedule import FAMILIES, KINDS, NEED_NAMESPACES, draw_faults, parse_fault
+from support.faults.schedule import FAMILIES, KINDS, NEED_NAMESPACES, Fault, draw_faults, parse_fault
 from support.harness.waiting import PATIENCE
+from support.validators import schedule as on_validators
+from support.validators.clique import clique_command
+from support.validators.play import play_on_validators
 
 
 def main() -> int:
@@ -25,7 +28,19 @@ def main() -> int:
     parser.add_argument("seed", type=int)
     parser.add_argument("faults", nargs="*", help=f"KIND:SITE, where site 0 is the host: {', '.join(KINDS)}")
     parser.add_argument(
-        "--count", type=int, default=len(FAMILIES), help="how many faults to draw, unless they are named"
+        "--count",
+        type=int,
+        help="how many faults to draw, unless they are named; on validators, besides those of every seed",
+    )
+    parser.add_argument(
+        "--validators",
+        action="store_true",
+        help=f"play on four validators, sites 0 to 3, and a fifth member: {', '.join(on_validators.KINDS)}",
+    )
+    parser.add_argument(
+        "--untimed",
+        action="store_true",
+        help="on validators: a short run with no forecast study, in which a slow round is no failure",
     )
     parser.add_argument("--patience", type=float, default=PATIENCE, help="seconds that a recovery may take")
     parser.add_argument("--keep", action="store_true", help="keep the logs of a run that passes, too")
@@ -43,8 +58,8 @@ def main() -> int:
 
         return 0 if play_seeds(options.seed, options.in_one_process) else 1
     try:
-        faults = [*map(parse_fault, options.faults)] or draw_faults(options.seed, options.count)
-        if any(fault.kind in NEED_NAMESPACES for fault in faults):
+        faults = _schedule(options)
+        if options.validators or any(fault.kind in NEED_NAMESPACES for fault in faults):
             machine.isolate()
     except (ValueError, OSError) as error:
         sys.exit(str(error))
@@ -53,11 +68,24 @@ def main() -> int:
     logging.getLogger("ledgerfed.store.kept_history").setLevel(logging.ERROR)  # a line is still being written
     folder = Path(tempfile.mkdtemp(prefix=f"faults-{options.seed}-"))
     print(f"seed {options.seed} in {folder}: {' '.join(map(str, faults))}", flush=True)
-    if not play(options.seed, faults, folder, options.patience):
+    run = options.seed, faults, folder, options.patience
+    if options.validators:
+        has_passed = play_on_validators(*run, clique_command, is_timed=not options.untimed)
+    else:
+        has_passed = play(*run)
+    if not has_passed:
         return 1
     if not options.keep:
         shutil.rmtree(folder)
     return 0
+
+
+def _schedule(options: argparse.Namespace) -> list[Fault]:
+    if options.validators:
+        count = on_validators.FURTHER_FAULTS if options.count is None else options.count
+        return on_validators.parse_faults(options.faults) or on_validators.draw_faults(options.seed, count)
+    count = len(FAMILIES) if options.count is None else options.count
+    return [*map(parse_fault, options.faults)] or draw_faults(options.seed, count)
 
 
 if __name__ == "__main__":

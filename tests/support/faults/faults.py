@@ -44,6 +44,8 @@ SWITCHED_OFF_SHARE = 0.5
 def await_moment(trial: Trial, site: Site, rng: Random) -> str:
     """Wait until a site has done a drawn step in the newest running study, and say which."""
     step, study, seen = rng.choice(STEPS), trial.studies.running[-1], len(site.events)
+    if study in trial.studies.lasting[1:]:  # there are several, and no regression
+        study = rng.choice(trial.studies.lasting)
 
     def has_come() -> bool:
         return bool(site.reported(step, study, after=seen)) or trial.studies.has_finished(study)
@@ -109,39 +111,19 @@ def full_disk(trial: Trial, site: Site, rng: Random) -> str:
 def packet_loss(trial: Trial, site: Site, rng: Random) -> str:
     percent = rng.randint(2, 15)
     chance = f"numgen random mod 100 < {percent}"
-    matches = *_to(trial, site), *_from(trial, site)
-    with machine.dropped_packets(*(f"{match} {chance}" for match in matches)):
+    matches = *trial.consortium.packets_to(site), *trial.consortium.packets_from(site)
+    with trial.consortium.dropping(*(f"{match} {chance}" for match in matches)):
         return f"{percent} % {_last(trial, rng)}"
 
 
 def deaf(trial: Trial, site: Site, rng: Random) -> str:
-    with machine.dropped_packets(*_to(trial, site)):
+    with trial.consortium.dropping(*trial.consortium.packets_to(site)):
         return _last(trial, rng, LONGEST_PARTITION_SECONDS)
 
 
 def mute(trial: Trial, site: Site, rng: Random) -> str:
-    with machine.dropped_packets(*_from(trial, site)):
+    with trial.consortium.dropping(*trial.consortium.packets_from(site)):
         return _last(trial, rng, LONGEST_PARTITION_SECONDS)
-
-
-def _to(trial: Trial, site: Site) -> tuple[str, str]:
-    """Match the packets that a site gets from the others: at its own port, and from theirs."""
-    return (
-        f"tcp dport {site.port} ip saddr != {site.source}",
-        f"tcp sport {_other_ports(trial, site)} ip daddr {site.source}",
-    )
-
-
-def _from(trial: Trial, site: Site) -> tuple[str, str]:
-    """Match the packets that a site sends to the others."""
-    return (
-        f"tcp sport {site.port} ip daddr != {site.source}",
-        f"tcp dport {_other_ports(trial, site)} ip saddr {site.source}",
-    )
-
-
-def _other_ports(trial: Trial, site: Site) -> str:
-    return f"{{ {', '.join(str(other.port) for other in trial.sites if other is not site)} }}"
 
 
 # Clocks

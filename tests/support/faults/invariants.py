@@ -57,6 +57,10 @@ class CertifiedRounds:
                 )
             self._held[site, study].add(certificate.round)
 
+    def block(self, study: str, number: int) -> int:
+        """Return the block in which a round's certificate was first seen."""
+        return self._first[study, number][1].at.block_number
+
     def rounds(self, site: str, study: str) -> frozenset[int]:
         """Return the rounds that a site has had so far."""
         return frozenset(self._held[site, study])

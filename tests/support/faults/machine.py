@@ -1,8 +1,8 @@
 """What faults need of the machine: namespaces, small disks, dropped packets and shifted clocks (Linux).
 
 Rules:
-- disks are mounted and packets dropped only after `isolate`, in namespaces that end with the run. The only
-  interface there is loopback;
+- disks are mounted and packets dropped only after `isolate`, in namespaces that end with the run. No
+  interface there leads outside;
 - a clock is shifted for one site's processes, never for the machine.
 """
 
@@ -11,10 +11,9 @@ from __future__ import annotations
 import ctypes
 import errno
 import os
-import socket
 import struct
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -29,17 +28,30 @@ def isolate() -> None:
     """Give this process, which has one thread, and its later children a network and mounts of their own."""
     global _is_isolated
     if ctypes.CDLL(None, use_errno=True).unshare(_CLONE_NEWNS | _CLONE_NEWNET):
-        raise OSError(ctypes.get_errno(), "full disks and packet faults need namespaces; run this as root")
+        raise OSError(
+            ctypes.get_errno(), "full disks, packet faults and validators need namespaces; run this as root"
+        )
     subprocess.run(["mount", "--make-rprivate", "/"], check=True)
     # With loopback's own packets of 64 kB, a loss of some per cent would hardly ever strike.
     subprocess.run(["ip", "link", "set", "lo", "up", "mtu", "1500", "gso_max_size", "1500"], check=True)
     _is_isolated = True
 
 
+def require_isolated() -> None:
+    assert _is_isolated, "disks, networks and packets are changed only in the run's own namespaces"
+
+
+def enter_network(namespace: Path | str) -> None:
+    """Move this thread, and what it starts later, into the network namespace that is kept at a file."""
+    with open(namespace) as file:
+        if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), _CLONE_NEWNET):
+            raise OSError(ctypes.get_errno(), f"cannot enter the network of {namespace}")
+
+
 @contextmanager
 def small_disk(folder: Path) -> Iterator[None]:
     """Put an empty folder on a disk of its own; afterwards its files are on the usual disk."""
-    assert _is_isolated, "disks are mounted only in the run's own namespace"
+    require_isolated()
     subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MEGABYTES}m", "tmpfs", folder], check=True)
     try:
         yield
@@ -68,17 +80,16 @@ def copy_folder(source: Path, target: Path) -> None:
 
 
 @contextmanager
-def dropped_packets(*matches: str) -> Iterator[None]:
-    """Drop the packets that any of these nftables expressions matches."""
-    interfaces = [name for _, name in socket.if_nameindex()]
-    assert _is_isolated, f"packets are dropped only in the run's own namespace, not on {interfaces}"
-    rules = "".join(f'iifname "lo" {match} drop\n' for match in matches)
+def dropped_packets(*matches: str, nft: Sequence[str] = ("nft",)) -> Iterator[None]:
+    """Drop the packets that any of these nftables expressions matches, where the command `nft` runs."""
+    require_isolated()
+    rules = "".join(f"{match} drop\n" for match in matches)
     table = f"table ip faults {{\nchain arriving {{\ntype filter hook input priority 0\n{rules}}}\n}}\n"
-    subprocess.run(["nft", "--file", "-"], input=table, text=True, check=True)
+    subprocess.run([*nft, "--file", "-"], input=table, text=True, check=True)
     try:
         yield
     finally:
-        subprocess.run(["nft", "delete", "table", "ip", "faults"], check=True)
+        subprocess.run([*nft, "delete", "table", "ip", "faults"], check=True)
 
 
 def build_clock_library(folder: Path) -> Path:

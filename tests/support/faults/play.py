@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 from support.faults.faults import FAULTS, await_moment
@@ -28,29 +28,51 @@ def play(seed: int, faults: Sequence[Fault], folder: Path, patience: float = PAT
         has_clocks=any(kind.startswith("clock") for kind in kinds),
         has_certificate="expired-certificate" in kinds,
     ) as consortium:
-        trial, began = Trial(consortium, patience), time.monotonic()
-        played: list[Fault] = []
-        try:
-            consortium.found()
-            trial.studies.start_network()
-            for fault in faults:
-                played.append(fault)
-                _strike(trial, fault, seed, position=len(played))
-            trial.check_end()
-        except AssertionError as failure:
-            _report_failure(trial, failure, seed, played)
-            return False
+        return play_trial(Trial(consortium, patience), seed, faults, FAULTS)
+
+
+def play_trial(trial: Trial, seed: int, faults: Sequence[Fault], kinds: Mapping[str, Callable]) -> bool:
+    """Return whether all invariants hold in a trial that has yet to begin; `kinds` are the faults by name."""
+    began = time.monotonic()
+    played: list[Fault] = []
+    misses: list[str] = []
+    try:
+        trial.begin()
+        print(f"   the studies run after {time.monotonic() - began:.0f} s", flush=True)
+        misses += _take_misses(trial, "before any fault")
+        for fault in faults:
+            played.append(fault)
+            _strike(trial, fault, kinds[fault.kind], seed, position=len(played))
+            misses += _take_misses(trial, f"fault {len(played)}, {fault}")
+        trial.check_end()
+    except AssertionError as failure:
+        _report_failure(trial, str(failure), seed, played)
+        _report_concerns(trial)
+        return False
+    for line in trial.summary():
+        print(line)
+    if misses:
+        _report_failure(trial, "; ".join(misses), seed, played)
+        return False
     print(f"seed {seed} passed: all bundles verify, after {time.monotonic() - began:.0f} s", flush=True)
     return True
 
 
-def _strike(trial: Trial, fault: Fault, seed: int, position: int) -> None:
+def _take_misses(trial: Trial, when: str) -> list[str]:
+    misses = [f"{when}: {miss}" for miss in trial.misses]
+    trial.misses.clear()
+    for miss in misses:
+        print(f"   MISSED {miss}", flush=True)
+    return misses
+
+
+def _strike(trial: Trial, fault: Fault, happen: Callable, seed: int, position: int) -> None:
     site, rng = trial.consortium.site(fault.site), details_of(seed, position)
     trial.operator = Operator(trial.consortium, trial.studies)
 
     share = REGRESSION_SHARE_GOING_BACK if fault.kind in GO_BACK else REGRESSION_SHARE
     wants_regression = rng.random() < share or position == 1
-    if wants_regression and trial.studies.running == [NETWORK]:
+    if wants_regression and trial.studies.running == trial.studies.lasting:
         trial.studies.start_regression()
 
     moment = await_moment(trial, site, rng)
@@ -58,25 +80,30 @@ def _strike(trial: Trial, fault: Fault, seed: int, position: int) -> None:
     for each in trial.sites:
         each.note(f"fault {position}: {fault}")
 
-    details = FAULTS[fault.kind](trial, site, rng)
+    struck = time.monotonic()
+    details = happen(trial, site, rng)
     print(f", {details}" if details else "", end="", flush=True)
     ended = time.monotonic()
 
     trial.check_recovery()
+    trial.disturbed.append((struck, time.monotonic()))
     if fault.kind in CHANGE_FILES:
         trial.check_bundles([site], [NETWORK, trial.studies.regressions[-1]])
-    trial.check_results([site], trial.studies.regressions)
+    trial.check_results([site] if site in trial.sites else trial.sites, trial.studies.regressions)
     done = f" ({'; '.join(trial.operator.done)})" if trial.operator.done else ""
     print(f": all holds after {time.monotonic() - ended:.0f} s{done}", flush=True)
 
 
-def _report_failure(trial: Trial, failure: AssertionError, seed: int, played: Sequence[Fault]) -> None:
+def _report_failure(trial: Trial, failure: str, seed: int, played: Sequence[Fault]) -> None:
     print(f"\nseed {seed} FAILED: {failure}")
-    print(f'replay: make test-faults SEED={seed} FAULTS="{" ".join(map(str, played))}"')
+    print(f'replay: make test-faults SEED={seed} FAULTS="{" ".join(map(str, played))}"{trial.replay_options}')
+    print(f"logs and directories: {trial.consortium.folder}", flush=True)
+
+
+def _report_concerns(trial: Trial) -> None:
     print(f"the operator did: {'; '.join(trial.operator.done) or 'nothing'}")
     for site in trial.sites:
         concerns = site.status()["concerns"]
         print(f"{site.name} {'runs' if site.runs else 'has ended'}; concerns: {len(concerns)}")
         for concern in concerns:
-            print(f"  {concern['kind']}: {concern['what']} {concern['remedy']}")
-    print(f"logs and directories: {trial.consortium.folder}", flush=True)
+            print(f"  {concern['kind']}: {concern['what']} {concern['remedy']}", flush=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from random import Random
 
@@ -50,13 +51,13 @@ def draw_faults(seed: int, count: int) -> list[Fault]:
     return faults[:count]
 
 
-def parse_fault(text: str) -> Fault:
+def parse_fault(text: str, kinds: Sequence[str] = KINDS, sites: int = SITES) -> Fault:
     """Return the fault of a name such as `kill:2`; ValueError: there is none."""
     kind, _, site = text.partition(":")
-    if kind not in KINDS or site not in map(str, range(SITES)):
+    if kind not in kinds or site not in map(str, range(sites)):
         raise ValueError(
-            f"{text!r} is no fault; write KIND:SITE, with a site from 0 to {SITES - 1} and one of "
-            f"{', '.join(KINDS)}"
+            f"{text!r} is no fault; write KIND:SITE, with a site from 0 to {sites - 1} and one of "
+            f"{', '.join(kinds)}"
         )
     return Fault(kind, int(site))
 

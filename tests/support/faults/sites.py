@@ -16,7 +16,7 @@ import subprocess
 import threading
 import time
 from collections.abc import Iterable, Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -37,7 +37,7 @@ LOOPBACK = "127.0.0.1"
 POLL_SECONDS = 0.1
 
 Event = dict[str, Any]
-"""A JSON line of a node."""
+"""A JSON line of a node, with the `time.monotonic()` `at` which it came."""
 
 
 class Site:
@@ -47,6 +47,7 @@ class Site:
         source: the address from which it dials the others.
         port: where it listens, if it is the founder or has become the host.
         events: what its node has reported, in all its starts.
+        setup: how its processes reach the others; see `site_main.SETUP`.
         ballast: the file that fills its disk, while that is full.
         backup: its newest backup, on another disk.
         patch: file and name of a function that changes its program from the next start on.
@@ -59,6 +60,7 @@ class Site:
         self.directory, self.ballast = folder / "ledgerfed-node", folder / "ballast"
         self.log, self.backup = folder.with_suffix(".log"), folder.with_suffix(".backup")
         self.source, self.port = f"127.0.0.{10 + number}", ports[number]
+        self.setup: dict[str, Any] = {"source": self.source, "ports": ports}
         self.events: list[Event] = []
         self.patch = (machine.__file__, machine.follow_clock_file.__name__) if has_clock else None
         self._program, self._ports, self._has_clock = program, ports, has_clock
@@ -159,7 +161,7 @@ class Site:
     def _fork(self, words: Iterable[object], stderr: int) -> Copy:
         arguments = [*map(str, words)]
         self.note(f"$ ledgerfed {' '.join(arguments)}")
-        setup = {"source": self.source, "ports": self._ports}
+        setup = dict(self.setup)
         if self.patch is not None:
             setup["patch"] = self.patch
         own = {
@@ -184,7 +186,7 @@ class Site:
             for text in output:
                 self.note(text)
                 if text.startswith('{"event"') and text.endswith("}\n"):  # a kill may cut a line
-                    self.events.append(json.loads(text))
+                    self.events.append(json.loads(text) | {"at": time.monotonic()})
 
 
 class Program(Preloaded):
@@ -239,6 +241,27 @@ class Consortium:
         self.host.run("approve", *names, "--yes")
         for site in self.sites:
             site.wait("started")
+
+    def packets_to(self, site: Site) -> tuple[str, ...]:
+        """Match the packets that a site gets from the others: at its own port, and from theirs."""
+        return (
+            f"tcp dport {site.port} ip saddr != {site.source}",
+            f"tcp sport {self._other_ports(site)} ip daddr {site.source}",
+        )
+
+    def packets_from(self, site: Site) -> tuple[str, ...]:
+        """Match the packets that a site sends to the others."""
+        return (
+            f"tcp sport {site.port} ip daddr != {site.source}",
+            f"tcp dport {self._other_ports(site)} ip saddr {site.source}",
+        )
+
+    def dropping(self, *matches: str) -> AbstractContextManager[None]:
+        """Drop the packets that any of these nftables expressions matches, meanwhile."""
+        return machine.dropped_packets(*matches)
+
+    def _other_ports(self, site: Site) -> str:
+        return f"{{ {', '.join(str(other.port) for other in self.sites if other is not site)} }}"
 
     def issue_certificate(self, days: int = 30) -> tuple[Path, Path]:
         """Write the port's certificate and key anew; with negative `days` it has expired."""

@@ -24,15 +24,22 @@ PLAN = f'{COLUMNS}analysis = [{{name = "odds", kind = "glm", family = "binomial"
 
 
 class Studies:
-    """The studies of a consortium; `regressions` has the names of those of statistics, the newest last."""
+    """The studies of a consortium.
+
+    Attributes:
+        lasting: the names of those that never end.
+        regressions: the names of those of statistics, the newest last.
+    """
 
     def __init__(self, consortium: Consortium) -> None:
         self._folder, self._sites = consortium.folder, consortium.sites
+        self.lasting = [NETWORK]
         self.regressions: list[str] = []
+        self._members: dict[str, list[Site]] = {}
 
     @property
     def names(self) -> list[str]:
-        return [NETWORK, *self.regressions]
+        return [*self.lasting, *self.regressions]
 
     @property
     def running(self) -> list[str]:
@@ -40,8 +47,8 @@ class Studies:
         return [name for name in self.names if not self.has_finished(name)]
 
     def has_finished(self, name: str) -> bool:
-        """Return whether any site has seen a study's end."""
-        return any(site.reported("converged", name) for site in self._sites)
+        """Return whether any site has seen a study's end. A forecast converges too, and goes on."""
+        return name not in self.lasting and any(site.reported("converged", name) for site in self._sites)
 
     def start_network(self) -> None:
         self._start(NETWORK, self._sites[0], "--rounds", NETWORK_ROUNDS)
@@ -55,6 +62,7 @@ class Studies:
         for site in self._sites:
             patients(site, name).to_csv(self._table(site, name), index=False)
         self.regressions.append(name)
+        self._members[name] = list(self._sites)
         self._start(name, proposer, "--task", "statistics", "--option", f"plan={plan}")
 
     def inputs(self, site: Site, name: str) -> list[str]:
@@ -65,8 +73,9 @@ class Studies:
         return [f"--client={client.__file__}:Client", *(f"--option={k}={v}" for k, v in options.items())]
 
     def pooled_coefficients(self, name: str) -> dict[str, float]:
-        """Return what statsmodels fits to all sites' rows of a regression."""
-        rows = pd.concat([pd.read_csv(self._table(site, name)) for site in self._sites], ignore_index=True)
+        """Return what statsmodels fits to the rows of all members of a regression."""
+        tables = [pd.read_csv(self._table(site, name)) for site in self._members[name]]
+        rows = pd.concat(tables, ignore_index=True)
         return smf.logit(FORMULA, rows).fit(disp=False).params.to_dict()
 
     def _table(self, site: Site, name: str) -> Path:

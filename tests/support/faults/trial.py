@@ -35,15 +35,34 @@ RETRY_SECONDS = 5
 
 
 class Trial:
-    """A consortium with its studies under faults; whatever is awaited may take `patience` seconds."""
+    """A consortium with its studies under faults; whatever is awaited may take `patience` seconds.
 
-    def __init__(self, consortium: Consortium, patience: float) -> None:
+    Attributes:
+        disturbed: the times, by `time.monotonic()`, from each fault to the recovery.
+        misses: what fails the seed only at its end, since the run can go on.
+    """
+
+    replay_options = ""
+    """Ends the command that replays a failure."""
+
+    def __init__(self, consortium: Consortium, patience: float, studies: Studies | None = None) -> None:
         self.consortium, self.sites, self.patience = consortium, consortium.sites, patience
-        self.studies = Studies(consortium)
+        self.studies = studies or Studies(consortium)
         self.operator = Operator(consortium, self.studies)
+        self.disturbed: list[tuple[float, float]] = []
+        self.misses: list[str] = []
         self._certified = CertifiedRounds()
         self._stamps: dict[Path, tuple[int, int]] = {}
         self._trusted_from = dict.fromkeys(self.sites, 0)  # the first of a site's events that counts
+
+    def begin(self) -> None:
+        """Found the consortium, and start the lasting study."""
+        self.consortium.found()
+        self.studies.start_network()
+
+    def summary(self) -> Iterable[str]:
+        """Return the lines that a run prints at its end."""
+        return ()
 
     # Watching
 
@@ -161,8 +180,8 @@ class Trial:
 
     def check_end(self) -> None:
         """Let the last regression finish, and check every site's bundles and results."""
-        while self.studies.running != [NETWORK]:
-            self.await_rounds(self.studies.running[1:])
+        while self.studies.running != self.studies.lasting:
+            self.await_rounds(self.studies.running[len(self.studies.lasting) :])
         self.check_bundles(self.sites, self.studies.names)
         self.check_results(self.sites, self.studies.regressions)
         for site in self.sites:

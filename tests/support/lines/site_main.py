@@ -10,14 +10,21 @@ from collections.abc import Collection
 from typing import Any
 
 from ledgerfed import cli
+from support.faults.machine import enter_network
 
 SETUP = "SITE_BEHIND_RELAY"
-"""The variable with the line's `source`, the relay's `ports`, and the file and name of a `patch`, as JSON."""
+"""The variable with the line's `source`, the relay's `ports`, and the file and name of a `patch`, as JSON.
+
+A site with a network of its own has the file of that `namespace` in the place of the first two.
+"""
 
 
 def main() -> None:
     setup = json.loads(os.environ[SETUP])
-    _dial_from(setup["source"], setup["ports"])
+    if "namespace" in setup:
+        enter_network(setup["namespace"])
+    else:
+        _dial_from(setup["source"], setup["ports"])
     if "patch" in setup:
         file, name = setup["patch"]
         runpy.run_path(file)[name]()

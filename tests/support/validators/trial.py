@@ -1,0 +1,145 @@
+"""A trial on validators, which also times the rounds, and reads how many machines may fail."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Iterator, Sequence
+from statistics import median
+
+from support.faults.invariants import LIVE, BrokenInvariantError
+from support.faults.sites import Site
+from support.faults.studies import NETWORK, at_all_sites
+from support.faults.trial import RETRY_SECONDS, Trial
+from support.validators import pace
+from support.validators.machines import Machine, ValidatorConsortium
+from support.validators.schedule import VALIDATORS
+from support.validators.studies import FORECAST, StudiesWithForecast
+
+USUAL_ROUNDS = 3
+"""So many rounds of each study are timed before the first fault."""
+LAG_BLOCKS = 3
+"""A validator has caught up if it is no further behind."""
+STATUS_SECONDS = 90
+"""So long `status` may take to notice a machine; a member counts as silent after 30 s."""
+
+
+class ValidatorTrial(Trial):
+    """The trial of a consortium with no host; `usual` has each lasting study's rounds before the first fault.
+
+    Unless it `is_timed`, it has no forecast study, and a round may take as long as its patience.
+    """
+
+    replay_options = " ARGS=--validators"
+
+    def __init__(self, consortium: ValidatorConsortium, patience: float, *, is_timed: bool) -> None:
+        super().__init__(consortium, patience, StudiesWithForecast(consortium))
+        self.usual: dict[str, list[pace.Round]] = {}
+        self._is_timed = is_timed
+
+    def begin(self) -> None:
+        """Found the consortium, start the lasting studies, and time their rounds."""
+        self.consortium.found()
+        self.studies.start_network()
+        if self._is_timed:
+            self.studies.start_forecast()
+        self.check_margin(self.sites, away=None)
+        since = time.monotonic()
+        for study in self.studies.lasting:
+            self._time_usual_rounds(study, since, USUAL_ROUNDS if self._is_timed else 1)
+
+    def _time_usual_rounds(self, study: str, since: float, count: int) -> None:
+        def timed() -> list[pace.Round]:
+            return [each for each in self._rounds(study, self.sites) if each.ended > since]
+
+        self.watch_for(self.patience, unless=lambda: len(timed()) >= count)
+        if len(timed()) < count:
+            raise BrokenInvariantError(LIVE, f"{study} has only {len(timed())} rounds, without any fault")
+        self.usual[study] = timed()
+
+    def await_rounds_unaided(self, survivors: Sequence[Site], fault: float) -> str:
+        """Wait, with no operator, until each lasting study has a whole round after a fault; say how long."""
+
+        def waits(study: str) -> list[float]:
+            return pace.waits_after(fault, self._rounds(study, survivors))
+
+        self.watch_for(self.patience, unless=lambda: all(map(waits, self.studies.lasting)))
+        said = []
+        for study in self.studies.lasting:
+            if not waits(study):
+                raise BrokenInvariantError(LIVE, f"{study} does not go on by itself at all survivors")
+            longest = max(waits(study))
+            ratio = longest / median(each.seconds for each in self.usual[study])
+            said.append(f"{study} waits {longest:.0f} s = {ratio:.1f} usual rounds")
+            if self._is_timed and ratio > pace.MOST_USUAL_LENGTHS:
+                self.misses.append(said[-1])
+        return ", ".join(said)
+
+    def check_margin(self, sites: list[Machine], away: Machine | None) -> None:
+        """Wait until `status` says at these sites how many machines may fail, and names what is missing."""
+        missing = away if away is not None and away.validator is not None else None
+        running = VALIDATORS - 1 if missing else VALIDATORS
+        expected = {"count": VALIDATORS, "running": running, "may_fail": 0 if missing else 1}
+
+        def complaint(site: Machine) -> str | None:
+            shown = site.status().get("validators") or {}
+            if not expected.items() <= shown.items():
+                return f"`status` at {site.name} has the validators {shown}, and not {expected}"
+            if missing and missing.name not in json.dumps(shown):
+                return f"`status` at {site.name} does not name {missing.name}: {shown}"
+            return None
+
+        deadline = time.monotonic() + STATUS_SECONDS
+        while True:
+            complaints = dict(zip(sites, at_all_sites(complaint, sites), strict=True))
+            sites = [site for site in sites if complaints[site]]
+            if not sites:
+                return
+            if time.monotonic() > deadline:
+                self.misses.append(complaints[sites[0]])
+                return
+            self.watch_for(RETRY_SECONDS)
+
+    def check_recovery(self) -> None:
+        """Besides: all validators have the chain's head, and the member without one opens no port."""
+        super().check_recovery()
+        self.eventually(self._require_validators_level)
+        self.consortium.require_no_open_port()
+
+    def _require_validators_level(self) -> None:
+        heights = {site.name: site.validator.height() for site in self.consortium.with_validator}
+        if min(heights.values()) < max(0, max(heights.values()) - LAG_BLOCKS):
+            raise BrokenInvariantError(LIVE, f"a validator does not catch up: the heights are {heights}")
+
+    def close(self) -> None:
+        self.studies.close()
+
+    def summary(self) -> Iterator[str]:
+        """Say for each kind of study how many seconds and blocks a round usually takes."""
+        kinds = {"network": [NETWORK], "forecast": [FORECAST], "statistics": self.studies.regressions}
+        for kind, studies in kinds.items():
+            timed = [(study, each) for study in studies for each in self._undisturbed(study)]
+            if timed:
+                seconds = median(each.seconds for _, each in timed)
+                blocks = median(self._blocks(study, each) for study, each in timed)
+                yield f"a {kind} round takes {seconds:.1f} s and {blocks:g} blocks (median of {len(timed)})"
+
+    def _undisturbed(self, study: str) -> list[pace.Round]:
+        if study not in self.studies.regressions:
+            return self.usual.get(study, [])
+        return [
+            each
+            for each in self._rounds(study, self.sites)
+            if not any(each.began < end and begin < each.ended for begin, end in self.disturbed)
+        ]
+
+    def _blocks(self, study: str, timed: pace.Round) -> int:
+        first = self._certified.block(study, timed.previous)
+        if study == FORECAST and timed.previous in self.studies.new_rows:
+            first = self.studies.new_rows[timed.previous].block
+        return self._certified.block(study, timed.number) - first
+
+    def _rounds(self, study: str, sites: Sequence[Site]) -> list[pace.Round]:
+        new_rows = self.studies.new_rows.copy() if study == FORECAST else {}
+        certified = [site.reported("certified", study) for site in sites]
+        return pace.rounds_of(certified, {number: moment.seconds for number, moment in new_rows.items()})
