@@ -19,7 +19,7 @@ from support.faults.play import play
 from support.faults.schedule import FAMILIES, KINDS, NEED_NAMESPACES, Fault, draw_faults, parse_fault
 from support.harness.waiting import PATIENCE
 from support.validators import schedule as on_validators
-from support.validators.clique import clique_command
+from support.validators.besu import require_image
 from support.validators.play import play_on_validators
 
 
@@ -36,6 +36,12 @@ def main() -> int:
         "--validators",
         action="store_true",
         help=f"play on four validators, sites 0 to 3, and a fifth member: {', '.join(on_validators.KINDS)}",
+    )
+    parser.add_argument(
+        "--besu",
+        type=Path,
+        metavar="FOLDER",
+        help="on validators: run Besu, from the file system of its image as `docker export` gives it",
     )
     parser.add_argument(
         "--untimed",
@@ -57,8 +63,12 @@ def main() -> int:
         from support.faults.lying_seeds import play_seeds  # a run on real nodes needs no EVM here
 
         return 0 if play_seeds(options.seed, options.in_one_process) else 1
+    if (options.besu or options.untimed) and not options.validators:
+        parser.error("--besu and --untimed need --validators")
     try:
         faults = _schedule(options)
+        if options.besu:
+            require_image(options.besu)
         if options.validators or any(fault.kind in NEED_NAMESPACES for fault in faults):
             machine.isolate()
     except (ValueError, OSError) as error:
@@ -70,7 +80,8 @@ def main() -> int:
     print(f"seed {options.seed} in {folder}: {' '.join(map(str, faults))}", flush=True)
     run = options.seed, faults, folder, options.patience
     if options.validators:
-        has_passed = play_on_validators(*run, clique_command, is_timed=not options.untimed)
+        besu = options.besu and options.besu.absolute()
+        has_passed = play_on_validators(*run, besu=besu, is_timed=not options.untimed)
     else:
         has_passed = play(*run)
     if not has_passed:

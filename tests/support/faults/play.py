@@ -31,8 +31,13 @@ def play(seed: int, faults: Sequence[Fault], folder: Path, patience: float = PAT
         return play_trial(Trial(consortium, patience), seed, faults, FAULTS)
 
 
-def play_trial(trial: Trial, seed: int, faults: Sequence[Fault], kinds: Mapping[str, Callable]) -> bool:
-    """Return whether all invariants hold in a trial that has yet to begin; `kinds` are the faults by name."""
+def play_trial(
+    trial: Trial, seed: int, faults: Sequence[Fault], kinds: Mapping[str, Callable], replay: str = ""
+) -> bool:
+    """Return whether all invariants hold in a trial that has yet to begin.
+
+    `kinds` are the faults by name, and `replay` ends the command that replays a failure.
+    """
     began = time.monotonic()
     played: list[Fault] = []
     misses: list[str] = []
@@ -46,13 +51,13 @@ def play_trial(trial: Trial, seed: int, faults: Sequence[Fault], kinds: Mapping[
             misses += _take_misses(trial, f"fault {len(played)}, {fault}")
         trial.check_end()
     except AssertionError as failure:
-        _report_failure(trial, str(failure), seed, played)
+        _report_failure(trial, str(failure), seed, played, replay)
         _report_concerns(trial)
         return False
     for line in trial.summary():
         print(line)
     if misses:
-        _report_failure(trial, "; ".join(misses), seed, played)
+        _report_failure(trial, "; ".join(misses), seed, played, replay)
         return False
     print(f"seed {seed} passed: all bundles verify, after {time.monotonic() - began:.0f} s", flush=True)
     return True
@@ -94,9 +99,9 @@ def _strike(trial: Trial, fault: Fault, happen: Callable, seed: int, position: i
     print(f": all holds after {time.monotonic() - ended:.0f} s{done}", flush=True)
 
 
-def _report_failure(trial: Trial, failure: str, seed: int, played: Sequence[Fault]) -> None:
+def _report_failure(trial: Trial, failure: str, seed: int, played: Sequence[Fault], replay: str) -> None:
     print(f"\nseed {seed} FAILED: {failure}")
-    print(f'replay: make test-faults SEED={seed} FAULTS="{" ".join(map(str, played))}"{trial.replay_options}')
+    print(f'replay: make test-faults SEED={seed} FAULTS="{" ".join(map(str, played))}"{replay}')
     print(f"logs and directories: {trial.consortium.folder}", flush=True)
 
 

@@ -29,22 +29,24 @@ class Studies:
     Attributes:
         lasting: the names of those that never end.
         regressions: the names of those of statistics, the newest last.
+        given_up: the names of regressions that a successor has replaced.
     """
 
     def __init__(self, consortium: Consortium) -> None:
         self._folder, self._sites = consortium.folder, consortium.sites
         self.lasting = [NETWORK]
         self.regressions: list[str] = []
-        self._members: dict[str, list[Site]] = {}
+        self.given_up: list[str] = []
+        self._tables: dict[str, list[Path]] = {}  # of each regression's members
 
     @property
     def names(self) -> list[str]:
-        return [*self.lasting, *self.regressions]
+        return [*self.lasting, *self.given_up, *self.regressions]
 
     @property
     def running(self) -> list[str]:
         """The studies that have further rounds, the newest last."""
-        return [name for name in self.names if not self.has_finished(name)]
+        return [name for name in (*self.lasting, *self.regressions) if not self.has_finished(name)]
 
     def has_finished(self, name: str) -> bool:
         """Return whether any site has seen a study's end. A forecast converges too, and goes on."""
@@ -62,8 +64,14 @@ class Studies:
         for site in self._sites:
             patients(site, name).to_csv(self._table(site, name), index=False)
         self.regressions.append(name)
-        self._members[name] = list(self._sites)
+        self._tables[name] = [self._table(site, name) for site in self._sites]
         self._start(name, proposer, "--task", "statistics", "--option", f"plan={plan}")
+
+    def replace_regression(self, name: str, successor: str) -> None:
+        """Note that the present sites give up a regression for a successor on the same tables."""
+        self.regressions[self.regressions.index(name)] = successor
+        self.given_up.append(name)
+        self._tables[successor] = [self._table(site, name) for site in self._sites]
 
     def inputs(self, site: Site, name: str) -> list[str]:
         """Return the arguments with which a site names its own data or client for a study."""
@@ -74,8 +82,7 @@ class Studies:
 
     def pooled_coefficients(self, name: str) -> dict[str, float]:
         """Return what statsmodels fits to the rows of all members of a regression."""
-        tables = [pd.read_csv(self._table(site, name)) for site in self._members[name]]
-        rows = pd.concat(tables, ignore_index=True)
+        rows = pd.concat(map(pd.read_csv, self._tables[name]), ignore_index=True)
         return smf.logit(FORMULA, rows).fit(disp=False).params.to_dict()
 
     def _table(self, site: Site, name: str) -> Path:

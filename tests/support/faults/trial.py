@@ -42,9 +42,6 @@ class Trial:
         misses: what fails the seed only at its end, since the run can go on.
     """
 
-    replay_options = ""
-    """Ends the command that replays a failure."""
-
     def __init__(self, consortium: Consortium, patience: float, studies: Studies | None = None) -> None:
         self.consortium, self.sites, self.patience = consortium, consortium.sites, patience
         self.studies = studies or Studies(consortium)
@@ -136,6 +133,11 @@ class Trial:
         for study in studies:
             self.eventually(partial(require_round, study))
 
+    def await_regressions(self) -> None:
+        """Wait until only the lasting studies run."""
+        while self.studies.running != self.studies.lasting:
+            self.await_rounds(self.studies.running[len(self.studies.lasting) :])
+
     def await_certificate(self) -> None:
         """Wait until all sites have a further certified round of the network study."""
         last = max(max(self._certified.rounds(site.name, NETWORK), default=0) for site in self.sites)
@@ -180,8 +182,7 @@ class Trial:
 
     def check_end(self) -> None:
         """Let the last regression finish, and check every site's bundles and results."""
-        while self.studies.running != self.studies.lasting:
-            self.await_rounds(self.studies.running[len(self.studies.lasting) :])
+        self.await_regressions()
         self.check_bundles(self.sites, self.studies.names)
         self.check_results(self.sites, self.studies.regressions)
         for site in self.sites:

@@ -9,9 +9,12 @@ from ledgerfed.membership.besu import P2P_PORT
 from support.faults import faults
 from support.validators.machines import Machine
 from support.validators.schedule import KINDS, LOST, OFF, PAUSED, SPLIT
+from support.validators.successor import await_early_regression, follow_status
 from support.validators.trial import ValidatorTrial
 
 SHORTEST_SPLIT_SECONDS, LONGEST_SPLIT_SECONDS = 15, 40
+LATEST_LOSS_SECONDS = 5
+"""After a certificate of the regression."""
 
 
 def machine_off(trial: ValidatorTrial, site: Machine, rng: Random) -> str:
@@ -25,9 +28,12 @@ def machine_off(trial: ValidatorTrial, site: Machine, rng: Random) -> str:
 
 
 def machine_lost(trial: ValidatorTrial, site: Machine, rng: Random) -> str:
+    """The machine never returns, and a regression needs it. The others go on in a successor."""
+    blocked = await_early_regression(trial)
+    trial.watch_for(rng.uniform(0, LATEST_LOSS_SECONDS))
     waited = _go_on_without(trial, site)
     trial.sites.remove(site)
-    return waited
+    return f"{waited}, {follow_status(trial, blocked, site)} replaces {blocked}"
 
 
 def paused_validator(trial: ValidatorTrial, site: Machine, rng: Random) -> str:

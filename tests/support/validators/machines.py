@@ -152,22 +152,8 @@ class ValidatorConsortium(Consortium):
 
     def found(self) -> None:
         """Run the guide's commands in their order, each at the members of whom its text speaks."""
-        steps = {
-            r"ledgerfed chain key \S+$": self._make_validator_keys,
-            r"ledgerfed chain key$": self._make_accounts,
-            r"ledgerfed chain init ": self._write_chain_files,
-            r"\(cd besu && docker compose up": self._start_validators,
-            r"ledgerfed (chain check|init) ": self._run_at_founder,
-            r"ledgerfed up ": self._start_founder,
-            r"ledgerfed invite ": self._invite,
-            r"ledgerfed join ": self._join,
-            r"ledgerfed approve ": self._approve,
-            r"ledgerfed status$": self._run_at_founder,
-        }
         for command in guide.founding_commands(guide.GUIDE.read_text()):
-            known = [step for pattern, step in steps.items() if re.match(pattern, command)]
-            assert known, f"the test does not know who runs the guide's `{command}`"
-            known[0](command)
+            founding_step(command)(self, command)
         self.require_no_open_port()
 
     def _make_validator_keys(self, command: str) -> None:
@@ -210,6 +196,25 @@ class ValidatorConsortium(Consortium):
         self._run_at_founder(command)
         for site in self.sites:
             site.wait("started")
+
+
+def founding_step(command: str) -> Callable[[ValidatorConsortium, str], None]:
+    """Return what runs one of the guide's commands."""
+    steps = {
+        r"ledgerfed chain key \S+$": ValidatorConsortium._make_validator_keys,
+        r"ledgerfed chain key$": ValidatorConsortium._make_accounts,
+        r"ledgerfed chain init ": ValidatorConsortium._write_chain_files,
+        r"\(cd besu && docker compose up": ValidatorConsortium._start_validators,
+        r"ledgerfed (chain check|init) ": ValidatorConsortium._run_at_founder,
+        r"ledgerfed up ": ValidatorConsortium._start_founder,
+        r"ledgerfed invite ": ValidatorConsortium._invite,
+        r"ledgerfed join ": ValidatorConsortium._join,
+        r"ledgerfed approve ": ValidatorConsortium._approve,
+        r"ledgerfed status$": ValidatorConsortium._run_at_founder,
+    }
+    known = [step for pattern, step in steps.items() if re.match(pattern, command)]
+    assert known, f"the test does not know who runs the guide's `{command}`"
+    return known[0]
 
 
 def _await_first_blocks(site: Machine) -> None:

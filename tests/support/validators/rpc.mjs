@@ -58,6 +58,17 @@ Eth.prototype.getBlockReceipts = async function ([block]) {
   return found && getBlockReceipts.call(this, [quantity(found.header.number)])
 }
 
+// It has words of its own for a transaction that it has already; these are Besu's.
+const sendRawTransaction = Eth.prototype.sendRawTransaction
+Eth.prototype.sendRawTransaction = async function (params) {
+  try {
+    return await sendRawTransaction.call(this, params)
+  } catch (error) {
+    if (error.message.includes('already in the TxPool')) throw { code: -32000, message: 'Known transaction' }
+    throw error
+  }
+}
+
 for (const name of Object.getOwnPropertyNames(Eth.prototype)) {
   if (name === 'constructor') continue
   const answer = Eth.prototype[name]

@@ -30,8 +30,6 @@ class ValidatorTrial(Trial):
     Unless it `is_timed`, it has no forecast study, and a round may take as long as its patience.
     """
 
-    replay_options = " ARGS=--validators"
-
     def __init__(self, consortium: ValidatorConsortium, patience: float, *, is_timed: bool) -> None:
         super().__init__(consortium, patience, StudiesWithForecast(consortium))
         self.usual: dict[str, list[pace.Round]] = {}
