@@ -21,9 +21,7 @@ def machine_off(trial: ValidatorTrial, site: Machine, rng: Random) -> str:
     """Node and validator die silently. They return when the rounds have gone on, and must catch up."""
     waited = _go_on_without(trial, site)
     site.switch_on()
-    trial.await_rounds(trial.studies.lasting)
-    trial.check_margin(trial.sites, away=None)
-    _require_no_help(trial)
+    trial.needs_no_operator = True
     return waited
 
 
@@ -32,7 +30,7 @@ def machine_lost(trial: ValidatorTrial, site: Machine, rng: Random) -> str:
     blocked = await_early_regression(trial)
     trial.watch_for(rng.uniform(0, LATEST_LOSS_SECONDS))
     waited = _go_on_without(trial, site)
-    trial.sites.remove(site)
+    trial.lose(site)
     return f"{waited}, {follow_status(trial, blocked, site)} replaces {blocked}"
 
 
@@ -40,8 +38,7 @@ def paused_validator(trial: ValidatorTrial, site: Machine, rng: Random) -> str:
     """The validator accepts connections and answers nothing. Its member's node must go on too."""
     with site.validator.paused():
         waited = trial.await_rounds_unaided(trial.sites, fault=time.monotonic())
-    trial.await_rounds(trial.studies.lasting)
-    _require_no_help(trial)
+    trial.needs_no_operator = True
     return waited
 
 
@@ -58,8 +55,7 @@ def split_validators(trial: ValidatorTrial, site: Machine, rng: Random) -> str:
     seconds = rng.randint(SHORTEST_SPLIT_SECONDS, LONGEST_SPLIT_SECONDS)
     with trial.consortium.dropping(*matches):
         trial.watch_for(seconds)
-    trial.await_rounds(trial.studies.lasting)
-    _require_no_help(trial)
+    trial.needs_no_operator = True
     return f"with {partner.name} for {seconds} s"
 
 
@@ -70,11 +66,6 @@ def _go_on_without(trial: ValidatorTrial, site: Machine) -> str:
     waited = trial.await_rounds_unaided(survivors, fault)
     trial.check_margin(survivors, away=site)
     return waited
-
-
-def _require_no_help(trial: ValidatorTrial) -> None:
-    if trial.operator.done:
-        trial.misses.append(f"the operator had to act: {'; '.join(trial.operator.done)}")
 
 
 FAULTS = {kind: fault for kind, fault in faults.FAULTS.items() if kind in KINDS} | {

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Iterator, Sequence
+from functools import partial
 from statistics import median
 
 from support.faults.invariants import LIVE, BrokenInvariantError
@@ -25,15 +26,21 @@ STATUS_SECONDS = 90
 
 
 class ValidatorTrial(Trial):
-    """The trial of a consortium with no host; `usual` has each lasting study's rounds before the first fault.
+    """The trial of a consortium with no host.
 
     Unless it `is_timed`, it has no forecast study, and a round may take as long as its patience.
+
+    Attributes:
+        usual: each lasting study's rounds before the first fault.
+        needs_no_operator: whether the next recovery must come with no command from anybody.
     """
 
     def __init__(self, consortium: ValidatorConsortium, patience: float, *, is_timed: bool) -> None:
         super().__init__(consortium, patience, StudiesWithForecast(consortium))
         self.usual: dict[str, list[pace.Round]] = {}
+        self.needs_no_operator = False
         self._is_timed = is_timed
+        self._lost: Machine | None = None
 
     def begin(self) -> None:
         """Found the consortium, start the lasting studies, and time their rounds."""
@@ -42,14 +49,11 @@ class ValidatorTrial(Trial):
         if self._is_timed:
             self.studies.start_forecast()
         self.check_margin(self.sites, away=None)
-        since = time.monotonic()
         for study in self.studies.lasting:
-            self._time_usual_rounds(study, since, USUAL_ROUNDS if self._is_timed else 1)
+            self._time_usual_rounds(study, USUAL_ROUNDS if self._is_timed else 1)
 
-    def _time_usual_rounds(self, study: str, since: float, count: int) -> None:
-        def timed() -> list[pace.Round]:
-            return [each for each in self._rounds(study, self.sites) if each.ended > since]
-
+    def _time_usual_rounds(self, study: str, count: int) -> None:
+        timed = partial(self._rounds, study, self.sites)
         self.watch_for(self.patience, unless=lambda: len(timed()) >= count)
         if len(timed()) < count:
             raise BrokenInvariantError(LIVE, f"{study} has only {len(timed())} rounds, without any fault")
@@ -99,10 +103,19 @@ class ValidatorTrial(Trial):
             self.watch_for(RETRY_SECONDS)
 
     def check_recovery(self) -> None:
-        """Besides: all validators have the chain's head, and the member without one opens no port."""
+        """Besides: all validators are level, `status` counts them, and the hospital opens no port."""
         super().check_recovery()
         self.eventually(self._require_validators_level)
+        self.check_margin(self.sites, away=self._lost)
         self.consortium.require_no_open_port()
+        if self.needs_no_operator and self.operator.done:
+            self.misses.append(f"the operator had to act: {'; '.join(self.operator.done)}")
+        self.needs_no_operator = False
+
+    def lose(self, site: Machine) -> None:
+        """Expect nothing more of a site."""
+        self.sites.remove(site)
+        self._lost = site
 
     def _require_validators_level(self) -> None:
         heights = {site.name: site.validator.height() for site in self.consortium.with_validator}
