@@ -58,6 +58,19 @@ Eth.prototype.getBlockReceipts = async function ([block]) {
   return found && getBlockReceipts.call(this, [quantity(found.header.number)])
 }
 
+// It fails for a transaction whose block was replaced.
+for (const name of ['getTransactionByHash', 'getTransactionReceipt']) {
+  const answer = Eth.prototype[name]
+  Eth.prototype[name] = async function (params) {
+    try {
+      return await answer.call(this, params)
+    } catch (error) {
+      if (error.message.includes('not found in DB')) return null
+      throw error
+    }
+  }
+}
+
 // It has words of its own for a transaction that it has already; these are Besu's.
 const sendRawTransaction = Eth.prototype.sendRawTransaction
 Eth.prototype.sendRawTransaction = async function (params) {
