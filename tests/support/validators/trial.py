@@ -69,7 +69,8 @@ class ValidatorTrial(Trial):
         said = []
         for study in self.studies.lasting:
             if not waits(study):
-                raise BrokenInvariantError(LIVE, f"{study} does not go on by itself at all survivors")
+                detail = f"not all survivors have a whole new round of {study} after {self.patience:g} s"
+                raise BrokenInvariantError(LIVE, detail)
             longest = max(waits(study))
             ratio = longest / median(each.seconds for each in self.usual[study])
             said.append(f"{study} waits {longest:.0f} s = {ratio:.1f} usual rounds")
