@@ -8,8 +8,10 @@ import { bytesToHex as hex } from '@ethereumjs/util'
 import { fromClient, inTurn, nonceAt, say } from './shared.mjs'
 
 const { FullSynchronizer } = await fromClient('sync/fullsync')
+const { PeerPool } = await fromClient('net/peerpool')
 const ANNOUNCE_MS = 2000
 const RECENT_BLOCKS = 8
+const BATCH_BLOCKS = 32
 
 // "Recently signed" is judged on the block's own branch.
 const seals = new Map()
@@ -31,6 +33,8 @@ CliqueConsensus.prototype.cliqueCheckRecentlySigned = function (header) {
   return false
 }
 
+// The client would take the answer to this regular request for that to a fetch.
+PeerPool.prototype._peerBestHeaderUpdate = async () => {}
 FullSynchronizer.prototype.runExecution = async () => {}
 FullSynchronizer.prototype.handleNewBlockHashes = () => {}
 
@@ -78,14 +82,29 @@ async function fetchBranch(sync, block, peer) {
   sync.isFetching = true
   try {
     while (!(await has(sync.chain, branch[0].header.parentHash))) {
-      const [, [header]] = await peer.eth.getBlockHeaders({ block: branch[0].header.parentHash, max: 1 })
-      const [, [body]] = await peer.eth.getBlockBodies({ hashes: [header.hash()] })
-      branch.unshift(createBlockFromBytesArray([header.raw(), ...body], { common: header.common }))
+      branch.unshift(...(await fetchAncestors(sync.chain, branch[0], peer)))
     }
   } finally {
     sync.isFetching = false
   }
   return branch
+}
+
+// Returns the nearest unknown ancestors of a block, the oldest first.
+async function fetchAncestors(chain, block, peer) {
+  let wanted = block.header.parentHash
+  const max = Math.min(BATCH_BLOCKS, Number(block.header.number))
+  const [, offered] = (await peer.eth.getBlockHeaders({ block: wanted, max, reverse: true })) ?? []
+  const headers = []
+  for (const header of offered ?? []) {
+    if (hex(header.hash()) !== hex(wanted) || (await has(chain, wanted))) break
+    headers.unshift(header)
+    wanted = header.parentHash
+  }
+  if (!headers.length) throw new Error('the peer has not sent its parent')
+  const [, bodies] = (await peer.eth.getBlockBodies({ hashes: headers.map((header) => header.hash()) })) ?? []
+  if (bodies?.length !== headers.length) throw new Error('the peer has not sent the bodies of its ancestors')
+  return headers.map((header, at) => createBlockFromBytesArray([header.raw(), ...bodies[at]], { common: header.common }))
 }
 
 async function importBranch(sync, branch, peer) {
