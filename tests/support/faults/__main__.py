@@ -46,7 +46,7 @@ def main() -> int:
     parser.add_argument(
         "--untimed",
         action="store_true",
-        help="on validators: a short run with no forecast study, in which a slow round is no failure",
+        help="on validators: a short run with few studies, in which a slow round is no failure",
     )
     parser.add_argument("--patience", type=float, default=PATIENCE, help="seconds that a recovery may take")
     parser.add_argument("--keep", action="store_true", help="keep the logs of a run that passes, too")

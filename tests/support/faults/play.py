@@ -77,6 +77,8 @@ def _strike(trial: Trial, fault: Fault, happen: Callable, seed: int, position: i
 
     share = REGRESSION_SHARE_GOING_BACK if fault.kind in GO_BACK else REGRESSION_SHARE
     wants_regression = rng.random() < share or position == 1
+    if trial.is_brief and fault.kind not in CHANGE_FILES:
+        wants_regression = False
     if wants_regression and trial.studies.running == trial.studies.lasting:
         trial.studies.start_regression()
 

@@ -38,6 +38,7 @@ class Trial:
     """A consortium with its studies under faults; whatever is awaited may take `patience` seconds.
 
     Attributes:
+        is_brief: whether only those faults get a regression whose checks need one.
         disturbed: the times, by `time.monotonic()`, from each fault to the recovery.
         misses: what fails the seed only at its end, since the run can go on.
     """
@@ -46,6 +47,7 @@ class Trial:
         self.consortium, self.sites, self.patience = consortium, consortium.sites, patience
         self.studies = studies or Studies(consortium)
         self.operator = Operator(consortium, self.studies)
+        self.is_brief = False
         self.disturbed: list[tuple[float, float]] = []
         self.misses: list[str] = []
         self._certified = CertifiedRounds()

@@ -28,7 +28,7 @@ STATUS_SECONDS = 90
 class ValidatorTrial(Trial):
     """The trial of a consortium with no host.
 
-    Unless it `is_timed`, it has no forecast study, and a round may take as long as its patience.
+    Unless it `is_timed`, it is brief, has no forecast study, and sets a round no limit but its patience.
 
     Attributes:
         usual: each lasting study's rounds before the first fault.
@@ -39,7 +39,7 @@ class ValidatorTrial(Trial):
         super().__init__(consortium, patience, StudiesWithForecast(consortium))
         self.usual: dict[str, list[pace.Round]] = {}
         self.needs_no_operator = False
-        self._is_timed = is_timed
+        self._is_timed, self.is_brief = is_timed, not is_timed
         self._lost: Machine | None = None
 
     def begin(self) -> None:
