@@ -80,16 +80,16 @@ class ValidatorTrial(Trial):
 
     def check_margin(self, sites: list[Machine], away: Machine | None) -> None:
         """Wait until `status` says at these sites how many machines may fail, and names what is missing."""
-        missing = away if away is not None and away.validator is not None else None
-        running = VALIDATORS - 1 if missing else VALIDATORS
-        expected = {"count": VALIDATORS, "running": running, "may_fail": 0 if missing else 1}
+        running = VALIDATORS if away is None or away.validator is None else VALIDATORS - 1
+        # The committee needs four of the five, so it can spare no machine beside the hospital's either.
+        expected = {"count": VALIDATORS, "running": running, "may_fail": 0 if away else 1}
 
         def complaint(site: Machine) -> str | None:
             shown = site.status().get("validators") or {}
             if not expected.items() <= shown.items():
                 return f"`status` at {site.name} has the validators {shown}, and not {expected}"
-            if missing and missing.name not in json.dumps(shown):
-                return f"`status` at {site.name} does not name {missing.name}: {shown}"
+            if away and away.name not in json.dumps(shown):
+                return f"`status` at {site.name} does not name {away.name}: {shown}"
             return None
 
         deadline = time.monotonic() + STATUS_SECONDS

@@ -12,6 +12,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+import asyncio
 import json
 import threading
 from collections.abc import Callable, Iterator
@@ -64,6 +65,8 @@ METHODS: Final = frozenset(
 """What nodes, their pages and their audit exports call."""
 MAX_REQUEST_BYTES: Final = 1 << 21
 """The longest transaction is a deployment, of about 100 kB."""
+MOST_AT_ONCE, QUEUE_SECONDS = 5, 5.0
+"""The validator gets so many requests at once, and a further one waits so long for its turn."""
 KEPT_SECONDS: Final = 60
 """So long an idle connection stays open; a new one costs two TLS handshakes."""
 
@@ -74,6 +77,7 @@ def offered_validator(
 ) -> Iterator[None]:
     """Offer the validator at `url`, which seals as `address`, on every one port of the node with this key."""
     members, validator = MemberTls(key, is_member), Endpoint(url, TIMEOUT)
+    slots = asyncio.Semaphore(MOST_AT_ONCE)
 
     async def take(request: Request) -> Response:
         body = b""
@@ -82,11 +86,17 @@ def offered_validator(
             if len(body) > MAX_REQUEST_BYTES:
                 return Response(status_code=HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
         try:
+            await asyncio.wait_for(slots.acquire(), QUEUE_SECONDS)
+        except TimeoutError:
+            return Response(status_code=HTTPStatus.SERVICE_UNAVAILABLE)
+        try:
             return JSONResponse(await run_in_threadpool(answer, body, validator, address))
         except RequestRefusedError:
             return Response(status_code=HTTPStatus.BAD_REQUEST)
         except ChainUnreachableError:  # its message names this member's own URL
             return Response(status_code=HTTPStatus.SERVICE_UNAVAILABLE)
+        finally:
+            slots.release()
 
     app = Starlette(routes=[Route("/", take, methods=["POST"])])
     limits = {"timeout_keep_alive": KEPT_SECONDS, "timeout_graceful_shutdown": 1}
