@@ -1,7 +1,8 @@
 """Judges a chain's endpoints by the blocks that they show. Fewer than a third of them may lie.
 
 Rules:
-1. The *reference* is the head of median height, so a minority can neither raise nor lower it.
+1. The *reference* is the head of median height, so a minority can neither raise nor lower it. It takes a
+   majority to draw a node away from its own validator.
 2. An endpoint is behind if its head is more than LAG_BLOCKS lower, and more than LAG_SECONDS older.
 3. If a quorum is near the reference and has one hash at an earlier block, the chain is theirs. An endpoint
    that is far ahead of them, or has another hash there, differs. Without such a quorum nobody does: the one
@@ -49,8 +50,8 @@ class Head:
 
 
 def reference_of(heads: Mapping[bytes, Head]) -> Head:
-    """Return the head of median height, the higher of two (rule 1); there is at least one."""
-    return sorted(heads.values(), key=lambda head: head.number)[len(heads) // 2]
+    """Return the head of median height, the lower of two (rule 1); there is at least one."""
+    return sorted(heads.values(), key=lambda head: head.number)[(len(heads) - 1) // 2]
 
 
 def judge(heads: Mapping[bytes, Head], seats: int) -> dict[bytes, Health]:

@@ -54,10 +54,15 @@ def test_the_only_validator_that_was_not_away_is_not_left_for_two_that_catch_up(
     assert verdicts[stayed] is Health.SOUND
 
 
-def test_of_two_endpoints_the_lower_is_behind_unless_the_chain_is_so_fast():
-    own, other = addresses(2)
-    assert judge({own: at(990), other: at(1000)}, 4) == {own: Health.BEHIND, other: Health.SOUND}
-    assert judge({own: Head(990, 50), other: Head(1000, 52)}, 4) == {own: Health.SOUND, other: Health.SOUND}
+def test_one_other_member_cannot_draw_a_node_away_from_its_own_validator():
+    own, other, third = addresses(3)
+    assert judge({own: at(990), other: at(1 << 40)}, 4)[own] is Health.SOUND
+    assert judge({own: at(990), other: at(1000), third: at(1000)}, 4)[own] is Health.BEHIND
+
+
+def test_on_a_fast_chain_a_few_blocks_are_no_lag():
+    own, other, third = addresses(3)
+    assert judge({own: Head(990, 50), other: Head(1000, 52), third: Head(1000, 52)}, 4)[own] is Health.SOUND
     assert judge({}, 4) == {}
 
 
