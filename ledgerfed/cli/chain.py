@@ -54,7 +54,7 @@ def key(
         line, node_url = validator.to_text(), place.node_url
         write_validator_note(consortium_home(directory), ValidatorNote(validator.address, node_url))
         _open_to_validator(folder)
-        say(f"your node will listen at {node_url}; open that port to all members")
+        say(f"from its next start, your node listens at {node_url}; open that port to all members")
     emit({"line": line, "node_url": node_url}, as_json=as_json, lines=[line])
 
 
@@ -104,7 +104,8 @@ def init(
     nodes, alone = besu.allowed_lists(validators, others, removed, accounts)
     allowed = {one.address for one in nodes}
     absent = [to_hex(one.address) for one in validators if one.address not in allowed]
-    spare, digest = faults_among(len(validators)), keccak(written.genesis).hex()[:16]
+    spare = max(0, faults_among(len(validators)) - len(absent))
+    digest = keccak(written.genesis).hex()[:16]
     said = [
         f"wrote {', '.join(written.names)} into {folder}",
         *_changes(written, is_usual_genesis=written.genesis == files[besu.GENESIS].encode()),

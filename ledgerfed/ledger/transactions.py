@@ -24,7 +24,8 @@ TRANSACTION_GAS_CAP = 1 << 24
 """The highest gas limit of a transaction since Ethereum's Osaka upgrade (EIP-7825)."""
 _FITS_ANY_BLOCK = 1_000_000
 """Up to so much gas, the chain is not asked for the gas limit of its blocks."""
-_CANNOT_PAY = ("insufficient funds", "upfront cost exceeds", "insufficientfunds")  # geth, Besu, Nethermind
+_CANNOT_PAY = ("insufficient funds", "upfront cost exceeds", "insufficientfunds", "insufficient balance")
+"""In the words of geth, Besu, Nethermind and EthereumJS."""
 _REMEDIES = {
     "not authorized to send": (
         "the chain's allowlist lacks this account: every member adds its line with `ledgerfed chain init "

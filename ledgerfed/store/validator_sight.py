@@ -22,7 +22,7 @@ class Health(StrEnum):
     """How a member's endpoint stands; each value ends the sentence "The validator of NAME …"."""
 
     SOUND = "runs"
-    SILENT = "does not answer"
+    SILENT = "does not answer, or its node's port does not"
     BEHIND = "is behind the others"
     DIFFERS = "shows other blocks than the others"
 

@@ -235,6 +235,10 @@ def test_founders_and_later_members_are_removed_without_another_genesis(running)
     assert _files(running)["genesis.json"] == RELEASED["files"]["genesis.json"]
 
 
+def test_a_removed_validator_uses_up_the_one_that_may_fail(running):
+    assert "4 validators of which 0 may fail" in _init(running, "--remove", LINES[0]).out
+
+
 @pytest.mark.parametrize(
     ("options", "words"),
     [

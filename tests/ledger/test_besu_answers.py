@@ -54,6 +54,7 @@ def _found(rpc):
         (-32009, "Gas price below configured minimum gas price", ConfigurationError, "min-gas-price = 0"),
         (-32000, "Transaction fee cap exceeded", ConfigurationError, "rpc-tx-feecap"),
         (-32004, "Upfront cost exceeds account balance", ConfigurationError, "fund the account"),
+        (-32602, "need 75, but have 0 (insufficient balance)", ConfigurationError, "fund the account"),
         (-32002, NO_POOL, ChainAwayError, "takes no transactions yet.*try again later"),
         (-32008, NO_SYNC, ChainAwayError, "takes no transactions yet.*try again later"),
         (-32001, "Nonce too low", ConflictError, "another program"),

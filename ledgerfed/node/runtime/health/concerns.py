@@ -53,7 +53,8 @@ from ledgerfed.node.runtime.studies.overview import (
     summary_named,
     way_out_in_words,
 )
-from ledgerfed.protocol.quorum import at_least
+from ledgerfed.node.runtime.studies.start_failure import start_failure
+from ledgerfed.protocol.quorum import at_least, quorum
 from ledgerfed.protocol.replay.words import Names, namer
 from ledgerfed.store.chain_place import read_host_wait
 from ledgerfed.store.drift_note import read_drift_note
@@ -228,12 +229,12 @@ def _with_lost_blocks(home: Path, found: tuple[Concern, ...], *, at_home: bool) 
 def _with_validators(home: Path, chain_away: Concern) -> Concern:
     """Return the concern with the validators that fail, if members run them."""
     sight, folder = read_validator_sight(home), consortium_home(home)
-    if sight is None or not (folder / FOUNDED).exists():
+    if sight is None or not sight.validators or not (folder / FOUNDED).exists():
         return chain_away
     failing = failing_validators(sight, read_federation_file(folder / FOUNDED))
-    cause = (
-        "; ".join(failing) or "all validators that this node knows answer, so they may not reach each other"
-    )
+    if quorum(sight.validators).is_met(sight.running):
+        failing.append("enough validators answer, so check that they reach each other (Besu: port 30303)")
+    cause = "; ".join(failing)
     remedy = (
         "The chain needs more than two thirds of its validators, linked to each other. Start those that are "
         "missing, and their members' nodes; rounds then go on by themselves. QBFT's timeout doubles while it "
@@ -446,6 +447,10 @@ def _of_proposal(study: StudySummary) -> Concern | None:
     if wait is None or study.part is not Part.APPROVED:
         return None
     what = f"The study {study.name!r} does not start: {awaited_in_words(wait)}."
+    if wait.awaits is Awaits.START and (failure := start_failure(study.folder)):
+        why, remedy = _split_remedy(failure)
+        what = f"This site's node cannot start the study {study.name!r}: {why}."
+        return Concern(STUDY_UNSTARTED, what, f"{remedy} The node tries again by itself.")
     if wait.steps:
         return Concern(STUDY_UNSTARTED, what, wait.steps, members=wait.awaited, since=wait.since)
     if wait.awaits is Awaits.ANSWERS and time.time() < (study.deadline or 0):

@@ -39,7 +39,7 @@ class SpareMachines:
     def words(self) -> str:
         """The sentence of `status`."""
         machines = {0: "No machine", 1: "1 machine"}.get(self.may_fail, f"{self.may_fail} machines")
-        state = f"{self.running} of {self.count} validators run, and the chain needs {self.needed}"
+        state = f"this node sees {self.running} of {self.count} validators, and the chain needs {self.needed}"
         return f"{machines} may fail now: {'; '.join((state, *self.missing))}."
 
 

@@ -72,10 +72,10 @@ def _chain(layout: Dependencies) -> Iterator[Concern]:
     elif layout.spare is not None and layout.spare.running <= layout.spare.needed:
         yield Concern(
             "validators",
-            "The chain has no validator to spare.",
-            "Start each missing one, and its member's node. A node offers its validator if it listens, and "
-            "`ledgerfed chain key IP` was run for its directory. Vote out a validator that is lost for good, "
-            "and add another (docs/how-to/validators.md).",
+            "The chain has no validator to spare, of those that this node sees through the members' ports.",
+            "Start each missing one and its member's node, and open that node's port. A node offers its "
+            "validator from its first start after `ledgerfed chain key IP`. Vote out a validator that is "
+            "lost for good, and add another (docs/how-to/validators.md).",
         )
     elif layout.endpoints < 2:
         yield Concern(

@@ -12,11 +12,12 @@ from ledgerfed.ledger.reader import LedgerReader
 from ledgerfed.node.runtime.chain.access import ChainAccess
 from ledgerfed.node.runtime.chain.validators import cross_check, watch
 from ledgerfed.node.runtime.control import Control
+from ledgerfed.node.runtime.health import concerns
 from ledgerfed.node.runtime.health.spare_machines import spare_machines
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.running import Again
 from ledgerfed.store.chain_place import remembered_chain
-from ledgerfed.store.validator_sight import read_validator_sight
+from ledgerfed.store.validator_sight import Health, read_validator_sight
 
 pytestmark = pytest.mark.integration
 NORTH, HOSPITAL = 0, 4
@@ -78,7 +79,10 @@ LIES = {
 def test_a_member_that_was_told_one_port_learns_all_and_may_lose_a_machine(members):
     listed = remembered_chain(members.homes[HOSPITAL]).split(",")
     assert listed == [members.port(index) for index in range(4)]
-    assert spare(members).words == "1 machine may fail now: 4 of 4 validators run, and the chain needs 3."
+    assert (
+        spare(members).words
+        == "1 machine may fail now: this node sees 4 of 4 validators, and the chain needs 3."
+    )
 
 
 @pytest.mark.parametrize("reader", [NORTH, HOSPITAL])
@@ -89,14 +93,14 @@ def test_a_node_goes_on_without_the_validator_that_it_uses_and_says_what_is_miss
     assert events(members, rpc) == events(members, DirectRpc(members.server))
 
     members.watches[reader].look()
-    assert members.told == [f"the validator of {name} does not answer"]
+    assert members.told == [f"the validator of {name} {Health.SILENT}"]
     assert remembered_chain(members.homes[reader]).split(",")[-1] in (
         members.port(lost),
         members.validators[lost].url,
     )
     assert spare(members, reader).words == (
-        f"No machine may fail now: 3 of 4 validators run, and the chain needs 3; the validator of {name} "
-        "does not answer."
+        f"No machine may fail now: this node sees 3 of 4 validators, and the chain needs 3; the validator "
+        f"of {name} does not answer, or its node's port does not."
     )
 
 
@@ -169,7 +173,7 @@ def test_an_error_that_would_end_a_node_does_so_only_after_all_ports_were_tried(
 
 def test_a_silent_member_of_the_committee_leaves_no_machine_to_spare(members):
     assert spare(members, away={2}).words == (
-        "No machine may fail now: 4 of 4 validators run, and the chain needs 3; east is not heard."
+        "No machine may fail now: this node sees 4 of 4 validators, and the chain needs 3; east is not heard."
     )
     assert spare(members, away={HOSPITAL}).may_fail == 1
 
@@ -183,3 +187,17 @@ def test_a_members_client_that_is_no_validator_does_not_count(members):
         3,
         ("no member's node offers 1 of the validators",),
     )
+
+
+@pytest.mark.parametrize(("away", "blames_links"), [((), True), ((1,), True), ((1, 2), False)])
+def test_a_chain_that_stands_still_is_put_down_to_missing_validators_or_their_links(
+    members, away, blames_links
+):
+    for index in away:
+        members.validators[index].switch(status=502)
+    members.watches[HOSPITAL].look()
+    still = concerns.Concern(concerns.CHAIN_AWAY, "The chain has made no block.", "")
+    told = concerns._with_validators(members.homes[HOSPITAL], still)
+    assert ("reach each other" in told.what) is blames_links
+    assert [name for name in members.file.names if name in told.what] == [members.file.names[k] for k in away]
+    assert "restart all validators" in told.remedy
