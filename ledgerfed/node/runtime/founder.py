@@ -121,7 +121,8 @@ def _choose_chain(home: Path, rpc: str, tell: Reporter) -> None:
         from ledgerfed.node.runtime.chain.recovery import move_away
 
         if (home / OWN_CHAIN).exists():
-            move_away(home, f"{FORMER_CHAIN}0")
+            aside = move_away(home, f"{FORMER_CHAIN}0")
+            tell("note", f"the embedded chain of an earlier start is not used, and is kept in {aside}")
         (home / PLACE).unlink()
     if rpc == remembered_chain(home):
         remedy = f"--rpc names another, and without {home / CHAIN_URL} it is the embedded one"
