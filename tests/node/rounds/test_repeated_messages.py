@@ -122,7 +122,8 @@ class Round:
         signing = Mock(sits_out=False, recalled=lambda *_: None, remembered=lambda *asked, **_: asked[2]())
         pacing = Mock(awaits_leaves=lambda: False, awaits_scores=lambda *_: False)
         idle = Mock(), Mock(), Mock(), ledger, Mock(decided=lambda: {self.after: self.outcome})
-        return Relayer(self.node.chain, self.node.inbox, Mock(), signing, *idle, pacing=pacing), ledger
+        timing = Mock(away=set)
+        return Relayer(self.node.chain, self.node.inbox, timing, signing, *idle, pacing=pacing), ledger
 
     def _opener(self):
         self.node.chain.view, self.node.inbox.pool = self.scored, replace(self.whole, opened=None)
