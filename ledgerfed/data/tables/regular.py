@@ -4,6 +4,8 @@ Rules:
 - the frequency is the federation's, or the one that `freq` names, or that of most series (`tables.spacing`);
 - rows are put on the grid as they are (`tables.repeats`), or aggregated if `agg` says how
   (`tables.resample`). With `freq` alone, irregular rows get the date of their period if no two share one;
+- values that hardly ever fall may be a counter's readings (`tables.counters`). They are summed only once
+  that is confirmed, and get a note unless their `increase` is asked for;
 - a series whose instants are regular while its wall times are not, such as every 6 hours in UTC, stays on
   the clock of its newest offset;
 - a series without a value, with another frequency, with irregular times or with many different values for
@@ -21,6 +23,7 @@ import numpy as np
 
 from ledgerfed.data.series.arrays import Times
 from ledgerfed.data.series.frequency import DAY, Frequency, Rule
+from ledgerfed.data.tables.counters import hardly_falls
 from ledgerfed.data.tables.local_clock import as_dates, on_fixed_clock
 from ledgerfed.data.tables.period_bounds import Periods
 from ledgerfed.data.tables.remarks import Remarks, some_times
@@ -29,14 +32,20 @@ from ledgerfed.data.tables.resample import resampled, sensible_frequency
 from ledgerfed.data.tables.series_rows import SeriesRows
 from ledgerfed.data.tables.spacing import RESOLUTIONS, Spacing, spacing_at, spacing_of
 from ledgerfed.data.tables.timing import Timing, read_freq
+from ledgerfed.display.notes import Weight
 from ledgerfed.errors import InvalidValueError
 
-_AGG: Final = "--agg sum or --agg mean (in Python, agg=)"
-_BOTH: Final = "--freq and --agg, such as --freq D --agg sum (in Python, freq= and agg=)"
+_HOW: Final = "sum for amounts, increase for a counter's readings, mean or time-mean for levels"
+_AGG: Final = f"--agg (in Python, agg=): {_HOW}"
+_BOTH: Final = f"--freq and --agg (in Python, freq= and agg=): {_HOW}"
 _FEW: Final = 0.05
 _MONTHS: Final = 8
 """So many values are not whole months apart by chance."""
 _YEARS: Final = Frequency(12, Rule.MONTHS)
+
+
+class CounterSumError(InvalidValueError):
+    """What looks like a counter's readings was to be summed."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -59,6 +68,7 @@ class Regulariser:
         InvalidValueError: most cannot, or `freq` does not go with the times or with the federation.
         """
         wanted = self._wanted()
+        self._check_counters(series)
         if self.timing.agg is None:
             series = [self._on_steadier_clock(rows) for rows in series]
             frequency = wanted or self._of_most(series)
@@ -75,6 +85,22 @@ class Regulariser:
         if 2 * len(absent) > len(series) and 2 * lost > sum(rows.values for rows in series):
             name = max(absent, key=lambda rows: rows.values).name
             raise InvalidValueError(f"{name!r} {self.remarks.left_out[name]}")
+
+    def _check_counters(self, series: Sequence[SeriesRows]) -> None:
+        """Note the series that look like counters; CounterSumError: they are to be summed."""
+        if self.timing.agg in ("increase", "count"):
+            return
+        for rows in (rows for rows in series if hardly_falls(rows, rows.target)):
+            like = "rises and hardly ever falls, as a counter's readings do"
+            remedy = "give --agg increase (in Python, agg='increase') for the amount of each period"
+            if self.timing.agg == "sum" and not self.keep_unusual:
+                raise CounterSumError(
+                    f"{rows.name!r} {like}; is it one? Then {remedy}. To add its values up all the same, "
+                    "confirm with --keep-unusual"
+                )
+            used = "summed" if self.timing.agg == "sum" else "forecast as a level"
+            said = f"it {like}, and is {used}; if it is a counter, {remedy}"
+            self.remarks.add("counters as levels", rows.name, said, lost=True, weight=Weight.DECISIVE)
 
     def _wanted(self) -> Frequency | None:
         asked = self.timing.frequency

@@ -1,14 +1,12 @@
 """Aggregates transactions, or rows that are finer than wanted, to one row a period (`tables.period_bounds`).
 
 Rules:
-- the target is aggregated as `agg` says. A column of 0 and 1 gets its maximum, any other its mean;
+- the target is aggregated as `agg` says. A column of 0 and 1 gets its maximum, any other its mean.
+  `tables.over_time` has the rules of `increase` and `time-mean`;
 - codes for a missing value, such as -999, are left out first (`tables.missing_codes`), and so are far dates;
-- a series is *metered* if most of its rows are one step apart and hardly any share a time. Other rows are
-  transactions;
 - a sum or count is 0 for a period without rows, from the series' first period to the table's last. A metered
   series that has next to no such periods ends with its own last one: it reports late;
-- the first or last period is incomplete, and left out, if its rows begin later or end earlier than those of
-  other periods do. For transactions, those of all series tell that;
+- an incomplete first or last period is left out (`tables.partial_periods`, which defines *metered*);
 - in periods of an hour or less, the hour that a clock repeats is averaged, and one that it skips is empty.
 """
 
@@ -26,11 +24,20 @@ from ledgerfed.data.tables.far_dates import far_away
 from ledgerfed.data.tables.holidays import is_flag
 from ledgerfed.data.tables.local_clock import as_dates
 from ledgerfed.data.tables.missing_codes import coded
+from ledgerfed.data.tables.over_time import NoReadingsError, OverTime
+from ledgerfed.data.tables.partial_periods import (
+    find_incomplete,
+    find_late_start,
+    meter_step,
+    note_lacking_rows,
+    without_periods,
+)
 from ledgerfed.data.tables.period_bounds import Periods
 from ledgerfed.data.tables.remarks import Remarks, some_times
 from ledgerfed.data.tables.repeats import clock_passes, note_hour_twice
 from ledgerfed.data.tables.runs import aggregated, run_starts
 from ledgerfed.data.tables.series_rows import MAX_ROWS, SeriesRows, too_long
+from ledgerfed.data.tables.timing import OVER_TIME
 from ledgerfed.limits import MOST_ROWS, require_at_most
 
 _ADDED: Final = ("sum", "count")
@@ -66,20 +73,26 @@ def resampled(
     if not series:
         return []
     flags = {n for n in series[0].columns if is_flag(np.concatenate([rows.columns[n] for rows in series]))}
+    if how in OVER_TIME:
+        return _over_time(series, periods, how, flags, remarks, keep_unusual=keep_unusual)
     pooled = _distinct(series)
-    partial = _incomplete(pooled, periods, _meter_step(pooled, pooled))
+    partial = find_incomplete(pooled, periods, meter_step(pooled, pooled))
     end = int(periods.numbers(pooled[-1:])[0])
     end -= end in partial
     found, total = [], 0
     for rows in series:
         times = np.unique(rows.times[rows.valued])
-        step = _meter_step(times, rows.instants[rows.valued])
-        whole = _without(rows, _incomplete(times, periods, step) if step else partial, periods, remarks)
+        step = meter_step(times, rows.instants[rows.valued])
+        incomplete = (
+            find_incomplete(times, periods, step) if step else {*partial, *find_late_start(times, periods)}
+        )
+        whole = without_periods(rows, sorted(incomplete), periods, remarks)
         if not whole.values:
             remarks.left_out[rows.name] = f"has no whole period of {periods.frequency}; give a shorter --freq"
             continue
         one = _aggregated(whole, periods, how, flags, remarks)
         if how in _ADDED:
+            note_lacking_rows(whole, periods, step, remarks)
             numbers = periods.numbers(one.times[one.valued])
             late = step and len(numbers) >= (1 - _FEW) * (numbers[-1] - numbers[0] + 1)
             span = range(int(numbers[0]), 1 + int(numbers[-1] if late else max(end, numbers[-1])))
@@ -93,6 +106,71 @@ def resampled(
             one = _with_zeros(one, np.arange(span.start, span.stop), periods, remarks)
         found.append(_with_offsets(as_dates(one)))
     return found
+
+
+def _over_time(
+    series: Sequence[SeriesRows],
+    periods: Periods,
+    how: str,
+    flags: set[str],
+    remarks: Remarks,
+    *,
+    keep_unusual: bool,
+) -> list[SeriesRows]:
+    """Return the series with the increase or the time-weighted mean of each period."""
+    newest = max(rows.instants[rows.valued].max() for rows in series)
+    found, total = [], 0
+    for rows in series:
+        instants = rows.instants[rows.valued]
+        step = int(meter_step(np.unique(instants), instants))
+        until = instants.max() + step if step else newest
+        span = int(np.ptp(periods.numbers(np.append(rows.times, until))))
+        if span > MAX_ROWS:
+            remarks.left_out[rows.name] = too_long(span)
+            continue
+        total += span
+        require_at_most("the periods of the series make {} rows", total, MOST_ROWS, "give a longer --freq")
+        over = OverTime(rows, periods, remarks, keep_unusual)
+        try:
+            numbers, target = (
+                over.increase(rows.target) if how == "increase" else over.time_mean(rows.target, until)
+            )
+        except NoReadingsError as error:
+            remarks.left_out[rows.name] = str(error)
+            continue
+        if np.isnan(target).all():
+            remarks.left_out[rows.name] = (
+                f"has no period of {periods.frequency} that its readings cover; give another --freq"
+            )
+            continue
+        found.append(_with_offsets(as_dates(_with_covariates(over, numbers, target, how, flags))))
+    return found
+
+
+def _with_covariates(
+    over: OverTime, numbers: Integers, target: Floats, how: str, flags: set[str]
+) -> SeriesRows:
+    """Return a series with the `target` in the periods of these `numbers`, and each period's covariates."""
+    rows, periods = over.rows, over.periods
+    by_rows = _aggregated(rows, periods, "count", flags, Remarks())
+    own = periods.numbers(by_rows.times)
+    every = np.union1d(numbers, own[own > numbers[-1]])
+
+    def placed(at: Integers, values: Floats) -> Floats:
+        found = np.full(len(every), np.nan)
+        found[np.isin(every, at)] = values[np.isin(at, every)]
+        return found
+
+    columns = {}
+    for name, values in by_rows.columns.items():
+        column = placed(own, values)
+        if name not in flags and (timed := over.covariate(name, how)):
+            by_time = placed(*timed)
+            column = by_time if how == "increase" else np.where(np.isnan(by_time), column, by_time)
+        if np.isnan(rows.ahead(name)[1]).all():  # or what was observed last would seem to be known ahead
+            column[every > numbers[-1]] = np.nan
+        columns[name] = column
+    return SeriesRows(rows.name, periods.dates(every), placed(numbers, target), columns, rows.zone)
 
 
 def _distinct(series: Sequence[SeriesRows]) -> Times:
@@ -141,51 +219,6 @@ def far_dates(times: Times, frequency: Frequency) -> str:
         f"{some_times(np.unique(times), frequency)} is far from all other rows; is the date right? It is "
         "left out until you correct it, or confirm it with --keep-unusual"
     )
-
-
-def _meter_step(distinct: Times, times: Times) -> float:
-    """Return the usual seconds between the rows of a metered series; 0 for transactions."""
-    gaps = np.diff(distinct).astype(np.int64)
-    if not gaps.size or len(distinct) < (1 - _FEW) * len(times):
-        return 0.0
-    step = float(np.median(gaps))
-    return step if np.mean(np.abs(gaps - step) <= step / 8) >= 0.6 else 0.0
-
-
-def _incomplete(times: Times, periods: Periods, step: float) -> list[int]:
-    """Return the first and the last period of distinct, increasing times, each if it is incomplete."""
-    if not step and periods.frequency.rule is not Rule.STEPS and periods.frequency.period >= 2 * DAY:
-        times, step = np.unique(times.astype("datetime64[D]")).astype("datetime64[s]"), DAY
-    numbers = periods.numbers(times)
-    starts = run_starts(numbers)
-    own = numbers[starts]
-    leads = (times[starts] - periods.starts(own)).astype(np.int64)
-    ends = periods.starts(own + 1)
-    if periods.frequency.rule is Rule.BUSINESS_DAYS:
-        ends = periods.starts(own) + periods.frequency.count * DAY
-    tails = (ends - times[np.append(starts[1:], len(times)) - 1]).astype(np.int64)
-    late = leads[0] >= 0.9 * step and leads[0] > _usual(leads[1:], step)
-    early = tails[-1] > 1.1 * step and tails[-1] > _usual(tails[:-1], step)
-    return sorted({int(number) for number, short in ((own[0], late), (own[-1], early)) if short})
-
-
-def _usual(seconds: Integers, step: float) -> float:
-    """Return the longest of these spans without rows that is no exception; transactions leave more room."""
-    if not seconds.size:
-        return 0.0
-    middle, long = np.quantile(seconds, (0.5, 1 - _FEW), method="higher").tolist()
-    return float(long if step else 2 * long - middle)
-
-
-def _without(rows: SeriesRows, incomplete: Sequence[int], periods: Periods, remarks: Remarks) -> SeriesRows:
-    """Return a series without its values in incomplete periods."""
-    numbers = periods.numbers(rows.times)
-    for number in incomplete:
-        if (rows.valued & (numbers == number)).any():
-            date = periods.frequency.label(periods.dates(np.array([number]))[0])
-            said = f"the period of {date} is incomplete, and is left out"
-            remarks.add("incomplete periods", rows.name, said, lost=True)
-    return rows.take(~(rows.valued & np.isin(numbers, incomplete))) if incomplete else rows
 
 
 def _aggregated(

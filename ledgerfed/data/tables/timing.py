@@ -19,7 +19,9 @@ from ledgerfed.errors import InvalidValueError
 if TYPE_CHECKING:
     import pandas as pd
 
-AGGREGATES: Final = ("sum", "mean", "median", "min", "max", "first", "last", "count")
+OVER_TIME: Final = ("increase", "time-mean")
+"""The aggregates that depend on the time between rows, and not on their values alone."""
+AGGREGATES: Final = ("sum", "mean", "median", "min", "max", "first", "last", "count", *OVER_TIME)
 _ALIAS: Final = re.compile(r"(\d{0,9}) ?([a-z]+)(-[a-z]{3})?", re.IGNORECASE)
 _RENAMED: Final = {
     **{"M": "ME", "Q": "QE", "Y": "YE", "A": "YE", "AS": "YS", "H": "h", "T": "min", "MIN": "min", "S": "s"},

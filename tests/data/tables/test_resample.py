@@ -11,7 +11,7 @@ from ledgerfed.data.series.frequency import DAY
 from ledgerfed.data.tables.dataframe import Columns, joined, read_series
 from ledgerfed.data.tables.member import read_member
 from ledgerfed.data.tables.source import Source
-from ledgerfed.data.tables.timing import AGGREGATES, Timing
+from ledgerfed.data.tables.timing import AGGREGATES, OVER_TIME, Timing
 from ledgerfed.errors import InvalidValueError
 
 
@@ -40,7 +40,7 @@ def assert_same(found, expected):
     np.testing.assert_allclose(found, expected)
 
 
-@pytest.mark.parametrize("agg", AGGREGATES)
+@pytest.mark.parametrize("agg", [agg for agg in AGGREGATES if agg not in OVER_TIME])
 def test_transactions_are_aggregated_as_pandas_does(agg):
     rows = receipts()
     rows = rows[rows["ds"].dt.day != 15]
@@ -151,3 +151,19 @@ def test_codes_for_missing_values_are_left_out_before_rows_are_averaged():
     found = read(rows.assign(y=rows["y"].mask(lost, -999)), freq="D", agg="mean")
     assert_same(values(found), rows[~lost].resample("D", on="ds")["y"].mean())
     assert found.doubts[0].startswith("a: -999 seems to stand for a missing value")
+
+
+def test_an_outage_does_not_make_an_incomplete_first_or_last_day_usual():
+    times = pd.date_range("2025-01-06 14:00", "2025-01-24 15:00", freq="h")
+    times = times[(times < "2025-01-10 03:00") | (times >= "2025-01-11 21:00")]
+    found = read(rows_at(times), freq="D", agg="sum")
+    assert values(found).index[[0, -1]].day.tolist() == [7, 23]
+    assert "a: rows are missing in 2025-01-10, 2025-01-11, and count as 0 there" in found.notes
+
+
+def test_the_first_month_of_a_shop_that_opens_later_than_the_others_is_left_out():
+    rows = receipts(days=420, each=5)
+    later = rows[rows["ds"] >= "2025-03-21"].assign(unique_id="b")
+    found = read(pd.concat([rows, later]), freq="MS", agg="sum")
+    assert values(found, 1).index[0] == pd.Timestamp("2025-04-01")
+    assert "b: the period of 2025-03-01 is incomplete, and is left out" in found.doubts
