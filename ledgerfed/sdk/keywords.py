@@ -104,7 +104,13 @@ class ReadingKeywords(TypedDict, total=False):
     freq: Annotated[
         str | None, _of_table("The frequency, such as D, B, MS or '15 minutes'; default: detected.")
     ]
-    agg: Annotated[str | None, _of_table("How several rows of one period become one: sum, mean, ...")]
+    agg: Annotated[
+        str | None,
+        _of_table(
+            "How rows become one value a period: sum for amounts, increase for a counter's readings, mean "
+            "for levels, time-mean for levels that are logged on change, ..."
+        ),
+    ]
     timezone: Annotated[str | None, _of_table("The local time zone, such as Europe/Berlin.")]
     country: Annotated[str | None, _of_table("Use this country's public holidays, such as DE or DE-BY.")]
     season: Annotated[

@@ -77,6 +77,8 @@ def series_keywords(
             )
 
     keywords = data.keywords((), modalities)
+    if len(aggregates := {entry.agg for entry in targets}) == 1:
+        keywords["agg"] = aggregates.pop()
     document: dict[str, dict[str, Any]] = {name: {} for name in (OUTCOMES, *keywords.get("modalities", ()))}
     for mapped in (mapped for mapped in mapping.values() if mapped.table in document):
         setting = merge_setting(ColumnSetting(listed=True), mapped)

@@ -19,6 +19,9 @@ import ledgerfed as lf
 from ledgerfed.cli.page_answers import answer_on_page
 from ledgerfed.data.modalities.column_settings import ColumnSetting, with_settings
 from ledgerfed.data.modalities.source import open_source
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.series.frequency import DAY
+from ledgerfed.data.tables.member import read_member
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.sdk.mappings import MappedColumn
@@ -452,3 +455,34 @@ def test_series_keep_the_codes_by_which_they_are_withdrawn(sites):
         == {*own_files(sites.record("south", "study").folder).source.read().columns["room"].cells}
         == {"1", "2", "3"}
     )
+
+
+def test_a_forecast_takes_the_increase_of_what_the_codebook_calls_a_counter(sites):
+    use = planted.ward(1).beds + 100
+    times = pd.date_range("2026-01-01", periods=200)
+    table = planted.ward(1).assign(day=times, beds=5_000 + use.cumsum())
+    table.to_csv(sites.home("south") / "data" / "ward.csv", index=False)
+    planted.confirm(sites.home("south"), "ward", beds={"agg": "increase", "missing": ()})
+    site(sites).propose("study", "ward", purpose="Why", target="beds")
+    sites.share()
+    site(sites, "south").studies["study"].approve("ward")
+    source = own_files(sites.record("south", "study").folder).source
+    np.testing.assert_allclose(read_member(source, Basis("beds", "", DAY, (1,))).panels[0].target, use[1:])
+
+    formats = [
+        json.loads((sites.home(name) / "codebooks/ward.json").read_text()) for name in ("north", "south")
+    ]
+    assert [(book["format"], "agg" in book["entries"][0]) for book in formats] == [(1, False), (2, True)]
+
+
+def test_a_custodian_says_in_the_form_what_a_number_is_in_forecasts(sites):
+    with client(sites, Role.CUSTODIAN) as custodian:
+        entries = custodian.get("/v1/datasets/ward/codebook").json()["entries"]
+
+        def confirm(agg):
+            changed = [entry | {"agg": agg} if entry["column"] == "beds" else entry for entry in entries]
+            return custodian.post("/v1/datasets/ward/codebook", json={"entries": changed})
+
+        assert "agg is one of sum" in confirm("total").text
+        assert confirm("time-mean").is_success
+        assert '<option value="time-mean" selected>' in custodian.get("/data/ward/codebook").text

@@ -28,6 +28,13 @@ KINDS: Final = {
     ColumnKind.ID: "Patient's id",
     ColumnKind.TEXT: "Free text",
 }
+AGGREGATES: Final = {
+    "": "One value a period",
+    "sum": "Amounts, to be added up",
+    "increase": "A counter's readings",
+    "mean": "A level, read regularly",
+    "time-mean": "A level, logged on change",
+}
 _FEW_NUMBERS: Final = 40
 """A column of more different numbers is not offered as a category."""
 _FEW_WORDS: Final = 10
@@ -60,6 +67,7 @@ def codebook_form(data: SiteData) -> dict[str, Any]:
         "description": data.declared.description,
         "codebook": data.codebook(),
         "kinds": KINDS,
+        "aggregates": AGGREGATES,
         "units": USUAL_UNITS,
     }
     try:

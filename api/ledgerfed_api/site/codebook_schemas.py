@@ -53,6 +53,7 @@ class OwnEntry(BaseModel):
     kind: Kind
     label: Text = ""
     unit: Text = Field("", description="That of a number, as it is written")
+    agg: Text = Field("", description="How a forecast aggregates a number's rows, as `--agg` does")
     codes: dict[Text, Text] = Field({}, max_length=200, description="A category's level for each value")
     missing: list[Text] = Field([], max_length=250, description="Values that stand for a missing one")
     listed: bool = Field(default=False, description="Whether researchers see it")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -85,6 +86,7 @@ def trained(asked: Asked, output: Path | None, cost: int = 1) -> Iterator[tuple[
 
     Its processes run until the context ends; by default there are enough for `cost` times the usual work.
     """
+    from ledgerfed.data.tables.regular import CounterWarning
     from ledgerfed.data.tables.simulation_files import read_files
     from ledgerfed.data.tables.table import names_among
     from ledgerfed.data.tables.timing import Timing
@@ -113,18 +115,19 @@ def trained(asked: Asked, output: Path | None, cost: int = 1) -> Iterator[tuple[
     from ledgerfed.tasks.forecast.simulation.choices import ByMember
 
     with pool(asked.jobs or default_jobs(cost * series)) as executor:
-        federation = simulated.simulate(
-            found.frame,
-            asked.horizon,
-            id_col=names.keys or names.series,
-            time_col=names.time,
-            target_col=names.target,
-            member_col=member,
-            family=ByMember(own, default),
-            executor=executor,
-            **asked.timing,
-            **{**asked.settings, "ignore": names_among(found.frame.columns, ignore)},
-        )
+        with warnings.catch_warnings(action="ignore", category=CounterWarning):  # it is printed as a note
+            federation = simulated.simulate(
+                found.frame,
+                asked.horizon,
+                id_col=names.keys or names.series,
+                time_col=names.time,
+                target_col=names.target,
+                member_col=member,
+                family=ByMember(own, default),
+                executor=executor,
+                **asked.timing,
+                **{**asked.settings, "ignore": names_among(found.frame.columns, ignore)},
+            )
         yield found, found.writing, federation
 
 

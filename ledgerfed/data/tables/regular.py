@@ -35,6 +35,8 @@ from ledgerfed.data.tables.timing import Timing, read_freq
 from ledgerfed.display.notes import Weight
 from ledgerfed.errors import InvalidValueError
 
+COUNTER_AS_LEVEL: Final = "counters as levels"
+"""The kind of the note on readings that are not taken for those of a counter."""
 _HOW: Final = "sum for amounts, increase for a counter's readings, mean or time-mean for levels"
 _AGG: Final = f"--agg (in Python, agg=): {_HOW}"
 _BOTH: Final = f"--freq and --agg (in Python, freq= and agg=): {_HOW}"
@@ -46,6 +48,10 @@ _YEARS: Final = Frequency(12, Rule.MONTHS)
 
 class CounterSumError(InvalidValueError):
     """What looks like a counter's readings was to be summed."""
+
+
+class CounterWarning(UserWarning):
+    """What looks like a counter's readings is forecast as it is."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -100,7 +106,7 @@ class Regulariser:
                 )
             used = "summed" if self.timing.agg == "sum" else "forecast as a level"
             said = f"it {like}, and is {used}; if it is a counter, {remedy}"
-            self.remarks.add("counters as levels", rows.name, said, lost=True, weight=Weight.DECISIVE)
+            self.remarks.add(COUNTER_AS_LEVEL, rows.name, said, lost=True, weight=Weight.DECISIVE)
 
     def _wanted(self) -> Frequency | None:
         asked = self.timing.frequency

@@ -15,11 +15,11 @@ from typing import Final
 _NOT_THE_USERS: Final = ("ledgerfed", "contextlib")
 
 
-def warn(notes: Iterable[str]) -> None:
+def warn(notes: Iterable[str], category: type[Warning] = UserWarning) -> None:
     """Warn the caller of the public function of each note."""
     packages = (
         str(frame.f_globals.get("__name__")).split(".")[0] for frame, _ in walk_stack(sys._getframe())
     )
     own_frames = len([*takewhile(_NOT_THE_USERS.__contains__, packages)])
     for note in notes:
-        warnings.warn(note, stacklevel=own_frames + 1)
+        warnings.warn(note, category, stacklevel=own_frames + 1)

@@ -15,6 +15,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from ledgerfed.data.modalities.source import plain
+from ledgerfed.data.tables.timing import AGGREGATES
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.wanted_columns import TIMES
 from ledgerfed.sdk.codebook.aliases import Alias
@@ -76,6 +77,10 @@ def _mistakes(
         yield "kind", f"{entry.column!r} has levels, and only a category can; make it one, or leave them out"
     if entry.kind is not ColumnKind.NUMBER and entry.unit:
         yield "unit", f"{entry.column!r} has a unit, and only a number can; make it one, or leave that out"
+    if entry.agg and entry.agg not in AGGREGATES:
+        yield "agg", f"agg is one of {', '.join(AGGREGATES)}; {entry.column!r} has {entry.agg!r}"
+    if entry.kind is not ColumnKind.NUMBER and entry.agg:
+        yield "agg", f"{entry.column!r} has an agg, and only a number can; make it one, or leave that out"
     if entry.kind is ColumnKind.CATEGORY and not entry.codes:
         yield "kind", f"the category {entry.column!r} has no level; name its codes, or choose another kind"
     levels = {plain(code): "a missing value" for code in ("", *entry.missing)}

@@ -40,6 +40,7 @@ class Entry:
         kind: what it holds.
         label: what people call it, such as "Systolic blood pressure"; it may be empty.
         unit: that of a number as it is written, before any conversion of IT's; it may be empty.
+        agg: how a forecast makes a period's value of a number's rows, as `--agg`; it may be empty.
         codes: a category's level for each value as it is written. Several values may share a level.
         missing: the values, as they are written, that stand for a missing one.
         is_listed: whether researchers see it, and studies may read it.
@@ -52,6 +53,7 @@ class Entry:
     kind: ColumnKind
     label: str = ""
     unit: str = ""
+    agg: str = ""
     codes: Mapping[str, str] = field(default_factory=dict)
     missing: tuple[str, ...] = ()
     is_listed: bool = True

@@ -21,7 +21,8 @@ from ledgerfed.sdk.mappings import MappedColumn
 from ledgerfed.store.lock import locked
 
 CODEBOOKS: Final = "codebooks"
-FORMAT: Final = 1
+FORMAT: Final = 2
+"""Format 1 has no `agg`. A codebook without any is still written so, and earlier releases read it."""
 
 
 def load_codebook(home: Path, name: str) -> Codebook:
@@ -51,9 +52,18 @@ def update_codebook(home: Path, name: str, change: Callable[[Codebook], Codebook
         before = load_codebook(home, name)
         if (after := change(before)) != before:
             (home / CODEBOOKS).mkdir(exist_ok=True)
-            text = json.dumps({"format": FORMAT, **asdict(after)}, indent=1)
+            text = json.dumps(_document(after), indent=1)
             write_whole(home / CODEBOOKS / f"{name}.json", text.encode(), private=True)
         return after
+
+
+def _document(codebook: Codebook) -> dict[str, Any]:
+    document = asdict(codebook)
+    if any(entry.agg for entry in codebook.entries):
+        return {"format": FORMAT, **document}
+    for entry in document["entries"]:
+        del entry["agg"]
+    return {"format": 1, **document}
 
 
 def _read_entry(document: Mapping[str, Any]) -> Entry:

@@ -303,3 +303,8 @@ def test_a_node_takes_the_increase_in_its_federations_periods(tmp_path):
     rows.drop(columns="unique_id").to_csv(tmp_path / "meter.csv", index=False)
     member = read_member(Source(str(tmp_path / "meter.csv"), agg="increase"), Basis("y", "", DAY, (1,)))
     np.testing.assert_allclose(member.panels[0].target, np.diff(rows["y"][::24]))
+
+
+def test_python_warns_of_readings_that_are_forecast_as_levels():
+    with pytest.warns(UserWarning, match="agg='increase'"):
+        lf.simulate(hourly_register(), 7, freq="D", agg="last")
