@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 import numpy as np
@@ -49,6 +49,8 @@ class Backtest:
     h: int
     losses: Mapping[str, Losses] = field(default_factory=dict)
     failed: Mapping[str, str] = field(default_factory=dict)
+    short: frozenset[str] = frozenset()
+    """The series with at most a season before the tested rows, whose naive forecast is the last value."""
 
 
 def most_tested(panels: Sequence[Panel], h: int) -> int:
@@ -113,7 +115,7 @@ def backtested(
         elif found is not None and found.keys.size:
             losses[panel.name] = found
         on_progress(f"testing {panel.name}")
-    return Backtest(h, losses, failed)
+    return Backtest(h, losses, failed, frozenset(panel.name for panel in panels if test.is_short(panel)))
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -142,6 +144,10 @@ class _Test:
         except Exception as error:  # noqa: BLE001  the others are still compared
             return decisive(f"not compared: {failure(panel, error)}", "not compared")
 
+    def is_short(self, panel: Panel) -> bool:
+        """Return whether the series has at most a season of rows before the tested ones."""
+        return len(panel) - self.ahead <= panel.frequency.season
+
     def _fitted_once(self, panel: Panel, family: str) -> Losses | None:
         if self.added != NONE:
             return None
@@ -159,7 +165,11 @@ class _Test:
             found = forecast_all(
                 earlier, self.basis, self.model, steps=self.h, after=after, added=self.added, family=family
             )
-            made += found.found
+            if found.found and self.is_short(panel):
+                known = earlier[0].target[~np.isnan(earlier[0].target)]
+                made += [replace(one, naive=np.full_like(one.naive, known[-1])) for one in found.found]
+            else:
+                made += found.found
         true = np.concatenate([truth(panel, forecast) for forecast in made])
         naive, alone, together = np.hstack([[f.naive, f.alone, f.mean] for f in made])
         missed = {"naive": true - naive, "alone": true - alone, "together": true - together}

@@ -95,7 +95,8 @@ def worth_joining(
             yield decisive(f"too few rows to compare: {some_of(young)}")
     errors = {name: own.errors() for name, own in losses.items()}
     if naive := [name for name, e in errors.items() if e[NAIVE] < min(e[ALONE], e[TOGETHER])]:
-        yield decisive(f"repeating {last_season(frequency)} was better than both models for {some_of(naive)}")
+        repeated = repeated_by_naive(found, frequency, [name for name in owners if owners[name] in naive])
+        yield decisive(f"repeating {repeated} was better than both models for {some_of(naive)}")
 
 
 def not_compared(found: Backtest) -> tuple[str, ...]:
@@ -126,9 +127,13 @@ def span(rows: int, frequency: Frequency) -> str:
     return f"{rows} {noun}" if rows == 1 else f"{rows} {noun}s"
 
 
-def last_season(frequency: Frequency) -> str:
-    """Return in words what the naive forecast repeats."""
-    return "the last value" if frequency.season == 1 else f"the last {span(frequency.season, frequency)}"
+def repeated_by_naive(found: Backtest, frequency: Frequency, series: Iterable[str]) -> str:
+    """Return in words what the naive forecast repeats for those of the `series` that were tested."""
+    are_short = [name in found.short for name in series if name in found.losses]
+    if frequency.season == 1 or all(are_short):
+        return "the last value"
+    season = f"the last {span(frequency.season, frequency)}"
+    return f"{season} (or a shorter series' last value)" if any(are_short) else season
 
 
 def refusals(played: Played) -> list[tuple[str, int, str]]:
