@@ -24,8 +24,8 @@ def figures(text):
     return set(re.findall(r"\d+e-\d+|\d*\.\d+", text))
 
 
-def blocks(language):
-    return re.findall(rf"^```{language}\n(.*?)^```$", README, re.DOTALL | re.MULTILINE)
+def blocks(language, page=README):
+    return re.findall(rf"^```{language}\n(.*?)^```$", page, re.DOTALL | re.MULTILINE)
 
 
 def pattern_of(line):
@@ -39,8 +39,18 @@ def test_the_page_is_short_and_about_today():
     assert not re.search(r" 0\.\d\.\d", README)
 
 
-def test_each_task_has_a_headline():
-    assert len(HEADLINES) >= 5
+def test_the_first_screen_says_what_the_system_is():
+    first_screen = README.split("\n## ")[0].lower()
+    terms = ["local ar, arma", "state-space", "contract on a devnet", "hashes and reputation", "fastapi"]
+    terms += ["consensus on verified updates", "a ring", "gossip", "(docs/how-to/check-with-web3.md)"]
+    assert [term for term in terms if term not in first_screen] == []
+
+
+def test_the_page_has_headlines_and_the_manual_a_result_for_each_task():
+    assert len(HEADLINES) >= 3
+    results = (ROOT / "docs/measurements/index.md").read_text("utf-8")
+    linked = set(re.findall(r"\]\((\w+)\.md#", results))
+    assert linked >= {"risk", "statistics", "forecasts", "networks", "linked", "privacy"}
 
 
 @pytest.mark.parametrize(("headline", "page"), HEADLINES)
@@ -75,12 +85,20 @@ def test_the_commands_print_what_the_page_shows(tmp_path, monkeypatch, capsys):
 def test_each_python_block_runs_by_itself(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     runpy.run_path(str(ROOT / "examples" / "tables.py"))
-    variables = []
+    assert blocks("python")
     for code in blocks("python"):
-        variables.append({})
-        exec(code, variables[-1])
+        exec(code, {})
 
-    *_, network = variables
+
+@pytest.mark.slow
+def test_the_guides_neuron_learns_from_the_readmes_table(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    runpy.run_path(str(ROOT / "examples" / "tables.py"))
+    guide = (ROOT / "docs/how-to/networks.md").read_text("utf-8")
+    (code,) = (code for code in blocks("python", guide) if "class Clinic" in code)
+    network = {}
+    exec(code, network)
+
     weights = [*read_tensors(tmp_path / "weights.safetensors").values()]
     loss, _, _ = network["Clinic"](pd.read_csv("patients.csv")).evaluate(weights, {})
     assert loss < 0.85 * np.log(2)  # the first weights have log 2
