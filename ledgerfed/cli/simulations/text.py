@@ -54,15 +54,13 @@ def report(
     return [line for part in parts if part for line in ("", *part)][1:]
 
 
-def first_steps(
-    columns: Mapping[str, Sequence[Any]], most: int, is_closed: Sequence[bool]
-) -> dict[str, list[Any]]:
+def first_steps(columns: Mapping[str, Sequence[Any]], most: int, closed: list[bool]) -> dict[str, list[Any]]:
     """Return at most so many rows: equally many of each of the first series, which the first column names."""
     names = next(iter(columns.values()))
     series = [[*rows] for _, rows in groupby(range(len(names)), names.__getitem__)][:most]
     each = most // len(series)
     # A series that is not shown whole begins with its first open row, so that it shows a number.
-    series = [rows if len(rows) <= each else [*dropwhile(is_closed.__getitem__, rows)] for rows in series]
+    series = [rows if len(rows) <= each else [*dropwhile(closed.__getitem__, rows)] for rows in series]
     kept = [row for rows in series for row in rows[:each]]
     return {name: [values[row] for row in kept] for name, values in columns.items()}
 

@@ -127,13 +127,16 @@ def span(rows: int, frequency: Frequency) -> str:
     return f"{rows} {noun}" if rows == 1 else f"{rows} {noun}s"
 
 
+def last_season(frequency: Frequency) -> str:
+    """Return in words what the naive forecast repeats."""
+    return "the last value" if frequency.season == 1 else f"the last {span(frequency.season, frequency)}"
+
+
 def repeated_by_naive(found: Backtest, frequency: Frequency, series: Iterable[str]) -> str:
     """Return in words what the naive forecast repeats for those of the `series` that were tested."""
     are_short = [name in found.short for name in series if name in found.losses]
-    if frequency.season == 1 or all(are_short):
-        return "the last value"
-    season = f"the last {span(frequency.season, frequency)}"
-    return f"{season} (or a shorter series' last value)" if any(are_short) else season
+    exception = " (or a shorter series' last value)" if any(are_short) else ""
+    return "the last value" if all(are_short) else last_season(frequency) + exception
 
 
 def refusals(played: Played) -> list[tuple[str, int, str]]:
