@@ -1,30 +1,43 @@
-"""Measures what a new railway station gains from six established ones, in forecasts of 30 days.
+"""Measures what a new railway station gains from established ones, in forecasts of 30 days.
 
-Each of seven stations is the new one in turn: it keeps its last six months, and the others three years.
-The gain is how much smaller its RMSE on the held-out days is than with its own models alone.
+In each of the data's last twelve months, another five of the 20 stations are new: they keep six months of
+rows, and the others four years or more. So every station and every season is tried.
 """
+
+import sys
 
 import numpy as np
 import pandas as pd
 
 import ledgerfed as lf
 
-SIX_MONTHS, THREE_YEARS = 26 * 7, 3 * 365  # days
+MONTH, SIX_MONTHS, FIVE_YEARS = 30, 182, 1826  # days
 
-stations = {
-    station.name: pd.DataFrame({"unique_id": station.name, "ds": station.times, "y": station.target})
-    for station in lf.load_transit()[:7]
-}
+stations = lf.load_transit()
+riders = pd.DataFrame({station.name: station.target for station in stations}, stations[0].times)
+riders = riders.tail(FIVE_YEARS).rename_axis("ds")
 
-rows = []
-for new in stations:
-    history = dict.fromkeys(stations, THREE_YEARS) | {new: SIX_MONTHS}
-    riders = pd.concat(days.tail(history[name]) for name, days in stations.items())
-    errors = lf.simulate(riders, h=30).compare()
-    rows.append(errors[errors["unique_id"] == new])
 
-table = pd.concat(rows).rename(columns={"unique_id": "station"})
-ratio = np.exp(np.log(1 - table["gain"] / 100).mean())  # the geometric mean of federated over local RMSE
-winners = (table["gain"] > 0).sum()
-print(f"{winners} of {len(table)} new stations gain; the mean gain is {100 * (1 - ratio):.1f} %.")
-print(table[["station", "gain", "gain-lo-95", "gain-hi-95"]].round(1).to_string(index=False))
+def long(table):
+    """Return a row for each station and day."""
+    return table.reset_index().melt("ds", var_name="unique_id", value_name="y").dropna()
+
+
+errors = []
+for month in range(12):
+    print(f"month {month + 1} of 12", end="\r", file=sys.stderr)
+    known = riders.iloc[: -MONTH * (month + 1)].copy()
+    new = riders.columns[month % 4 :: 4]
+    known.loc[known.index[:-SIX_MONTHS], new] = np.nan
+    for forecast in lf.simulate(long(known), h=MONTH).forecasts(df=long(known[new])).found:
+        came = riders.loc[forecast.times, forecast.series].to_numpy()
+        missed = {"local": forecast.alone - came, "federated": forecast.mean - came}
+        errors.append(pd.DataFrame(missed).assign(station=forecast.series))
+
+rmse = pd.concat(errors).set_index("station").pow(2).groupby("station").mean().pow(0.5)
+ratios = rmse["federated"] / rmse["local"]
+gain = 100 * (1 - np.exp(np.log(ratios).mean()))  # by the geometric mean
+print(
+    f"{(ratios < 1).sum()} of {len(ratios)} new stations gain; the RMSE is {gain:.0f} % smaller than alone."
+)
+print(rmse.assign(gain=100 * (1 - ratios)).round({"local": 3, "federated": 3, "gain": 1}).to_string())

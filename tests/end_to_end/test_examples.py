@@ -100,9 +100,9 @@ def test_tables_give_the_riders_a_week_of_forecasts():
 @pytest.mark.slow
 def test_new_station_cuts_each_station_in_turn_and_most_gain():
     found = variables_of("new_station.py")
-    assert found["table"]["station"].tolist() == sorted(found["stations"])
-    assert found["riders"].groupby("unique_id").size().tolist() == [1095] * 6 + [182]
-    assert (found["table"]["gain"] > 0).mean() > 0.5
+    assert found["ratios"].index.tolist() == sorted(found["riders"].columns)
+    assert found["known"][found["new"]].count().tolist() == [182] * 5
+    assert (found["ratios"] < 1).mean() > 0.5
 
 
 @pytest.mark.slow
