@@ -1,12 +1,14 @@
 """Recognises the readings of a counter, such as a meter's register, and finds its rise between them.
 
 Rules:
-1. readings are *strays* if the counter goes on afterwards from where it was, as after a 0 for a failed
-   reading. They are left out;
+1. a fall by one unit of the last digit is flicker, and counts as no change. Readings are *strays* if the
+   counter goes on afterwards from where it was, as after a 0 for a failed reading; so are zeros at either
+   end of a counter that is never reset. They are left out;
 2. a fall from just below a power of ten or of two to just above 0 is a *rollover*, and loses nothing;
 3. another fall to just above 0 is a *reset*. The counter has then risen by its new reading, as in Prometheus'
    `increase`;
-4. after any other fall, or a jump of `JUMP` times a high rise, the rise is unknown: a meter may have been
+4. a small fall is a *correction*, and a negative rise;
+5. after any other fall, or a jump of `JUMP` times a high rise, the rise is unknown: a meter may have been
    replaced.
 
 A *high* rise is one that few rises of the series exceed in that time.
@@ -40,8 +42,8 @@ _HARDLY: Final = 0.1
 """The most falls for each rise of what looks like a counter: one with hourly readings may be reset daily."""
 _MOST_FALLS: Final = 0.25
 """With a larger share of falls among its changes, resets apart, a series is no counter."""
-_FLICKER: Final = 0.01
-"""A fall of up to this share of a high rise comes from rounding."""
+_CLIMB: Final = 3
+"""Among these falls, one to under half is taken for a reset if so many steps before it were no falls."""
 _SMALLEST_REGISTER: Final = 256
 
 
@@ -87,37 +89,67 @@ def hardly_falls(rows: SeriesRows, values: Floats) -> bool:
     """Return whether a column of a series, float64 [n], rises and hardly ever falls, as a counter does."""
     # Rows of one time have no order: a day's receipts may be sorted by their amounts.
     largest = aggregated(values, run_starts(rows.times), "max")
-    steps = np.diff(largest[~np.isnan(largest)])
+    steps = np.diff(_without_flicker(largest[~np.isnan(largest)]))
     rises, falls = np.count_nonzero(steps > 0), np.count_nonzero(steps < 0)
     return bool(rises >= _FEWEST_RISES and falls <= _HARDLY * rises)
 
 
-def falls_often(seconds: Integers, values: Floats) -> bool:
-    """Return whether readings at these increasing seconds fall too often to be those of a counter."""
+def falls_often(values: Floats) -> bool:
+    """Return whether readings in the order of time fall too often to be those of a counter."""
+    values = _without_flicker(values)
     steps = np.diff(values)
-    is_reset = (values[1:] >= 0) & (values[1:] < values[:-1] / 2)
-    falls = np.count_nonzero((steps < -_FLICKER * _Pace.of(seconds, values).step) & ~is_reset)
-    return bool(falls > max(1, _MOST_FALLS * np.count_nonzero(steps)))
+    falls = np.flatnonzero(steps < 0)
+    before, after = values[falls], values[falls + 1]
+    has_climbed = np.diff(falls, prepend=-_CLIMB - 1) > _CLIMB
+    is_reset = (after == 0) | (has_climbed & (after > 0) & (after < before / 2))
+    return bool(np.count_nonzero(~is_reset) > max(1, _MOST_FALLS * np.count_nonzero(steps)))
 
 
 def find_rises(seconds: Integers, values: Floats, *, keep_jumps: bool) -> Rises:
     """Return the rises of readings at these increasing seconds; with `keep_jumps` none is too large."""
+    values = _without_flicker(values)  # rule 1
     pace = _Pace.of(seconds, values)
-    kept = np.flatnonzero(~_find_strays(seconds, values, pace))  # rule 1
+    kept = np.flatnonzero(~_find_strays(seconds, values, pace))
+    kept = kept[~_find_zeros_at_ends(values[kept], pace)]
     before, after = values[kept][:-1], values[kept][1:]
     high = pace.high(np.diff(seconds[kept]))
 
-    restarts = (after >= 0) & (after < _RESTART * before) & (after <= _NEAR * high)
+    keeps_most = after >= _RESTART * before
+    restarts = (after >= 0) & ~keeps_most & (after <= _NEAR * high)
     over_the_top = _register_size(before, values[kept].max()) - before + after
     rollovers = restarts & (over_the_top <= _NEAR * high)  # rule 2
     resets = restarts & ~rollovers  # rule 3
 
     amounts = after - before
+    is_correction = keeps_most & (amounts >= -_NEAR * pace.step)  # rule 4
     is_jump = amounts > (np.inf if keep_jumps else JUMP * high)
-    amounts[(amounts < 0) | is_jump] = np.nan  # rule 4
+    amounts[((amounts < 0) & ~is_correction) | is_jump] = np.nan  # rule 5
     amounts[rollovers] = over_the_top[rollovers]
     amounts[resets] = after[resets]
     return Rises(kept, amounts, resets, rollovers)
+
+
+def _without_flicker(values: Floats) -> Floats:
+    """Return readings in which those one unit below an earlier one equal that; a 0 may be a reset."""
+    steps = np.diff(values)
+    least = np.abs(steps[steps != 0]).min(initial=np.inf)
+    if not np.isclose(steps, least, rtol=0.01, atol=0).any():  # it is no unit unless the counter rises by it
+        return values
+    steady, one_unit = values.copy(), 1.5 * least
+    for first in np.flatnonzero((steps < 0) & (steps > -one_unit)).tolist():
+        at = first + 1
+        while at < len(steady) and steady[at] and 0 < steady[at - 1] - steady[at] < one_unit:
+            steady[at] = steady[at - 1]
+            at += 1
+    return steady
+
+
+def _find_zeros_at_ends(values: Floats, pace: _Pace) -> Booleans:
+    """Return the first and last readings that are 0, if all others are far from that, bool [n]."""
+    is_zero = values == 0
+    at_ends = np.logical_and.accumulate(is_zero) | np.logical_and.accumulate(is_zero[::-1])[::-1]
+    others = values[~at_ends]
+    return np.asarray(at_ends & (len(others) > 1 and others.min() > JUMP * pace.step))
 
 
 def _register_size(readings: Floats, largest: float) -> Floats:

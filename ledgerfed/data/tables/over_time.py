@@ -30,7 +30,7 @@ from ledgerfed.data.tables.period_bounds import Periods
 from ledgerfed.data.tables.remarks import Remarks, some_times
 from ledgerfed.data.tables.repeats import clock_passes, note_hour_twice
 from ledgerfed.data.tables.series_rows import SeriesRows
-from ledgerfed.display.notes import weight_of_loss
+from ledgerfed.display.notes import Weight, weight_of_loss
 
 _SHORT: Final = 1 / 8
 """No gap of up to this share of a period is long."""
@@ -41,7 +41,9 @@ _ONE_MISSED: Final = 2.5
 _HELD: Final = 4
 """A level's gap is long from so many times those longest ones that take up a tenth of the series' time."""
 _NEGLIGIBLE: Final = 0.05
-"""As a share of the mean increase of a period."""
+"""As a share of the mean increase of a period, or of as many as the gap has."""
+_DAILY: Final = 3
+"""The fewest resets over midnight of a daily counter."""
 _FEW: Final = 0.05
 
 
@@ -122,40 +124,30 @@ class OverTime:
             NoReadingsError: the values are not those of one counter.
         """
         readings = self._readings(values, by_value=True)
-        if falls_often(readings.seconds, readings.values):
+        if falls_often(readings.values):
             raise NoReadingsError(
-                "falls too often for a counter; give --agg sum for amounts, or --agg mean for levels. If it "
-                "counts backwards, change its sign"
+                "falls too often for a counter. If it counts backwards, change its sign; else give --agg sum "
+                "for amounts, or --agg mean for levels"
             )
         if self.periods.closing and are_midnights(readings.times):  # 31 January closes January
             readings = replace(readings, seconds=readings.seconds + DAY)
         elif are_midnights(readings.times):
-            self.remarks.add("dated readings", "", "a reading counts at the start of its date")
+            said = "a reading counts at 00:00 of its date; if it is that day's last, date it one day later"
+            self.remarks.add("dated readings", "", said, weight=Weight.DECISIVE)
 
         # 1. The rise in each interval.
-        rises = find_rises(readings.seconds, readings.values, keep_jumps=self.keep_unusual)
-        strays, readings = np.delete(readings.times, rises.kept), readings.take(rises.kept)
-        ends, gaps, amounts = readings.times[1:], np.diff(readings.seconds), rises.amounts
-        self._note(
-            "stray readings", "left out, since the counter then goes on from before: {}", strays, lost=True
-        )
-        self._note("rollovers", "the counter rolled over before {}", ends[rises.rollovers])
-        self._note("resets", "the counter was reset before {}, and counts from 0 there", ends[rises.resets])
-        said = "the counter falls or jumps before {}; was it replaced? If a jump is real, give --keep-unusual"
-        self._note("broken counters", said, ends[np.isnan(amounts)], lost=True)
+        seconds, amounts, resets = self._rises(readings)
+        pieces = _Pieces.of(seconds, readings.zone, self.periods)
+        gaps, period = np.diff(seconds), self.periods.frequency.period
 
         # 2. The intervals whose rise cannot be given to periods (rule 4).
-        pieces, period = (
-            _Pieces.of(readings.seconds, readings.zone, self.periods),
-            self.periods.frequency.period,
-        )
         crossing = pieces.crossing(len(gaps))
-        usual = float(np.median(gaps[crossing])) if 2 * crossing.sum() >= len(pieces.numbers) else 0.0
-        is_long = gaps > np.clip(_ONE_MISSED * (usual or np.median(gaps)), _SHORT * period, _LONGEST * period)
-        negligible = _NEGLIGIBLE * np.nansum(amounts) / len(pieces.numbers)
+        usual = np.median(gaps[crossing] if 2 * crossing.sum() >= len(pieces.numbers) else gaps)
+        is_long = gaps > np.clip(_ONE_MISSED * usual, _SHORT * period, _LONGEST * period)
+        negligible = _NEGLIGIBLE * np.nansum(amounts) / len(pieces.numbers) * np.maximum(gaps / period, 1)
         rates = np.pad(np.nan_to_num(amounts) / gaps, 1, mode="edge")
         expected = np.minimum(rates[:-2], rates[2:]) * gaps
-        hides_much = rises.resets & (is_long | (expected > np.maximum(2 * amounts, amounts + negligible)))
+        hides_much = resets & (is_long | (expected > np.maximum(2 * amounts, amounts + negligible)))
         is_unknown = hides_much | (is_long & crossing & (amounts > negligible))
         if (crossing & ~is_unknown & (amounts > 0)).any():
             said = "a rise between readings in different periods is shared out by time"
@@ -164,14 +156,40 @@ class OverTime:
         # 3. The sum of each period's pieces.
         shares = pieces.length / gaps[pieces.interval]
         sums = pieces.total(np.where(is_unknown, np.nan, amounts)[pieces.interval] * shares)
+        sums[sums < 0] = np.nan
         if self.periods.frequency.within_day and period <= HOUR:  # rule 1
             passes = np.maximum(pieces.total(pieces.length) / period, 1)
             sums /= passes
-            note_hour_twice(
-                self.rows.name, self._dates(pieces, passes > 1), self.periods.frequency, self.remarks
-            )
-        why = "the counter was reset or broken, or not read for long; a longer --freq bridges more"
-        return self._whole(pieces, sums, why)
+            twice = self._dates(pieces, passes > 1)
+            note_hour_twice(self.rows.name, twice, self.periods.frequency, self.remarks)
+        return self._whole(pieces, sums, "the counter fell or jumped there, or was not read for long")
+
+    def _rises(self, readings: _Readings) -> tuple[Integers, Floats, Booleans]:
+        """Return the seconds between which a counter rose, by how much, and where a reset may hide more."""
+        rises = find_rises(readings.seconds, readings.values, keep_jumps=self.keep_unusual)
+        strays, readings = np.delete(readings.times, rises.kept), readings.take(rises.kept)
+        ends, amounts = readings.times[1:], rises.amounts
+        self._note(
+            "stray readings", "readings that do not fit the others are left out: {}", strays, lost=True
+        )
+        self._note("rollovers", "the counter rolled over before {}", ends[rises.rollovers])
+        self._note("resets", "the counter was reset before {}, and counts from 0 there", ends[rises.resets])
+        self._note(
+            "corrections", "the counter falls a little before {}; that is subtracted", ends[amounts < 0]
+        )
+        said = "the counter falls or jumps before {}; was it replaced? If a jump is real, give --keep-unusual"
+        self._note("broken counters", said, ends[np.isnan(amounts)], lost=True)
+
+        # A counter that starts anew on most days does so at midnight, and stands still while it is not read.
+        gaps, since_midnight = np.diff(readings.seconds), ends.astype(np.int64) % DAY
+        is_overnight = (since_midnight > 0) & (since_midnight < gaps) & (gaps < DAY)
+        daily = np.flatnonzero(is_overnight & rises.resets)
+        if len(daily) < max(_DAILY, is_overnight.sum() / 2):
+            return readings.seconds, amounts, rises.resets
+        is_read_at_night = gaps[daily] <= _ONE_MISSED * np.median(gaps)
+        seconds = np.insert(readings.seconds, daily + 1, readings.seconds[daily + 1] - since_midnight[daily])
+        others = rises.resets & ~is_overnight
+        return seconds, np.insert(amounts, daily, 0), np.insert(others, daily, is_read_at_night)
 
     def time_mean(self, values: Floats, until: np.datetime64) -> tuple[Integers, Floats]:
         """Return the whole periods, and a level's mean in each; its last value holds `until` an instant."""

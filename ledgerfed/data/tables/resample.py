@@ -140,7 +140,7 @@ def _over_time(
             continue
         if np.isnan(target).all():
             remarks.left_out[rows.name] = (
-                f"has no period of {periods.frequency} that its readings cover; give another --freq"
+                f"has no period of {periods.frequency} that its readings cover without a gap or a break"
             )
             continue
         found.append(_with_offsets(as_dates(_with_covariates(over, numbers, target, how, flags))))

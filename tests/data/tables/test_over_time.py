@@ -308,3 +308,45 @@ def test_a_node_takes_the_increase_in_its_federations_periods(tmp_path):
 def test_python_warns_of_readings_that_are_forecast_as_levels():
     with pytest.warns(UserWarning, match="agg='increase'"):
         lf.simulate(hourly_register(), 7, freq="D", agg="last")
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_amounts_that_vary_much_are_not_taken_for_a_counter_that_is_often_reset(seed):
+    amounts = np.random.default_rng(seed).gamma(1.5, 8_000, 366).round()
+    with pytest.raises(InvalidValueError, match="falls too often"):
+        read(frame(pd.date_range("2026-01-01", periods=366), amounts), agg="increase")
+
+
+def test_flicker_in_the_last_digit_changes_neither_the_increase_nor_the_question():
+    rng = np.random.default_rng(0)
+    times = pd.date_range("2026-01-05", periods=1_440 * 15 + 1, freq="min")
+    true = 158 + np.arange(len(times)) * 10 / 1_440
+    rows = frame(times, (true + rng.uniform(-0.04, 0.04, len(times))).round(1))
+    np.testing.assert_allclose(values(read(rows, freq="D", agg="increase")), np.full(15, 10), atol=0.11)
+    with pytest.raises(InvalidValueError, match="hardly ever falls"):
+        read(rows, freq="D", agg="sum")
+
+
+def test_a_correction_is_subtracted_from_its_month():
+    days = pd.date_range("2024-12-31", "2026-06-30")
+    new = np.random.default_rng(0).uniform(50, 150, len(days))
+    new[100:106] = [0, 0, -120, 0, 0, 0]
+    found = read(frame(days, 9_000 + new.cumsum()), freq="ME", agg="increase")
+    np.testing.assert_allclose(values(found), pd.Series(new, days).resample("ME").sum()[1:])
+
+
+def test_a_daily_counter_that_is_read_only_in_working_hours_gives_each_days_last_reading():
+    times = pd.date_range("2026-01-05", periods=24 * 30, freq="h")
+    times = times[(times.hour >= 7) & (times.hour < 19)]
+    today = (
+        pd.Series(np.random.default_rng(0).uniform(20, 60, len(times)), times).groupby(times.date).cumsum()
+    )
+    found = read(frame(times, today.to_numpy()), freq="D", agg="increase")
+    np.testing.assert_allclose(values(found), today.resample("D").last()[1:-1])
+
+
+def test_zeros_at_the_ends_of_a_register_are_no_readings():
+    rows = hourly_register()
+    rows.loc[[*range(5), *range(len(rows) - 9, len(rows))], "y"] = 0
+    hours = values(read(rows, agg="increase"))
+    np.testing.assert_allclose(hours, np.diff(rows["y"][5:-9]))
