@@ -59,6 +59,7 @@ def forecast(
     Example: ledgerfed forecast --study visits -o forecasts.csv  # One study of a consortium, into a file
     """
     from ledgerfed.data.tables.listed_series import read_listing
+    from ledgerfed.data.tables.named_format import times_in
     from ledgerfed.data.tables.read import files_of, written_like
     from ledgerfed.data.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
     from ledgerfed.membership.modality_tables import named_places, resolved_places
@@ -83,13 +84,9 @@ def forecast(
     columns = forecast_columns(forecasts.found, rows.series or beside, rows.time or TIME)
     headed = for_people(forecasts.found, rows.series or beside, rows.time or TIME)
     listing = read_listing(source.mapping) if source.mapping else ()
-    own = written_like(
-        source.place,
-        source.target or member.basis.target,
-        sheet=source.sheet,
-        time=source.time,
-        listing=listing,
-    )
+    with times_in(source.time_format):
+        target = source.target or member.basis.target
+        own = written_like(source.place, target, sheet=source.sheet, time=source.time, listing=listing)
     if output is not None:
         write_table(output, headed if output.suffix.lower() in FOR_PEOPLE else columns, own)
         length = len(forecasts.found[0].times)

@@ -82,6 +82,7 @@ def models(
         ),
     ] = False,
     season: options.Season = None,
+    time_format: options.TimeFormat = None,
 ) -> None:
     """List forecasting models, or export a certified model.
 
@@ -112,6 +113,7 @@ def models(
     if files and directory is None and len(files) == 1 and _is_node(files[0]):
         directory, files = files[0], []
     timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country), "season": season}
+    timing["time_format"] = time_format
     if history and (files or (series, steps, round_number) != (None, None, None)):
         raise ConfigurationError(
             "--history shows all rounds of a node's network; name no tables, --series, --horizon or --round"
@@ -196,7 +198,7 @@ def _require_built_in(directory: Path) -> None:
 def _require_absent(given: Mapping[str, object]) -> None:
     for name, value in given.items():
         if value:
-            raise ConfigurationError(f"--{name} is for tables; name one, or leave it out")
+            raise ConfigurationError(f"--{name.replace('_', '-')} is for tables; name one, or leave it out")
 
 
 def _of_tables(asked: Asked, series: str | None) -> _Chosen:

@@ -66,8 +66,8 @@ def up(
         raise ConfigurationError(f"--target, --time and --series belong to --simulate; otherwise edit {file}")
     if any(given.get(keyword) is not None for keyword in ReadingKeywords.__annotations__):
         raise ConfigurationError(
-            f"--freq, --agg, --timezone, --country, --season and --sheet belong to --simulate; otherwise "
-            f"edit {file}, or give them to `ledgerfed join`"
+            f"--freq, --agg, --timezone, --country, --season, --time-format and --sheet belong to "
+            f"--simulate; otherwise edit {file}, or give them to `ledgerfed join`"
         )
     from ledgerfed.sdk.node import node_to_start
 

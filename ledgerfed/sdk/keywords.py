@@ -118,6 +118,10 @@ class ReadingKeywords(TypedDict, total=False):
         _of_table("A cycle that is not the calendar's, in rows or as '47 minutes'; default: detected."),
     ]
     sheet: Annotated[str | None, _of_table("The sheet of an Excel workbook; default: detected.")]
+    time_format: Annotated[
+        str | None,
+        _of_table("How your times are written, in strptime's codes: '%d.%m.%Y %H:%M'; default: detected."),
+    ]
 
 
 class TableKeywords(ColumnKeywords, ReadingKeywords, total=False):

@@ -65,7 +65,7 @@ def local_validation(model: Place, table: Any, given: Mapping[str, Any]) -> Anal
             table, given["modalities"] or {}, given["series"] or "unique_id", given["time"] or "ds"
         )
         mapping = read_toml(Path(given["mapping"]), "correct --mapping") if given["mapping"] else None
-        settings = OwnSettings.of(data, mapping)
+        settings = replace(OwnSettings.of(data, mapping), time_format=given["time_format"])
         settings.require_known(basis.modalities)
         cases = encode_cases(settings.applied(data), replace(basis, outcome=given["target"] or basis.outcome))
         shown = validate_alone(basis, partial(exported.score, cases), keys, columns)

@@ -73,6 +73,7 @@ class MeasureKeywords(TypedDict, total=False):
     time: Annotated[str | None, Option("Your column of times; default: ds.")]
     series: Annotated[str | None, Option("Your column of patients' ids; default: detected.")]
     mapping: Annotated[str | None, _like(ApproveKeywords, "mapping")]
+    time_format: Annotated[str | None, _like(ApproveKeywords, "time_format")]
 
 
 class LocalValidationKeywords(MeasureKeywords, total=False):

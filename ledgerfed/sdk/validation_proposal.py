@@ -67,7 +67,8 @@ def validation_proposal(
     files = replace(files, source=through_codebooks(home, files.source, files.modalities))
     keywords = {key: given[key] for key in ("privacy", "invite", "least", "days")}
     keywords |= {
-        key: getattr(files.source, key) for key in ("target", "time", "series", "mapping", "query", "sheet")
+        key: getattr(files.source, key)
+        for key in ("target", "time", "series", "mapping", "query", "sheet", "time_format")
     }
     with TemporaryDirectory() as scratch:
         path = Path(scratch, "plan.toml")

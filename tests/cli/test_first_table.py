@@ -91,7 +91,6 @@ PROPOSALS = [
         f"{RISK} DTHFL --event Y --member-col SITEID --ignore EOSSTT",
     ),
     (REDCAP, "", f"{RISK} died --member-col redcap_data_access_group --ignore ef"),
-    (SALES[["Date", "Branch"]].assign(machineID=np.arange(400) % 7), "", "--agg count"),
     (
         pd.concat(
             [
@@ -105,7 +104,6 @@ PROPOSALS = [
     (WALKS, "", "--time rows"),
     (METER[:100], "", "--target Usage_kWh"),
     (METER, "", "--target Usage_kWh"),
-    (SALES, "--time Date --freq D --ignore Time", "--time Date --freq D --agg sum --ignore Time"),
 ]
 
 

@@ -3,7 +3,7 @@
 Rules:
 - rows without any times are counted if they resemble their neighbours;
 - a target is proposed if one heading alone names something that is forecast, such as `sales`;
-- rows that no column tells apart, or that have irregular times, are aggregated. Amounts are summed.
+- rows that no column tells apart, or that have irregular times, are aggregated. The user says how.
 
 Internal: it may change in any release.
 """
@@ -17,13 +17,13 @@ from ledgerfed.cli.simulations.line import COLUMN, Line, ask, some_columns
 from ledgerfed.data.modalities.likely_roles import PERSONS
 from ledgerfed.data.tables.headings import ROWS, has_word
 from ledgerfed.data.tables.likely_series import (
-    is_amount,
     is_in_order,
     is_numbering,
     likely_groups,
     likely_targets,
     names_a_target,
 )
+from ledgerfed.data.tables.named_format import format_like
 from ledgerfed.data.tables.read import read_dated, read_table
 from ledgerfed.data.tables.schema import EACH_COLUMN
 from ledgerfed.data.tables.series_keys import find_keys, holds_several
@@ -103,7 +103,8 @@ def _with_times(line: Line, hints: list[str]) -> tuple[Line, Table | None]:
         hints.append(f"--time is one of {some_columns(dates)}.")
         return line.changed(time=COLUMN), read_with_times(line.changed(time=dates[0]))
     first_cells = (untimed.columns[name].cells[0] for name in untimed.of(Kind.TEXT))
-    if dates or any(map(_DATE.search, first_cells)) or not is_in_order(untimed):
+    has_unread_dates = any(_DATE.search(cell) or format_like(cell) for cell in first_cells)
+    if dates or has_unread_dates or line["time_format"] or not is_in_order(untimed):
         return line, None
     return line.changed(time=ROWS), read_with_times(line.changed(time=ROWS))
 
@@ -128,13 +129,14 @@ def _with_aggregation(line: Line, table: Table, taken: list[str], hints: list[st
     target = line["target"] or next(iter(likely_targets(table, taken)), None)
     if target is None:
         return line
-    how = "sum" if is_amount(target) else "count" if is_numbering(target) else _HOW
-    if how == _HOW:
-        hints.append("--agg is sum for amounts, mean for levels, or count for the number of rows.")
+    hints.append(
+        "--agg is sum for amounts, increase for a meter's or counter's readings, mean for levels, "
+        "time-mean for levels that are logged when they change, or count for the number of rows."
+    )
     hints.append("--freq sets the period, such as D for days.")
     if not line["series"] and (groups := likely_groups(table, [*taken, target])):
         hints.append(f"--series makes a member of each value of a column, such as {some_columns(groups)}.")
-    return line.changed(agg=how)
+    return line.changed(agg=_HOW)
 
 
 def _has_persons(table: Table) -> bool:

@@ -118,6 +118,7 @@ def study_show(
     task: Annotated[str | None, flag(ApproveKeywords, "task")] = None,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
+    time_format: options.TimeFormat = None,
 ) -> None:
     """Show a study, and what would leave this site.
 
@@ -129,7 +130,7 @@ def study_show(
     from ledgerfed.sdk.succession import approval_in_words
     from ledgerfed.sdk.values import source_of
 
-    source = source_of(data, {"series": series, "query": query, "sheet": sheet})
+    source = source_of(data, {"series": series, "query": query, "sheet": sheet, "time_format": time_format})
     places = value_of(ApproveKeywords, "modalities", modality) or {}
     brought = Contribution(source=source, modalities=places, task=task) if data else None
     view = study_view(directory, name, TerminalReporter(as_json=False), brought=brought, task=task)

@@ -17,6 +17,7 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Clock
 from ledgerfed.data.modalities.labels import coded
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.named_format import format_advice
 from ledgerfed.data.tables.numbers import NOT_AVAILABLE, read_numbers
 from ledgerfed.data.tables.times import read_times
 from ledgerfed.errors import InvalidValueError
@@ -141,7 +142,8 @@ def _read(cells: Sequence[str], where: Sequence[str], place: str, *, local: bool
         doubt = (
             column.doubt
             if column
-            else f"{where[0]}: {cells[0]!r} is no time; write 2026-01-31 14:00, or a number"
+            else f"{where[0]}: {cells[0]!r} is no time; {format_advice(cells[0])}, or "
+            "write 2026-01-31 14:00, or a number"
         )
         raise InvalidValueError(f"{place}, {doubt}")
     notes = (f"{place}: {column.note}",) if column.note else ()

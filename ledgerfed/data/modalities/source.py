@@ -22,8 +22,10 @@ from ledgerfed.data.modalities.labels import counted, listed
 from ledgerfed.data.modalities.parquet_frames import read_parquet
 from ledgerfed.data.modalities.redcap import EVENT, is_export
 from ledgerfed.data.modalities.standard_headings import IDS, usual_headings
+from ledgerfed.data.tables.headings import has_word
 from ledgerfed.data.tables.headings import plain as plain
-from ledgerfed.data.tables.numbers import MISSING, is_number
+from ledgerfed.data.tables.named_format import iso_cells, named_format, times_in
+from ledgerfed.data.tables.numbers import MISSING, cells_of, is_number
 from ledgerfed.data.tables.optional_dates import with_optional_dates
 from ledgerfed.data.tables.parquet import PARQUET
 from ledgerfed.data.tables.plain_numbers import examples_of
@@ -31,7 +33,8 @@ from ledgerfed.data.tables.read import EXCEL, read_table
 from ledgerfed.data.tables.shards import shards_of
 from ledgerfed.data.tables.statistics_files import STATISTICS
 from ledgerfed.data.tables.table import Column, Kind, Table
-from ledgerfed.data.tables.times import is_clock
+from ledgerfed.data.tables.time_columns import require_iso_cells
+from ledgerfed.data.tables.times import has_named_format, is_clock, is_time, sample
 from ledgerfed.data.tables.value_labels import Keeps, says_unknown
 from ledgerfed.display.notes import Note
 from ledgerfed.errors import InvalidValueError, NotFoundError
@@ -94,13 +97,14 @@ class Source:
 class Changed:
     """A table that is opened with a `change`; `names` are the columns that this renames, by their own.
 
-    In its `categories`, a labelled value such as 888 stays a level.
+    In its `categories`, a labelled value such as 888 stays a level. Its times are in the `time_format`.
     """
 
     data: Data
     change: Callable[[Source], Source]
     names: Mapping[str, str]
     categories: Collection[str] = ()
+    time_format: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,6 +119,38 @@ class Part:
 def with_categories(data: Data, names: Collection[str]) -> Data:
     """Return a table that is opened with these columns as categories; only value labels depend on that."""
     return Changed(data, lambda source: source, {}, names) if names and has_value_labels(data) else data
+
+
+def with_time_format(data: Data, time_format: str | None) -> Data:
+    """Return a table whose times are read by a format, if one is named."""
+    return data if time_format is None else Changed(data, lambda source: source, {}, (), time_format)
+
+
+def with_iso_times(source: Source, dates: Collection[str]) -> Source:
+    """Return a table with ISO 8601 in place of the named format, if there is one.
+
+    InvalidValueError: a column of `dates` has a cell in another format, and is in no usual spelling either.
+    """
+    import pandas as pd
+
+    if named_format() is None:
+        return source
+    frame, doubts, expected = source.frame.copy(deep=False), dict(source.doubts), {*map(source.find, dates)}
+    for name, values in source.frame.items():
+        is_date = name in expected or has_word(name, "date|datum")
+        if values.dtype.kind == "M" or not (is_date or values.dtype.kind == "O"):
+            continue
+        cells = cells_of(values.to_numpy())
+        has_format = has_named_format(cells, expected=is_date)
+        if name in expected and (has_format or not any(map(is_time, sample(cells)))):
+            cells = require_iso_cells(cells, f"{source.origin}, {name!r}")
+        elif has_format:
+            cells = iso_cells(cells)
+        else:
+            continue
+        frame[name] = pd.Series([cell or None for cell in cells], frame.index, dtype=object)
+        doubts.pop(name, None)
+    return replace(source, frame=frame, doubts=doubts)
 
 
 def has_value_labels(data: Data) -> bool:
@@ -159,18 +195,12 @@ def open_source(
         renamed = [own for own, usual in data.names.items() if find_name(categories, usual)]
         categories = (*categories, *renamed, *data.categories)
         named = (*named, *data.names)
-        return data.change(
-            open_source(
-                name,
-                data.data,
-                (*texts, *own),
-                time_col,
-                query,
-                timed=timed,
-                categories=categories,
-                named=named,
+        with times_in(data.time_format):
+            texts = (*texts, *own)
+            source = open_source(
+                name, data.data, texts, time_col, query, timed=timed, categories=categories, named=named
             )
-        )
+            return with_iso_times(source, [time_col]) if data.time_format else data.change(source)
 
     sheet = None
     if isinstance(data, Part):

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from ledgerfed.data.modalities.column_settings import column_settings, with_settings
-from ledgerfed.data.modalities.source import Data, Part
+from ledgerfed.data.modalities.source import Data, Part, with_time_format
 from ledgerfed.data.tables.source import Source
 from ledgerfed.files import read_toml
 
@@ -23,11 +23,11 @@ def main_table(source: Source) -> Data:
 
 def further_tables(source: Source, places: Mapping[str, Data]) -> dict[str, Data]:
     """Return the modalities, each to be opened by its settings; a LedgerFedError: these are malformed."""
-    if not source.mapping:
-        return {**places}
-    path = Path(source.mapping)
-    document = read_toml(path, "approve the study again")
-    return {
-        name: with_settings(place, column_settings(document.get(name, {}), path.name), path.name)
-        for name, place in places.items()
-    }
+    if source.mapping:
+        path = Path(source.mapping)
+        document = read_toml(path, "approve the study again")
+        places = {
+            name: with_settings(place, column_settings(document.get(name, {}), path.name), path.name)
+            for name, place in places.items()
+        }
+    return {name: with_time_format(place, source.time_format) for name, place in places.items()}

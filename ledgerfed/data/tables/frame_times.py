@@ -22,13 +22,16 @@ from ledgerfed.data.series.arrays import Integers, Times
 from ledgerfed.data.series.zones import Zone
 from ledgerfed.data.tables.keys import distinct
 from ledgerfed.data.tables.local_clock import are_midnights
+from ledgerfed.data.tables.named_format import times_in
+from ledgerfed.data.tables.numbers import IsoTime, cells_of
 from ledgerfed.data.tables.spellings import Spelling
-from ledgerfed.data.tables.time_columns import NAMED, left_out, times_of
+from ledgerfed.data.tables.time_columns import NAMED, left_out, require_iso_cells, times_of
 from ledgerfed.errors import InvalidValueError
 
 if TYPE_CHECKING:
     import pandas as pd
 
+_OFFSET: Final = re.compile(r"[+-]\d\d:\d\d$")
 _MIDNIGHT: Final = re.compile(r"00:00 ?(?:Z|([+-])(\d\d):?(\d\d)?)$")
 
 
@@ -119,6 +122,20 @@ def read_frame_times(table: nw.DataFrame[Any], name: str) -> FrameTimes:
     if len(missing) > max(2, len(table) // 20) or 2 * len(missing) >= len(table):
         raise InvalidValueError(f"{said}; fill in the times, or remove these {len(missing):,} rows")
     return replace(frame_times, notes=(f"left out: {said}",))
+
+
+def with_named_times(table: nw.DataFrame[Any], name: str, time_format: str | None) -> nw.DataFrame[Any]:
+    """Return a frame with datetimes for the times in a format, or ISO 8601 text if they have offsets.
+
+    InvalidValueError: a cell does not have the format.
+    """
+    if time_format is None or name not in table.columns or _typed(table[name]) is not None:
+        return table
+    with times_in(time_format):
+        cells = require_iso_cells(cells_of(table[name].to_list()), f"the column {name!r}")
+    are_naive = all(isinstance(cell, IsoTime) and not _OFFSET.search(cell) for cell in cells if cell)
+    times = np.array(cells, "datetime64[us]") if are_naive else [*map(str, cells)]
+    return table.with_columns(nw.new_series(name, times, backend=nw.get_native_namespace(table)))
 
 
 def period_frequency(column: nw.Series[Any]) -> Any:

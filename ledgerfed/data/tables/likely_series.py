@@ -12,7 +12,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from typing import Final
 
 import numpy as np
@@ -41,6 +41,9 @@ _QUANTITIES: Final = (
     *(r"open", r"close", r"light", r"sound"),
 )
 _UNIT: Final = re.compile(r"[(\[]\s*([^\d()\[\]]{1,8}?)\s*[)\]]\s*$")
+_TIME_OF_DAY: Final = re.compile(r"\D*(?:[0-2]?\d[:h][0-5]\d|\d\d? ?(?:[ap]m|Uhr)\b).*", re.IGNORECASE)
+_HOUR: Final = re.compile(r"(?:h|he|hr|hour|hora|heure|stunde)?[ _]?(\d\d?) ?h?", re.IGNORECASE)
+_WEEKDAYS: Final = r"(mon|tues?|wed|wednes|thu|thurs?|fri|sat|satur|sun)(day)?|mo|di|mi|do|fr|sa|so"
 _MANY_VALUES: Final = 10
 _IN_ORDER: Final = 0.3
 """The correlation of neighbouring rows from which they are taken for a series."""
@@ -94,6 +97,15 @@ def measure_different_things(headings: Collection[str]) -> bool:
         next((words for words in _QUANTITIES if has_word(heading, words)), None) for heading in headings
     }
     return len(units) > 1 or len(quantities - {None}) > 1
+
+
+def are_parts_of_period(headings: Sequence[str]) -> bool:
+    """Return whether the headings are times of day, the 24 hours by their numbers, or the days of a week."""
+    if len(headings) > 2 and all(map(_TIME_OF_DAY.fullmatch, headings)):
+        return True
+    hours = [int(match[1]) for match in map(_HOUR.fullmatch, headings) if match]
+    is_week = len(headings) >= 5 and all(is_called(heading, _WEEKDAYS) for heading in headings)
+    return is_week or hours in ([*range(24)], [*range(1, 25)], [*range(1, 26)])
 
 
 def is_numbering(heading: str) -> bool:

@@ -25,6 +25,7 @@ from ledgerfed.data.tables.delimited import Dialect, TextTable, split_text, text
 from ledgerfed.data.tables.dialect import DIGITS, PLAIN, Writing
 from ledgerfed.data.tables.headers import Body, series_body
 from ledgerfed.data.tables.listed_series import ListedColumn
+from ledgerfed.data.tables.named_format import named_format, times_in
 from ledgerfed.data.tables.new_study import is_new_study, new_study
 from ledgerfed.data.tables.numbers import cells_of, read_numbers
 from ledgerfed.data.tables.parquet import PARQUET, read_columns
@@ -89,7 +90,15 @@ def read_table(
     data = _whole(path, limited=limited)
     read = _from_text if len(data) <= _CACHED else _from_text.__wrapped__
     return read(
-        place, path.stem, data, None, timed=timed, named=asked, limited=limited, is_new=is_new_study()
+        place,
+        path.stem,
+        data,
+        None,
+        named_format(),
+        timed=timed,
+        named=asked,
+        limited=limited,
+        is_new=is_new_study(),
     )
 
 
@@ -146,7 +155,7 @@ def read_dated(
     if path.suffix.lower() in EXCEL:
         rows, notes = read_sheet(path, sheet, series=True)
         return _dated(rows, Dialect(notes=notes), path.stem, said)
-    return _from_text(place, path.stem, _whole(path), said, is_new=is_new_study())
+    return _from_text(place, path.stem, _whole(path), said, named_format(), is_new=is_new_study())
 
 
 def files_of(place: str) -> list[Path]:
@@ -269,6 +278,7 @@ def _from_text(
     name: str,
     data: bytes,
     said: Said | None,
+    time_format: str | None,
     *,
     timed: bool = True,
     named: frozenset[str] = frozenset(),
@@ -277,9 +287,9 @@ def _from_text(
 ) -> Table:
     """Return the table in a text file; cached, as a node reads its file often and it seldom changes.
 
-    `is_new` is an argument, so that the cache tells a `new_study` from a stored one.
+    `time_format` and `is_new` are arguments, so that the cache tells these contexts apart.
     """
-    with new_study(is_new=is_new):
+    with new_study(is_new=is_new), times_in(time_format):
         if said is None:
             sheet, dialect = split_text(place, data, limited=limited)
             return _read(place, name, text_table(sheet, dialect, timed=timed, named=named))

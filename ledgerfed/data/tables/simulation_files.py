@@ -3,7 +3,8 @@
 Rules:
 - `tables.read` reads a file and `tables.schema` finds which column is which;
 - several files are one series each, named as the file, or as its folder where files have the same name;
-- a single file of numbers with one row a time, and without a named target, holds one series in each column;
+- a single file of numbers with one row a time, and without a named target, holds one series in each column,
+  unless its headings are times of day or the like;
 - several key columns stay in the frame as text, and `Found.names.keys` has their names;
 - the frame has times as datetime64, as whole numbers if rows are counted, and as ISO 8601 text with offsets;
 - `Found.notes` says in sentences what was understood.
@@ -24,7 +25,8 @@ from ledgerfed.data.tables.faulty_rows import without_faulty_rows
 from ledgerfed.data.tables.frame_columns import Columns
 from ledgerfed.data.tables.headings import has_word
 from ledgerfed.data.tables.holidays import is_flag
-from ledgerfed.data.tables.likely_series import is_numbering, measure_different_things
+from ledgerfed.data.tables.likely_series import are_parts_of_period, is_numbering, measure_different_things
+from ledgerfed.data.tables.named_format import times_in
 from ledgerfed.data.tables.read import read_dated, writing_of
 from ledgerfed.data.tables.schema import EACH_COLUMN, Layout, lay_out, measures, offsets_of, time_column
 from ledgerfed.data.tables.series_keys import holds_several
@@ -72,7 +74,8 @@ def read_files(
         InvalidValueError: a file is no table, or the role of a column is ambiguous.
     """
     given = (target, series, member, *ignore)
-    tables = [read_dated(str(path), sheet=sheet, time=time, named=given) for path in paths]
+    with times_in(timing.time_format):
+        tables = [read_dated(str(path), sheet=sheet, time=time, named=given) for path in paths]
     ignored = names_among(tables[0].columns, ignore)
     if len(tables) == 1:
         found = _from_one(tables[0], target, series, timing, member and tables[0].require(member), ignored)
@@ -118,6 +121,12 @@ def _from_one(
         elif not holds_several(table, time):
             series = EACH_COLUMN
     layout = lay_out(table, target, time, series, taken=ignored, summed=timing.agg is not None, member=member)
+    if is_guessed and layout.each_column and are_parts_of_period(layout.targets):
+        raise InvalidValueError(
+            f"{table.place}: are the columns {layout.targets[0]!r} to {layout.targets[-1]!r} times of one "
+            f"series? Then write a row for each time. To make a member of each column, add --series "
+            f"{EACH_COLUMN}; to forecast just one, name it with --target"
+        )
     table = without_faulty_rows(table, layout)
     frame, notes = _frame(table, layout, timing, member), _notes(table, layout)
     if layout.each_column:

@@ -46,23 +46,26 @@ class Source:
     sheet: str | None = None
     season: str | None = None
     mapping: str | None = None
+    time_format: str | None = None
 
     @property
     def timing(self) -> Timing:
         """What the member says about the table's times."""
         from ledgerfed.data.tables.timing import Timing
 
-        return Timing(self.freq, self.agg, self.timezone, self.country, self.season)
+        return Timing(self.freq, self.agg, self.timezone, self.country, self.season, self.time_format)
 
     def read(self) -> Table:
         """Return the table; NotFoundError, InvalidValueError: there is none, or it cannot be read."""
         from ledgerfed.data.tables.listed_series import read_listing
+        from ledgerfed.data.tables.named_format import times_in
         from ledgerfed.data.tables.read import read_dated
 
         named, listing = (self.target, self.series), read_listing(self.mapping) if self.mapping else ()
-        return read_dated(
-            self.place, self.query, sheet=self.sheet, time=self.time, named=named, listing=listing
-        )
+        with times_in(self.time_format):
+            return read_dated(
+                self.place, self.query, sheet=self.sheet, time=self.time, named=named, listing=listing
+            )
 
     def rows(self, table: Table, layout: Layout, columns: Sequence[str]) -> LongRows:
         """Return the table's rows with these other columns; InvalidValueError: it has no value to use."""

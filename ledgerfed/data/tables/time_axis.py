@@ -17,6 +17,7 @@ import numpy as np
 
 from ledgerfed.data.series.frequency import DAY
 from ledgerfed.data.tables.headings import words_of
+from ledgerfed.data.tables.named_format import format_advice, format_like, named_format
 from ledgerfed.data.tables.numbers import is_number
 from ledgerfed.data.tables.numeric_times import read_numeric_times
 from ledgerfed.data.tables.periods import read_periods
@@ -25,7 +26,16 @@ from ledgerfed.data.tables.table import UNNAMED, Column, columns_named, free_nam
 from ledgerfed.data.tables.time_columns import read_spans, read_time_column
 from ledgerfed.data.tables.time_names import PARTS, Role, role_of
 from ledgerfed.data.tables.time_parts import clock_of, from_parts, with_clock
-from ledgerfed.data.tables.times import REGULAR, different_times, is_clock, read_dates, regularity, sample
+from ledgerfed.data.tables.times import (
+    REGULAR,
+    different_times,
+    has_named_format,
+    is_clock,
+    is_iso,
+    read_dates,
+    regularity,
+    sample,
+)
 from ledgerfed.data.tables.unnamed_parts import parts_by_cells
 from ledgerfed.errors import InvalidValueError
 
@@ -57,10 +67,21 @@ def find_axis(
     """
     named = columns_named(place, columns, given) if given else ()
     free = {name: cells for name, cells in columns.items() if name in named or name not in taken}
+    if not named and named_format() is not None:
+        named = (_in_named_format(place, free or columns),)
     if len(named) > 1:
         return _of_several(place, {name: columns[name] for name in named}, where)
-    axis = _of_one(named[0], free, where) if named else _found(place, free, where)
+    axis = _of_one(named[0], free or columns, where) if named else _found(place, free, where)
     return _with_hours(axis, free, where)
+
+
+def _in_named_format(place: str, columns: Cells) -> str:
+    """Return the column that has the named format; without one, the likeliest, whose cells then say why."""
+    names = [name for name, cells in columns.items() if has_named_format(cells, expected=bool(role_of(name)))]
+    if len(names) > 1 and "ds" not in names:
+        raise InvalidValueError(f"{place} has times in {' and '.join(names)}; say which with --time")
+    names += [name for name, cells in columns.items() if is_iso(cells) or role_of(name) is Role.TIME]
+    return "ds" if "ds" in names else [*names, *columns][0]
 
 
 def _of_one(name: str, columns: Cells, where: Sequence[str]) -> Axis:
@@ -221,8 +242,9 @@ def _is_clock(name: str, cells: Sequence[str]) -> bool:
 def _no_times(place: str, columns: Cells) -> str:
     likely = [name for name in columns if role_of(name) and any(columns[name])]
     likely.sort(key=lambda name: role_of(name) is Role.COUNTER)
+    likely += [name for name, cells in columns.items() if any(map(format_like, sample(cells, 1)))]
+    example = next(filter(None, columns[likely[0]])) if likely else ""
     if likely:
-        example = next(filter(None, columns[likely[0]]))
         instead = f"{likely[0]!r} holds {example[:60]!r}"
     else:
         instead = f"only {', '.join(list(columns)[:20])}"
@@ -230,5 +252,6 @@ def _no_times(place: str, columns: Cells) -> str:
             instead += ", …"
     return (
         f"{place} has no column of times such as 2026-01-31 14:00, 2026-01 or 2026-Q1: {instead}. "
-        "Write them so; or, if a column of numbers gives the times or counts the rows, name it with --time"
+        f"If a column has times, {format_advice(example)}. "
+        "Or, if a column of numbers gives the times or counts the rows, name it with --time"
     )

@@ -14,12 +14,24 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.data.series.arrays import Integers
-from ledgerfed.data.tables.numbers import cells_of
+from ledgerfed.data.tables.headings import ROWS
+from ledgerfed.data.tables.named_format import format_advice, iso_cells, named_format
+from ledgerfed.data.tables.numbers import NOT_AVAILABLE, IsoTime, cells_of
 from ledgerfed.data.tables.numeric_times import read_numeric_times
 from ledgerfed.data.tables.periods import read_periods
 from ledgerfed.data.tables.table import Column, Kind, Places
 from ledgerfed.data.tables.time_names import Role, role_of
-from ledgerfed.data.tables.times import NO_TIME, is_time, no_time, read_dates, sample
+from ledgerfed.data.tables.times import (
+    NO_TIME,
+    has_named_format,
+    is_iso,
+    is_time,
+    named_share,
+    no_time,
+    read_dates,
+    sample,
+)
+from ledgerfed.errors import InvalidValueError
 
 _UNTIL: Final = re.compile(r" (?:-|–|to|bis) |/(?=\d{4}-)")
 _FEW, _SHARE = 2, 0.05
@@ -51,14 +63,36 @@ def left_out(column: Column) -> str | None:
 def read_time_column(name: str, cells: Sequence[str], where: Sequence[str]) -> Column:
     """Return the times in a column that is said to hold them, NaT where a row has none."""
     role = role_of(name) or Role.TIME
-    found = read_dates(cells, where, expected=True) or read_periods(cells, role)
-    found = found or read_spans(cells, where) or read_numeric_times(cells, role)
+    found = None
+    if named_format() is None or name == ROWS:
+        found = read_dates(cells, where, expected=True) or read_periods(cells, role)
+        found = found or read_spans(cells, where) or read_numeric_times(cells, role)
+    elif has_named_format(cells, expected=True) or is_iso(cells):
+        found = read_dates(cells, where, expected=True)
     if found is not None:
         return found
     first = next((at for at, cell in enumerate(cells) if cell), 0)
     said = no_time(cells[first], where[first]) if len(cells) else "there are no rows"
-    doubt = f"{said}; write dates so, months as 2026-01, or count the rows"
+    doubt = f"{said}; {format_advice(cells[first] if len(cells) else '')}"
+    if named_format() is None:
+        doubt += ", or write dates so, months as 2026-01, or count the rows"
     return Column(Kind.TIME, np.full(len(cells), NO_TIME), cells, doubt)
+
+
+def require_iso_cells(cells: Sequence[str], place: str) -> list[str]:
+    """Return a column in ISO 8601 by the named format, with empty cells for missing times.
+
+    Raises:
+        InvalidValueError: a cell does not have that format; the message begins with `place`.
+    """
+    if not named_share(cells) and is_iso(cells):
+        return list(cells)
+    read = ["" if cell.lower() in NOT_AVAILABLE else cell for cell in iso_cells(cells)]
+    for row, cell in enumerate(read):
+        if cell and not isinstance(cell, IsoTime):
+            said = no_time(cell, f"row {row + 1}")
+            raise InvalidValueError(f"{place}, {said}; correct the cell, or {format_advice(cell)}")
+    return read
 
 
 def read_spans(cells: Sequence[str], where: Sequence[str]) -> Column | None:
@@ -77,4 +111,7 @@ def too_many(cells: Sequence[str], where: Sequence[str], rows: Integers) -> str 
     if len(rows) <= min(max(_FEW, _SHARE * len(cells)), len(cells) // 3):
         return None
     others = f", and {len(rows) - 1} more rows have no time" if len(rows) > 1 else ""
-    return f"{no_time(cells[rows[0]], where[rows[0]])}{others}; write all times alike, or remove these rows"
+    remedy = "write all times alike, or remove these rows"
+    if named_format() is not None:
+        remedy += f", or {format_advice(cells[rows[0]])}"
+    return f"{no_time(cells[rows[0]], where[rows[0]])}{others}; {remedy}"

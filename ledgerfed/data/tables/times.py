@@ -1,6 +1,7 @@
 """Reads dates and times as people write them: 2026-01-31, 31.01.2026 14:00, 1/31/2026 2:00 PM.
 
 Rules:
+- a format that the member names (`tables.named_format`) overrules all guesses;
 - a column has one format; a cell in another one has no time;
 - whether 01/02/2026 is in January or February follows from days after the 12th, or from the steps between the
   rows if only one reading makes them regular (and a note says so); otherwise the column is in doubt;
@@ -23,6 +24,8 @@ import numpy as np
 
 from ledgerfed.data.series.arrays import Integers, Times
 from ledgerfed.data.tables.month_names import NAME, month_named
+from ledgerfed.data.tables.named_format import format_advice, iso_cells, named_format
+from ledgerfed.data.tables.numbers import IsoTime, is_number
 from ledgerfed.data.tables.plain_numbers import NumberCells
 from ledgerfed.data.tables.table import Column, Kind, coded
 
@@ -53,6 +56,7 @@ _FORMS: Final = tuple(
 _DIGITS: Final = _FORMS[-1]
 _ISO: Final = re.compile(r"\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d)?)?", re.ASCII)
 _DECIMAL: Final = re.compile(r"-?\d*[.,]\d*")
+_NAMED_SAMPLE: Final = 100
 _GLANCE, _SAMPLE = 13, 1000
 """So many cells show whether a column may hold times; so many, in which format."""
 NO_TIME: Final = np.datetime64("NaT", "s")
@@ -66,7 +70,28 @@ BELOW_A_SECOND: Final = (
 
 def is_time(cell: str) -> bool:
     """Return whether a cell looks like a time."""
-    return _form_of(cell) is not None
+    if _form_of(cell) is not None:
+        return True
+    return named_format() is not None and not is_number(cell) and named_share([cell]) > 0
+
+
+def named_share(cells: Sequence[str]) -> float:
+    """Return the share of a sample that has the named format, among the cells with a digit."""
+    some = [cell for cell in sample(cells, _NAMED_SAMPLE) if any(map(str.isdigit, cell))]
+    return sum(isinstance(cell, IsoTime) for cell in iso_cells(some)) / max(len(some), 1)
+
+
+def has_named_format(cells: Sequence[str], *, expected: bool) -> bool:
+    """Return whether the named format is to read a column; numbers only where times are `expected`."""
+    if named_format() is None or not (share := named_share(cells)):
+        return False
+    is_likely = 2 * share > 1 and not all(map(is_number, sample(cells, _GLANCE)))
+    return is_likely or (expected and 2 * share > 1) or _form(cells) is not None
+
+
+def is_iso(cells: Sequence[str]) -> bool:
+    """Return whether a column has dates such as 2026-01-31, which need no format."""
+    return _form(cells) is _FORMS[0]
 
 
 def is_clock(cell: str) -> bool:
@@ -84,7 +109,7 @@ def read_times(cells: Sequence[str], where: Sequence[str]) -> Column | None:
         return column
     at = int(np.argmax(np.isnat(column.values)))
     doubt = f"{no_time(cells[at], where[at])}; correct or remove it"
-    return Column(Kind.TIME, np.full(len(cells), NO_TIME), cells, doubt)
+    return Column(Kind.TIME, np.full(len(cells), NO_TIME), column.cells, doubt)
 
 
 def read_dates(cells: Sequence[str], where: Sequence[str], *, expected: bool = False) -> Column | None:
@@ -92,6 +117,20 @@ def read_dates(cells: Sequence[str], where: Sequence[str], *, expected: bool = F
 
     Numbers such as 20260131 are dates if all of the column are such, or if times are `expected` in it.
     """
+    if has_named_format(cells, expected=expected):
+        cells = iso_cells(cells)
+        read = [cell if isinstance(cell, IsoTime) else "" for cell in cells]
+        column = _read_guessed(read, where, expected=True)
+        return column and replace(column, cells=cells)
+    column = _read_guessed(cells, where, expected=expected)
+    if column is None or named_format() is None or is_iso(cells):
+        return column
+    note = f"read without the time format {named_format()!r}, which its cells do not have"
+    return replace(column, note="; ".join(filter(None, (note, column.note))))
+
+
+def _read_guessed(cells: Sequence[str], where: Sequence[str], *, expected: bool) -> Column | None:
+    """Return `read_dates` in the one of the usual spellings that most cells have."""
     form = _form(cells)
     if form is None:
         return None
@@ -133,6 +172,8 @@ def different_times(times: Times) -> Times:
 
 def no_time(cell: str, where: str) -> str:
     """Return a sentence on a cell without a time."""
+    if cell and named_format() is not None:
+        return f"{where}: {cell[:60]!r} does not match the time format {named_format()!r}"
     return (
         f"{where}: {cell[:60]!r} is no time such as 2026-01-31 14:00"
         if cell
@@ -236,6 +277,7 @@ def _reading(readings: Mapping[str, Times], cell: str, where: str) -> tuple[Time
     if max(regular[other] for other in others) < regular[how] * (0.75 if regular[how] == 1 else 0.5):
         return readings[how], None, f"times such as {cell} were read as {how}: only so the rows are regular"
     doubt = f"{where}: is {cell!r} {' or '.join([how, *others])}? Write dates such as 2026-01-31"
+    doubt += f", or {format_advice(cell)}"
     return readings[how], doubt, None
 
 

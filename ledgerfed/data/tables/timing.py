@@ -14,6 +14,7 @@ import numpy as np
 from ledgerfed.data.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 from ledgerfed.data.series.zones import Zone
 from ledgerfed.data.tables.countries import require_country
+from ledgerfed.data.tables.named_format import checked_format
 from ledgerfed.errors import InvalidValueError
 
 if TYPE_CHECKING:
@@ -45,6 +46,7 @@ class Timing:
     as `sum`. `timezone` names the member's local clock, such as `Europe/Berlin`, and `country` whose public
     holidays apply, such as `DE` or `DE-BY`; in a simulation it may give one for each series, by name.
     `season` is the length of a cycle that is not the calendar's: rows, or words such as `47 minutes`.
+    `time_format` says how times are written, in the codes of `strptime`.
     """
 
     freq: str | int | pd.DateOffset | None = None
@@ -52,6 +54,7 @@ class Timing:
     timezone: str | None = None
     country: str | Mapping[str, str] | None = None
     season: str | float | None = None
+    time_format: str | None = None
 
     def checked(self) -> Timing:
         """Return the options; InvalidValueError: one has no meaning, and the message gives examples."""
@@ -63,6 +66,8 @@ class Timing:
             Zone.named(str(self.timezone))
         if self.season is not None:
             _read_season(self.season)
+        if self.time_format is not None:
+            checked_format(self.time_format)
         countries = self.country.values() if isinstance(self.country, Mapping) else [self.country]
         for country in {str(country) for country in countries if country is not None}:
             require_country(country)

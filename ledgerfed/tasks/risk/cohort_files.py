@@ -42,7 +42,7 @@ def risk_data(source: Source, places: Places) -> RiskData:
 def own_settings(source: Source) -> OwnSettings:
     """Return the column settings beside a member's outcomes; InvalidValueError: they are malformed."""
     named = read_toml(Path(source.mapping), "correct --mapping") if source.mapping else None
-    return OwnSettings.of(RiskData(source.place, {}), named)
+    return replace(OwnSettings.of(RiskData(source.place, {}), named), time_format=source.time_format)
 
 
 def own_tables(source: Source, places: Places, basis: RiskBasis) -> RiskData:

@@ -8,6 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
+from ledgerfed.data.tables.named_format import times_in
 from ledgerfed.data.tables.read import read_table
 from ledgerfed.data.tables.source import Source
 from ledgerfed.data.tables.table import Kind
@@ -119,7 +120,8 @@ def _make_plan(
 
 def _list_offered_columns(source: Source) -> dict[str, str]:
     """Return the columns of numbers and texts, each with the key that its entry is likely to need."""
-    table = read_table(source.place, source.query, sheet=source.sheet, timed=False)
+    with times_in(source.time_format):
+        table = read_table(source.place, source.query, sheet=source.sheet, timed=False)
     keys = dict.fromkeys(table.of(Kind.NUMBER), "range") | dict.fromkeys(table.of(Kind.TEXT), "levels")
     settings = SiteSettings.beside(source.place, source.mapping).columns
     listed = [name for name, setting in settings.items() if setting.listed]

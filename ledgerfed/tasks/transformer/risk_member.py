@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ledgerfed.data.modalities.source import with_time_format
 from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.encoding_work import work_in
@@ -109,9 +110,9 @@ class TransformerRiskMember(Withdrawing):
         notes = [*last.notes]
         if unused := [name for name in data.modalities if modalities and name not in modalities]:
             notes.append(f"only the modalities that are named are used; these are not: {', '.join(unused)}")
-        given = (
-            own_settings(data.source).for_other_tables().each(modalities) if modalities else files.modalities
-        )
+        settings = own_settings(data.source).for_other_tables()
+        given = settings.each(modalities) if modalities else files.modalities
+        cases = None if cases is None else with_time_format(cases, settings.time_format)
         tables, asked, frame = asked_cases(cases, given, files.id_col, files.time_col, self.basis.encodings)
         tables, asked, frame, left_out = for_prediction(tables, asked, frame, work.withdrawn())
         encoded = encode_asked(self.basis.encodings, tables, asked, work, given.keys())

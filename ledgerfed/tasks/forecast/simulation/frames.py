@@ -20,6 +20,7 @@ import numpy as np
 
 from ledgerfed.data.tables.dataframe import require_size
 from ledgerfed.data.tables.frame_columns import Columns, holds_numbers, names_in, opened, require_columns
+from ledgerfed.data.tables.frame_times import with_named_times
 from ledgerfed.data.tables.joining import joined
 from ledgerfed.data.tables.keys import distinct, key_parts, named_like
 from ledgerfed.data.tables.table import JOIN
@@ -69,7 +70,7 @@ class Frames:
         keys = tuple(dict.fromkeys(map(str, id_col if isinstance(id_col, list | tuple) else [id_col])))
         series = JOIN.join(keys) or _USUAL.series
         names = Columns(series, str(time_col), str(target_col), keys if len(keys) > 1 else ())
-        table = _with_columns(frame, names)
+        table = with_named_times(_with_columns(frame, names), names.time, timing.time_format)
         require_size(table)
         if keys not in ((), (_USUAL.series,)) or _holds_several(table, names, timing):
             for key in keys:
@@ -105,6 +106,7 @@ class Frames:
         if frame is None:
             return None
         table = self._keyed(_with_columns(frame, self.names))
+        table = with_named_times(table, self.names.time, self.timing.time_format)
         target = self.names.target
         if self.timing.agg == "count" and target in table.columns and not holds_numbers(table, target):
             table = table.with_columns(nw.when(~nw.col(target).is_null()).then(1.0).alias(target))

@@ -73,7 +73,7 @@ def column_settings_of(source: Source | Data) -> OwnSettings:
     if not isinstance(source, Source):
         return OwnSettings.of(RiskData(source, {}))
     named = read_toml(Path(source.mapping), "correct --mapping") if source.mapping else None
-    return OwnSettings.of(RiskData(source.place, {}), named)
+    return replace(OwnSettings.of(RiskData(source.place, {}), named), time_format=source.time_format)
 
 
 def open_table(name: str, source: Source | Data, headings: Headings, *, is_strict: bool = True) -> OpenTable:
@@ -90,7 +90,7 @@ def open_table(name: str, source: Source | Data, headings: Headings, *, is_stric
     if isinstance(source, Source) and (source.query or source.sheet):
         data = main_table(source)
     lone_heading = _lone_heading(data)
-    if name == OUTCOMES or (isinstance(source, Source) and source.mapping):
+    if name == OUTCOMES or (isinstance(source, Source) and (source.mapping or source.time_format)):
         data = column_settings_of(source).table(OUTCOMES, data)
     as_text = (headings.id_col, None, ID, headings.outcome, lone_heading)
     table = open_with_ids(name, data, as_text, headings.time_col)

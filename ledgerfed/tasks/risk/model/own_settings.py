@@ -27,7 +27,8 @@ from ledgerfed.data.modalities.column_settings import (
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.modalities.labels import label, labels, listed
 from ledgerfed.data.modalities.named_events import NamedEvents
-from ledgerfed.data.modalities.source import Changed, Data, Source, plain
+from ledgerfed.data.modalities.source import Changed, Data, Source, plain, with_time_format
+from ledgerfed.data.tables.named_format import named_format
 from ledgerfed.data.tables.read import settings_beside
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk.basis import RiskBasis
@@ -53,6 +54,7 @@ class OwnSettings:
         member_col: in a simulation, the column that says whose a row is.
         of_unit: the member of each id, for tables without that column.
         events: which outcomes are events; they are read after all settings.
+        time_format: how the times are written; by default that of `times_in`.
     """
 
     origin: str = ""
@@ -62,6 +64,7 @@ class OwnSettings:
     member_col: str | None = None
     of_unit: Mapping[str, str] = field(default_factory=dict)
     events: NamedEvents | None = None
+    time_format: str | None = field(default_factory=named_format)
 
     @classmethod
     def of(cls, data: RiskData, given: object = None, member_col: str | None = None) -> OwnSettings:
@@ -151,8 +154,10 @@ class OwnSettings:
 
     def cases(self, basis: RiskBasis, cases: Data | None) -> Data | None:
         """Return the cases of a prediction; where they may have attributes, with the outcomes' settings."""
-        if cases is None or not attributes_encoding(basis.encodings):
-            return cases
+        if cases is None:
+            return None
+        if not attributes_encoding(basis.encodings):
+            return with_time_format(cases, self.time_format)
         return self.table(OUTCOMES, cases)
 
     def each(self, modalities: Mapping[str, Data]) -> Mapping[str, Data]:
@@ -176,6 +181,7 @@ class OwnSettings:
             else:
                 find_rows = partial(self._find_rows, member)
                 data = with_settings(data, by_table[name], f"{self.origin} for {member!r}", find_rows)
+        data = with_time_format(data, self.time_format)
         if self.events is not None and name == OUTCOMES and has_rows(data):
             return Changed(data, self.events.applied, {})
         return data

@@ -46,6 +46,7 @@ from ledgerfed.tasks.risk.model.data import RiskData, notes_of
 from ledgerfed.tasks.risk.model.doubtful_values import checked_values
 from ledgerfed.tasks.risk.model.founding import basis_of, encode_as_pinned, survey
 from ledgerfed.tasks.risk.model.options import NONE, RiskOptions
+from ledgerfed.tasks.risk.model.own_settings import OwnSettings
 from ledgerfed.tasks.risk.model.predict import doubts, require_round, with_round_and_model
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.units import design_of
@@ -94,6 +95,7 @@ def simulate_risk_transformer(
     units: Mapping[str, Mapping[str, tuple[float, float]]] | None = None,
     cache: str | Path | None = None,
     on_progress: Callable[[str], None] | None = None,
+    time_format: str | None = None,
     **plan: Any,
 ) -> RiskTransformerSimulation:
     """Simulate a federation that trains the built-in Transformer to predict a risk, on this machine.
@@ -143,6 +145,8 @@ def simulate_risk_transformer(
         A folder that keeps the features of recordings and images.
     on_progress : callable, optional
         Gets each step as text; by default a terminal shows a progress bar.
+    time_format : str, optional
+        How the times are written, in the codes of `strptime`, such as "%d.%m.%Y %H:%M".
 
     Returns
     -------
@@ -173,7 +177,8 @@ def simulate_risk_transformer(
     chosen = RiskOptions(
         outcome, horizon or "", every or "", encoders=encoders or {}, units=units or {}, regime=NONE
     )
-    data = RiskData(outcomes, modalities, id_col, time_col)
+    settings = OwnSettings(time_format=time_format)
+    data = settings.applied(RiskData(outcomes, modalities, id_col, time_col))
     with shown.work() as work:
         read = survey(data, chosen, work, member_col, from_entry=False)
         members = members_of(read.outcomes, member_col)
@@ -203,7 +208,7 @@ def simulate_risk_transformer(
     notes = (*doubtful, *notes_of(read.encoded), *left_out, *node_needs(linear, read, members), *played.notes)
     notes += (*warnings, *doubts)
     notes += lighter_updates(played.decided, lambda index: repr([*played.learners][index]))
-    sites = Sites(linear, cohorts, data, member_col=member_col, progress=shown)
+    sites = Sites(linear, cohorts, data, member_col=member_col, progress=shown, settings=settings)
     notes += (*finish_notes(played.finish), *caveats(played.run.config))
     return RiskTransformerSimulation(network, examples, sites, played, notes=notes)
 
