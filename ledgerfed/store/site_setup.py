@@ -41,6 +41,7 @@ class DataSet:
     url: str = ""
     query: str = ""
     description: str = ""
+    time_format: str = ""
 
     def __post_init__(self) -> None:
         if sum(map(bool, (self.path, self.folder, self.url))) != 1 or (self.query and not self.url):
