@@ -13,7 +13,7 @@ from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.protocol.statistics.analysis_plan import MILLION
 from ledgerfed.tasks.statistics.plans.planning import make_plan
-from ledgerfed.tasks.statistics.site_file import id_headings, read_rows
+from ledgerfed.tasks.statistics.site_file import cells_by_variable, id_headings, read_rows
 from ledgerfed.tasks.table_patients import table_patients
 
 NAN = float("nan")
@@ -192,3 +192,16 @@ def test_dates_are_days_since_1970(saved, cells):
 def test_what_is_no_certain_date_is_refused(saved, cells, said):
     with pytest.raises(InvalidValueError, match=said):
         read_rows(saved({"id": range(len(cells)), "born": cells}), plan_of("born", own={"born": DATE}))
+
+
+@pytest.mark.parametrize("time_format", ["%d%m%Y", "%m/%d/%Y", "%d %m %y"])
+def test_a_sites_dates_are_read_by_its_time_format(saved, time_format):
+    days = pd.date_range("2026-01-01", periods=12)
+    cells = [day.lstrip("0") for day in days.strftime(time_format)]
+    plan = plan_of("seen", own={"seen": DATE})
+    expected = cells_by_variable(saved({"seen": days, "age": 50}), plan)["seen"].tolist()
+    source = replace(saved({"seen": cells, "age": 50}), time_format=time_format)
+    assert (
+        pd.to_datetime(cells_by_variable(source, plan)["seen"]).tolist() == pd.to_datetime(expected).tolist()
+    )
+    assert len(read_rows(source, plan)) == len(days)
