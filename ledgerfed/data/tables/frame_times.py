@@ -22,8 +22,8 @@ from ledgerfed.data.series.arrays import Integers, Times
 from ledgerfed.data.series.zones import Zone
 from ledgerfed.data.tables.keys import distinct
 from ledgerfed.data.tables.local_clock import are_midnights
-from ledgerfed.data.tables.named_format import times_in
-from ledgerfed.data.tables.numbers import IsoTime, cells_of
+from ledgerfed.data.tables.named_format import IsoTime, times_in
+from ledgerfed.data.tables.numbers import cells_of
 from ledgerfed.data.tables.spellings import Spelling
 from ledgerfed.data.tables.time_columns import NAMED, left_out, require_iso_cells, times_of
 from ledgerfed.errors import InvalidValueError

@@ -15,8 +15,8 @@ import numpy as np
 
 from ledgerfed.data.series.arrays import Integers
 from ledgerfed.data.tables.headings import ROWS
-from ledgerfed.data.tables.named_format import format_advice, iso_cells, named_format
-from ledgerfed.data.tables.numbers import NOT_AVAILABLE, IsoTime, cells_of
+from ledgerfed.data.tables.named_format import IsoTime, format_advice, iso_cells, named_format
+from ledgerfed.data.tables.numbers import NOT_AVAILABLE, cells_of
 from ledgerfed.data.tables.numeric_times import read_numeric_times
 from ledgerfed.data.tables.periods import read_periods
 from ledgerfed.data.tables.table import Column, Kind, Places

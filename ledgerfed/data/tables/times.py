@@ -24,8 +24,8 @@ import numpy as np
 
 from ledgerfed.data.series.arrays import Integers, Times
 from ledgerfed.data.tables.month_names import NAME, month_named
-from ledgerfed.data.tables.named_format import format_advice, iso_cells, named_format
-from ledgerfed.data.tables.numbers import IsoTime, is_number
+from ledgerfed.data.tables.named_format import IsoTime, format_advice, iso_cells, named_format
+from ledgerfed.data.tables.numbers import is_number
 from ledgerfed.data.tables.plain_numbers import NumberCells
 from ledgerfed.data.tables.table import Column, Kind, coded
 
