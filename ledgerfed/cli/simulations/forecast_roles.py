@@ -25,6 +25,7 @@ from ledgerfed.data.tables.likely_series import (
 )
 from ledgerfed.data.tables.named_format import format_like
 from ledgerfed.data.tables.read import read_dated, read_table
+from ledgerfed.data.tables.regular import CounterSumError
 from ledgerfed.data.tables.schema import EACH_COLUMN
 from ledgerfed.data.tables.series_keys import find_keys, holds_several
 from ledgerfed.data.tables.spacing import spacing_of
@@ -74,6 +75,8 @@ def question_on_series(line: Line, error: LedgerFedError) -> LedgerFedError:
     """Return the error of a forecast with a command that has all open roles, or as it is if none is open."""
     if not line.has_files:
         return error
+    if isinstance(error, CounterSumError):
+        return ask(str(error), line.changed(agg="increase"), (), "forecasts what the counter adds")
     hints: list[str] = []
     completed, table = _with_times(line, hints)
     if table is None or table.time is None:
