@@ -46,6 +46,11 @@ def by_command(study: Study, folder: Path) -> dict[str, float]:
     for name, table in study.modalities.items():
         table.to_csv(folder / f"{name}.csv", index=False)
         words += ["--modality", f"{name}={folder / name}.csv"]
+    return figures_of(words)
+
+
+def figures_of(words: list[str]) -> dict[str, float]:
+    """Return the figures of a command with `--json`; RuntimeError, with what it printed: it failed."""
     with redirect_stdout(io.StringIO()) as printed, redirect_stderr(io.StringIO()) as errors:
         if run(words):
             raise RuntimeError(errors.getvalue())

@@ -11,7 +11,7 @@ from scipy.special import expit
 from support.statistics.predicted_risks import patients, validate
 
 import ledgerfed as lf
-from benchmarks.controls import alike, intervals, noise, other_models
+from benchmarks.controls import alike, intervals, logs, noise, other_models
 from benchmarks.controls.draws import mean_at_most, share_at_least, share_at_most
 from benchmarks.controls.layouts import early_deaths, machine_runs, one_row
 from benchmarks.limits import FAILS, HOLDS
@@ -60,6 +60,19 @@ def test_machines_that_wear_out_show_what_elapsed_time_achieves():
     for compared in (fed.compare(), own):
         assert compared.auroc_time_alone.min() > 0.7
         assert noise.above_chance(compared) < 0.02
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("layout", ["plain", "repeated timestamps"])
+def test_a_log_of_unrelated_sensors_is_refused_and_its_printed_command_claims_nothing(layout):
+    figures = logs.draw(layout, 5, 0)
+    assert figures[logs.REFUSED]
+    assert not figures[noise.PAYS]
+
+
+@pytest.mark.slow
+def test_the_printed_command_finds_a_sensor_that_rises_before_the_alarms():
+    assert logs.draw(logs.WARNED, 40, 0)[noise.COMMAND] > 0.2
 
 
 def test_the_strongest_single_predictors_begin_with_a_planted_leak():

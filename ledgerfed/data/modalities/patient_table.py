@@ -32,6 +32,7 @@ from ledgerfed.data.modalities.id_columns import (
 )
 from ledgerfed.data.modalities.labels import counted, labels, listed
 from ledgerfed.data.modalities.later_columns import LaterColumns, find_later_columns
+from ledgerfed.data.modalities.machine_logs import MachineLog, find_log
 from ledgerfed.data.modalities.outcome_checks import outcome_faults
 from ledgerfed.data.modalities.redcap import row_keys
 from ledgerfed.data.modalities.repeated_patients import RepeatedPatients, find_repeated_patients
@@ -112,6 +113,24 @@ class PatientTable:
         frame, outcome = source.frame.drop(columns=self.id_col), source.require(roles.outcome, "the outcome")
         no_ids = [*later.times, *later.others, *filter(None, [source.find(roles.time_col)])]
         return find_repeated_patients(frame, outcome, source.find(roles.member_col), no_ids)
+
+    def machine_log(self) -> MachineLog | None:
+        """Return the order in which the rows are a log; None if they are subjects, as named ids say."""
+        source, roles = self.source, self.roles
+        outcome, member, time = map(source.find, (roles.outcome, roles.member_col, roles.time_col))
+        has_named_ids = self.has_ids and source.find(roles.id_col) is not None
+        if outcome is None or has_named_ids or not self.has_one_row_each:
+            return None
+        frame = source.frame.drop(columns=self.id_col)
+        log = find_log(replace(source, frame=frame), outcome, member, time)
+        if log is None or (repeated := self.repeated_patients(self.later_columns())) is None:
+            return log
+
+        # The visits of a patient follow one another too, but the patients do not.
+        first_rows = frame.iloc[np.unique(repeated.patient, return_index=True)[1]].reset_index(drop=True)
+        if member is not None and first_rows[member].is_unique:  # no member has a subject to hold out
+            return log
+        return log if find_log(replace(source, frame=first_rows), outcome, member, time) else None
 
     def later_columns(self) -> LaterColumns:
         """Return the attributes that seem to be known only after the outcome."""

@@ -36,6 +36,7 @@ def risk_heading(
     cases: int | None = None,
     units: int | None = None,
     time_unit: str = "",
+    noun: str = "subjects",
 ) -> Wording:
     """Return such as "Predicting died = 1 (312 events) in 2,450 subjects from 1 predictor: age."
 
@@ -46,6 +47,7 @@ def risk_heading(
         cases: how many there are; None if that is not known.
         units: the patients or machines that they are of; None where members only declare their cases.
         time_unit: that of a horizon which is a bare number, if the study names it.
+        noun: what the units are.
     """
     if events is None or cases is None:
         counts = ""
@@ -54,11 +56,11 @@ def risk_heading(
     elif units is None:
         counts = f" ({_pluralize(events, 'event')}) in {_pluralize(cases, 'case')}, as the members declare,"
     elif units == cases:
-        counts = f" ({_pluralize(events, 'event')}) in {units:,} subjects"
+        counts = f" ({_pluralize(events, 'event')}) in {units:,} {noun}"
     elif basis.horizon and not is_validated_at_entry(basis):
-        counts = f" ({events:,} of {cases:,} cases, over all follow-up) in {units:,} subjects"
+        counts = f" ({events:,} of {cases:,} cases, over all follow-up) in {units:,} {noun}"
     else:
-        counts = f" ({events:,} of {cases:,} cases) in {units:,} subjects"
+        counts = f" ({events:,} of {cases:,} cases) in {units:,} {noun}"
     return _sentence(basis, event, counts, time_unit)
 
 

@@ -6,7 +6,8 @@ import pytest
 
 import ledgerfed as lf
 from ledgerfed.data.modalities.later_columns import find_later_columns
-from ledgerfed.data.modalities.repeated_patients import find_repeated_patients, rows_follow_in_time
+from ledgerfed.data.modalities.patient_table import Roles, open_patients
+from ledgerfed.data.modalities.repeated_patients import find_repeated_patients
 from ledgerfed.display.notes import Weight, weight_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.risk.model.cohort import read_cohort
@@ -82,7 +83,7 @@ def test_the_rows_of_a_patient_are_found(table):
 )
 def test_different_patients_are_not_joined(table):
     assert find_repeated_patients(table, "died") is None
-    assert not rows_follow_in_time(table, "died")
+    assert open_patients("outcomes", table, Roles("died")).machine_log() is None
 
 
 @pytest.mark.slow
@@ -101,12 +102,6 @@ def test_a_node_keeps_a_patient_in_one_fold():
     table = VISITS.assign(patient_id=PATIENT)
     cohort = cohort_at_a_node(table, table, id_col="rows")
     assert pd.Series(cohort.fold).groupby(PATIENT).nunique().eq(1).all()
-
-
-def test_the_log_of_one_machine_raises_an_alarm():
-    log = pd.DataFrame(RNG.normal(size=(N, 3)).cumsum(0)).add_prefix("sensor")
-    log = log.assign(died=np.arange(N) // 25 % 2)
-    assert "like a log in time" in alarms(cohort_at_a_node(log, log).notes)[0]
 
 
 @pytest.mark.parametrize(

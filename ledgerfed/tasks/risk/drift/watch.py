@@ -95,7 +95,7 @@ class DriftWatch:
         arrivals = read_arrivals(self._home).update(cohort, model, time.time())
         write_arrivals(self._home, arrivals)
         self._measured = cohort, model, file_stamp(self._home / FILE)
-        if last is None or not arrivals.numbers.any():
+        if last is None or cohort.log_alarm or not arrivals.numbers.any():
             return DriftNote()
         drift = _measure(self._member, last, cohort, arrivals)
         return DriftNote(drift.verdict(), before.since or int(time.time())) if drift.warns else DriftNote()
@@ -104,6 +104,7 @@ class DriftWatch:
 def measure_drift(member: Member) -> Drift:
     """Return the drift on the member's files as they are now; nothing is written."""
     last, cohort = member.certified(), member.cohort()
+    cohort.require_subjects()
     arrivals = read_arrivals(member.directory).update(cohort, to_hex(last.model.hash()), time.time())
     return _measure(member, last, cohort, arrivals)
 

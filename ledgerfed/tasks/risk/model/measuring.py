@@ -51,6 +51,7 @@ class MeasuredCases:
     @classmethod
     def of(cls, cohort: Cohort, *, weighted: bool = False) -> MeasuredCases:
         """Return the cases, weighted if any ends before the horizon, or if `weighted` asks for it."""
+        cohort.require_subjects()
         if not (weighted or ends_early(cohort)):
             return cls(cohort, None, np.ones(len(cohort), np.bool_))
         since_entry = cohort.cases.since_entry

@@ -22,7 +22,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.role_checks import RoleChecks
+from ledgerfed.tasks.risk.model.role_checks import LogError, RoleChecks
 
 ATTRIBUTES: Final = "attributes"
 Names = str | Sequence[str] | None
@@ -164,7 +164,10 @@ def for_test(basis: RiskBasis, data: RiskData, member_col: str) -> RiskData:
         return data
     roles = with_named_columns(roles, encoding.settings)
     cases, modalities = prediction_tables(basis, data.outcomes, data.modalities, roles)
-    table = _rename_id_column(open_patients("outcomes", data.outcomes, roles))
+    table = open_patients("outcomes", data.outcomes, roles)
+    if (log := table.machine_log()) is not None:
+        raise LogError(table.source.origin, log)
+    table = _rename_id_column(table)
     # The outcomes need the ids that `prediction_tables` has given the attributes.
     if cases is not None and has_predictors(encoding, table.source) and modalities.keys() == {encoding.name}:
         table = table.with_ids_by_member()

@@ -32,6 +32,7 @@ def scored_cases(
     columns: Sequence[str],
 ) -> ScoredCases:
     """Return the cases that count, with the risks of their `log_odds` [n, K] and the further `columns`."""
+    cohort.require_subjects()
     since_first = _horizons_since_first_case(basis, cohort)
     since_entry = since_first if cohort.cases.since_entry is None else cohort.cases.since_entry
     chosen = measured_cases(basis, cohort)

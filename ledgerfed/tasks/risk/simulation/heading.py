@@ -10,8 +10,10 @@ import pandas as pd
 from ledgerfed.data.modalities.labels import coded
 from ledgerfed.data.modalities.source import Source, find_name
 from ledgerfed.data.tables.answers import answers_of
+from ledgerfed.display.notes import kind_of
 from ledgerfed.results.risk.heading import risk_heading
 from ledgerfed.tasks.risk.model.measuring import measured_cases
+from ledgerfed.tasks.risk.simulation.log_events import AS_EVENTS
 from ledgerfed.tasks.risk.simulation.sites import Sites
 
 
@@ -21,12 +23,14 @@ def heading_of(sites: Sites) -> str:
     values = _event_values(sites)
     is_owned = sites.data.checks.has_named_owners
     patients = (cohort.cases.clusters if is_owned else cohort.cases.units for cohort in cohorts)
+    notes = sites.data.outcomes.notes if isinstance(sites.data.outcomes, Source) else ()
     return risk_heading(
         sites.basis,
         f"{sites.basis.outcome} = {' or '.join(values)}" if values else "",
         events=sum(cohort.events for cohort in cohorts),
         cases=sum(len(cohort) for cohort in cohorts),
         units=sum(len({*own}) for own in patients),
+        noun="periods" if AS_EVENTS in map(kind_of, notes) else "subjects",
     )
 
 

@@ -1,0 +1,67 @@
+"""Reads a machine's log, in one table, as an event log and a modality of sensors.
+
+An event is the start of a run of the outcome. Members and folds need units, so each machine's log is cut into
+consecutive periods of equally many rows. A period's cases are censored at its end, so no two share an event.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+import numpy as np
+import pandas as pd
+
+from ledgerfed.data.modalities.columns import chosen_columns
+from ledgerfed.data.modalities.labels import counted
+from ledgerfed.data.modalities.patient_table import Roles, open_patients
+from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.display.notes import decisive
+from ledgerfed.tasks.risk.model.data import RiskData
+
+SENSORS: Final = "sensors"
+AS_EVENTS: Final = "log as events"
+_PERIODS: Final = 20
+"""Of each machine: one for each fold of four members."""
+
+
+def as_events(data: RiskData, roles: Roles, settings: Mapping[str, Any]) -> RiskData | None:
+    """Return the data of a log whose times the `roles` name; else None. `settings` choose its columns."""
+    table = open_patients("outcomes", data.outcomes, roles)
+    source, log = table.source, table.machine_log()
+    if log is None or not log.begins.any() or log.time_col != source.find(roles.time_col):
+        return None
+    outcome, member = source.require(roles.outcome, "the outcome"), source.find(roles.member_col)
+    rows = source.frame.iloc[log.order].reset_index(drop=True)
+    by_machine = rows.groupby(log.machine)
+    period = by_machine.cumcount() * _PERIODS // by_machine[outcome].transform("size")
+    period += 1 + _PERIODS * by_machine.ngroup()
+    times = log.times.values if log.time_col is None else rows[log.time_col]
+    keys = pd.DataFrame({table.id_col: "period " + period.astype(str), roles.time_col: times})
+
+    # What happens between two rows belongs to the period of the first.
+    continues, begins = np.diff(log.machine) == 0, log.begins
+    ends = continues & ((np.diff(period) != 0) | ~np.r_[continues[1:], False])
+    events = keys[:-1].assign(**{roles.time_col: keys[roles.time_col][1:].to_numpy(), outcome: 1 * begins})
+    if member is not None:
+        events[member] = rows[member]
+    note = decisive(
+        f"{source.origin}: {len(rows):,} of its {len(source.frame):,} rows are read as the log of "
+        f"{counted(by_machine.ngroups, 'machine')}, in which {outcome!r} begins "
+        f"{counted(int(begins.sum()), 'time')}. Each machine's log is cut into {_PERIODS} periods, which are "
+        "held out in place of subjects; the figures say nothing of other machines",
+        AS_EVENTS,
+    )
+
+    taken = {table.id_col, outcome, member, log.time_col, log.machine_col} & {*rows.columns}
+    sensors = replace(source, frame=pd.concat([keys, rows.drop(columns=[*taken])], axis=1), notes=())
+    read = read_modality(SENSORS, sensors, id_col=table.id_col, time_col=roles.time_col)
+    kept, chosen = chosen_columns(read, settings)
+    sensors = replace(sensors, frame=sensors.frame[[*keys, *chosen.get("variables", kept.frame.columns)]])
+    outcomes = replace(
+        source, frame=events[begins | ends].reset_index(drop=True), notes=(note, *source.notes)
+    )
+    return replace(data, outcomes=outcomes, modalities={SENSORS: sensors}, id_col=table.id_col)
