@@ -86,7 +86,8 @@ def find_log(source: Source, outcome: str, member: str | None, time_col: str | N
     sensors = others.loc[:, counts > _FEW_VALUES].select_dtypes("number")
     names = [*others.columns[(counts > 1) & (counts <= _FEW_VALUES)]][:_MOST_TRIED]
     sites = np.zeros(len(y), np.intp) if member is None else value_codes(frame[member])
-    by_chance = 1 - np.sum((np.bincount(y[y >= 0]) / max(1, np.sum(y >= 0))) ** 2)
+    shares = np.bincount(y[y >= 0], minlength=1) / max(1, np.sum(y >= 0))
+    by_chance, usual = 1 - np.sum(shares**2), shares.argmax()
 
     for (clock, times), name in product(clocks.items(), [None, *names]):
         machine = sites if name is None else combined([sites, value_codes(frame[name])])
@@ -99,7 +100,9 @@ def find_log(source: Source, outcome: str, member: str | None, time_col: str | N
         runs = np.cumsum(np.r_[0, changes | ~is_same_machine])[:_MOST_ROWS]
         values = sensors.iloc[order[:_MOST_ROWS]].to_numpy(np.float64, na_value=np.nan)
         values = np.where(np.isfinite(values), values, np.nan)
-        if _wander(values, runs) and (clock is not None or not _has_sort_key(values, runs)):
+        # Sorting may give each outcome a trend of its own, and rows of one time keep any order of the file.
+        is_compared = (y[order] == usual) & (np.diff(times.values[order], append=np.inf) > 0)
+        if _wander(values, runs, is_compared) and (clock is not None or not _has_sort_key(values, runs)):
             begins = is_same_machine & (np.diff(events_in(frame[outcome])[order]) == 1)
             ordered = Times(times.values[order], times.clock)
             return MachineLog(order, machine[order], ordered, begins, clock, name)
@@ -126,9 +129,10 @@ def _has_sort_key(values: Floats, runs: Codes) -> bool:
     return bool((is_sorted & (steps.std(0) > np.abs(steps).mean(0))).any())
 
 
-def _wander(values: Floats, runs: Codes) -> bool:
-    """Return whether rule 2 holds for measurements [n, k], within the `runs` [n] of one machine's outcome."""
+def _wander(values: Floats, runs: Codes, chosen: Flags) -> bool:
+    """Return whether rule 2 holds for measurements [n, k] from the `chosen` rows, within `runs` [n]."""
     rows = np.flatnonzero(runs[_LAG:] == runs[:-_LAG])
+    rows = rows[chosen[rows]]
     near, far = values[rows + 1] - values[rows], values[rows + _LAG] - values[rows]
     # Repeated values say nothing: they may be copies of a row, or a property of the site.
     is_used = (np.abs(near) > 0) & (np.abs(far) > 0) & (np.abs(near) != np.abs(far))
