@@ -130,7 +130,9 @@ def test_named_ids_are_subjects_and_a_running_study_trains_on_a_log_but_measures
 def test_each_start_of_an_alarm_is_one_event_and_the_alarm_is_no_sensor():
     table = LAYOUTS["machines shuffled"](np.random.default_rng(0))
     roles = Roles("alarm", time_col="timestamp", survival=True)
-    data = as_events(RiskData(table, {}, time_col="timestamp"), roles, {"ignore": "sensor_0,sensor_1"})
+    data = as_events(
+        RiskData(table, {}, time_col="timestamp"), roles, {"ignore": "sensor_0,sensor_1,timestamp,line"}
+    )
     ordered = table.sort_values(["line", "timestamp"])
     starts = ordered.timestamp[ordered.groupby("line").alarm.diff() == 1]
     events = data.outcomes.frame

@@ -15,10 +15,10 @@ from typing import Any, Final
 import numpy as np
 import pandas as pd
 
-from ledgerfed.data.modalities.columns import chosen_columns
-from ledgerfed.data.modalities.labels import counted
+from ledgerfed.data.modalities.labels import counted, label
+from ledgerfed.data.modalities.named import names_of
 from ledgerfed.data.modalities.patient_table import Roles, open_patients
-from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.tables.table import names_among
 from ledgerfed.display.notes import decisive
 from ledgerfed.tasks.risk.model.data import RiskData
 
@@ -56,11 +56,16 @@ def as_events(data: RiskData, roles: Roles, settings: Mapping[str, Any]) -> Risk
         AS_EVENTS,
     )
 
-    taken = {table.id_col, outcome, member, log.time_col, log.machine_col} & {*rows.columns}
-    sensors = replace(source, frame=pd.concat([keys, rows.drop(columns=[*taken])], axis=1), notes=())
-    read = read_modality(SENSORS, sensors, id_col=table.id_col, time_col=roles.time_col)
-    kept, chosen = chosen_columns(read, settings)
-    sensors = replace(sensors, frame=sensors.frame[[*keys, *chosen.get("variables", kept.frame.columns)]])
+    def named(key: str) -> list[str]:
+        names = names_among(rows.columns, names_of(settings.get(key)) or ())
+        return [source.require(name, "that predictor") for name in names]
+
+    left_out = {table.id_col, outcome, member, log.time_col, log.machine_col, *named("ignore")}
+    chosen = [name for name in named("variables") or rows.columns if name not in left_out]
+    # As a modality's numbers are measurements, each level gets the heading before it: mode 3.
+    levels = {name: f"{name} " + rows[name].dropna().map(label) for name in named("categories")}
+    columns = rows[chosen].assign(**levels)
+    sensors = replace(source, frame=pd.concat([keys, columns], axis=1), notes=())
     outcomes = replace(
         source, frame=events[begins | ends].reset_index(drop=True), notes=(note, *source.notes)
     )
