@@ -185,6 +185,8 @@ class Basis:
         What the grid counts: seconds, business days, months or plain steps.
     units : int, default 0
         With `ahead`, the number of random features, which suit rows shorter than an hour.
+    last_week : bool, default False
+        With `units`, whether two more columns hold how the same weekday differed from the others a week ago.
     """
 
     target: str
@@ -202,12 +204,17 @@ class Basis:
     encodings: tuple[Encoding, ...] = ()
     rule: Rule = Rule.SECONDS
     units: int = 0
+    last_week: bool = False
 
     def __post_init__(self) -> None:
         require_range("the period of a basis", self.period, 1, 1 << 40)
         Frequency.of(self.period, self.rule)
         if require_range("the units of a basis", self.units, 0, short_term.MOST_UNITS) or self.ahead:
             self._require_direct_columns()
+        if not isinstance(self.last_week, bool) or (self.last_week and not self.units):
+            raise InvalidValueError(
+                f"last_week is false, or true in a basis with units; got {self.last_week!r}"
+            )
         _require_units(self.target, self.scale, self.centre)
         if self.logarithm and (self.scale or self.centre is not None):
             raise InvalidValueError(f"{self.target!r} is taken in logarithms; pin neither scale nor centre")
@@ -251,7 +258,7 @@ class Basis:
 
     @property
     def _direct_columns(self) -> tuple[str, ...]:
-        return short_term.names(self.units) if self.units else COLUMNS
+        return short_term.names(self.units, self.last_week) if self.units else COLUMNS
 
     @property
     def observed(self) -> dict[int, ChannelTerm]:
@@ -367,7 +374,9 @@ class Basis:
             "period": self.period,
             **({} if self.rule is Rule.SECONDS else {"rule": self.rule.value}),
             "target": target
-            | _fields_unlike_default(self, "hold", "logarithm", "ahead", "scale", "centre", "units"),
+            | _fields_unlike_default(
+                self, "hold", "logarithm", "ahead", "scale", "centre", "units", "last_week"
+            ),
         }
 
     @staticmethod

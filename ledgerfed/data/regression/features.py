@@ -54,6 +54,7 @@ def shared_columns(
     encodings: Sequence[Encoding] = (),
     yearly: bool = False,
     short_term: bool = False,
+    last_week: bool = False,
 ) -> Basis:
     """Return the columns of the global model.
 
@@ -68,6 +69,7 @@ def shared_columns(
         encodings: how further sources (modalities) become features; only those in `observed` are kept.
         yearly: whether form 3 gets waves of the year, as far as the rows allow.
         short_term: whether form 2 may be chosen. It gets as many random features as the rows allow.
+        last_week: whether form 2 gets the columns of the same weekday a week ago.
 
     Raises:
         InvalidValueError: the rows are too few for `observed`, or a modality in it has no encoding.
@@ -88,6 +90,7 @@ def shared_columns(
         covers_two_weeks = rows * frequency.period >= 2 * WEEK
         weekend = WEEKDAYS[5:] if covers_two_weeks else ()
         smallest = replace(plain, calendar=weekend, ahead=DAY // frequency.period, units=FEWEST_UNITS)
+        smallest = replace(smallest, last_week=last_week)
         if (room := (rows - smallest.reach) // ROWS_PER_COLUMN - smallest.width) >= 0:
             return replace(smallest, units=min(MOST_UNITS, FEWEST_UNITS + room))
     lagged = lagged_columns(plain, rows)  # form 3
@@ -161,7 +164,7 @@ def lagged_columns(basis: Basis, rows: int) -> Basis:
         complete = rows - max(*lags, lag, 1) - hold  # rows that have all their lags
         if not lags or complete >= ROWS_PER_COLUMN * columns:
             lags.append(lag)
-    lagged = replace(basis, lags=tuple(sorted(lags)), hold=hold, ahead=0, units=0)
+    lagged = replace(basis, lags=tuple(sorted(lags)), hold=hold, ahead=0, units=0, last_week=False)
     has_every_weekday = WEEKDAYS[0] in calendar  # their columns then add up to an intercept
     return replace(lagged, calendar=calendar, intercept=not has_every_weekday)
 

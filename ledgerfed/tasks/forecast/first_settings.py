@@ -31,7 +31,7 @@ def decide(
 ) -> Decisions:
     """Return what founders with such a table, and modalities with these `encodings`, would decide first.
 
-    `country`, `yearly` and `short_term` are set only where they change the basis.
+    `country`, `yearly`, `short_term` and `last_week` are set only where they change the basis.
     """
     frequency = found.frequency
     decisions = Decisions(
@@ -52,8 +52,11 @@ def decide(
         country=(country or "") if has_holidays(frequency) else "",
     )
     short_term = suits_short_term(frequency, found.rows)
-    fullest = replace(decisions, yearly=True, short_term=short_term, encodings=tuple(encodings))
-    return replace(decisions, yearly=fullest.tells_variation, short_term=bool(fullest.basis().units))
+    fullest = replace(
+        decisions, yearly=True, short_term=short_term, last_week=True, encodings=tuple(encodings)
+    )
+    has_units = bool(fullest.basis().units)
+    return replace(decisions, yearly=fullest.tells_variation, short_term=has_units, last_week=has_units)
 
 
 def are_people(found: Survey) -> bool:

@@ -91,7 +91,7 @@ def _as_founded(decisions: Decisions, basis: Basis, tell: Reporter) -> Decisions
     if {term for covariate in decisions.observed for term in covariate.terms()} != {*basis.observed.values()}:
         tell("note", "`observed` has changed since the founding; the covariates of the founding hold")
     yearly = VARIATION in basis.calendar  # partners who join later are told what it discloses
-    decisions = replace(decisions, yearly=yearly, short_term=bool(basis.units))
+    decisions = replace(decisions, yearly=yearly, short_term=bool(basis.units), last_week=basis.last_week)
     return replace(decisions, observed=observed_in(basis), encodings=basis.encodings)
 
 

@@ -48,6 +48,9 @@ yearly = true  # members share their yearly seasonality, so that one with a shor
 _SHORT_TERM: Final = """\
 short_term = true  # the global model is not linear in the newest values, and serves from the first hours on
 """
+_LAST_WEEK: Final = """\
+last_week = true  # it tells weekends from working days; remove this line if a partner runs ledgerfed 0.4.0
+"""
 _OBSERVED: Final = """\
 observed = [  # known up to the present, and used so many rows later; a member may lack them
 {}]
@@ -80,11 +83,12 @@ def series_text(decisions: Decisions, of_every: str, size: int | None = None) ->
     country = _COUNTRY.format(spelled(decisions.country)) if decisions.country else ""
     yearly = _YEARLY if decisions.yearly else ""
     short_term = _SHORT_TERM if decisions.short_term else ""
+    last_week = _LAST_WEEK if decisions.last_week else ""
     optional = {
         "unit": _line(decisions, "unit"),
         "horizon": _line(decisions, "horizon"),
         "magnitude": _magnitude_text(decisions.magnitude, size),
-        "calendar": country + yearly + short_term,
+        "calendar": country + yearly + short_term + last_week,
         "observed": _observed_text(decisions.observed),
         "of_every": of_every,
     }

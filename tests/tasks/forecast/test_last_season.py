@@ -5,9 +5,13 @@ import pandas as pd
 import pytest
 
 import ledgerfed as lf
+from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.series.frequency import DAY, HOUR, Frequency
-from ledgerfed.tasks.forecast.model.last_season import _shares, earlier_seasons
+from ledgerfed.data.tables.dataframe import read_series
+from ledgerfed.tasks.forecast.model.last_season import _shares, earlier_seasons, with_last_season
 from ledgerfed.tasks.forecast.model.own_cycle import own_cycle
+from ledgerfed.tasks.forecast.model.own_models import Combined
+from ledgerfed.tasks.forecast.model.views import own_view
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 WEEK = np.array([10, 11, 11, 11, 10, 5, 4]) * 100.0
@@ -37,6 +41,16 @@ def test_a_gradual_fall_is_followed_and_dated():
     began = pd.Timestamp(notes.split("the level began to fall at about ")[1][:10])
     assert abs(began - pd.Timestamp("2024-11-16")).days <= 4
     assert "by 80% so far" in notes
+
+
+def test_a_global_model_that_softens_a_failure_does_not_switch_last_week_off():
+    values = fallen() * np.random.default_rng(0).normal(1, 0.03, 357)
+    table = pd.DataFrame({"unique_id": "a", "ds": pd.date_range("2024-01-01", periods=357), "y": values})
+    (panel,) = read_series(table, 0).panels
+    view = own_view(panel, shared_columns("y", "", DAY, 350), 7)
+    together, alone = (Combined(np.tile(factor * values, (7, 1)), None, 350, ()) for factor in (1.001, 3.0))
+    (part,) = with_last_season(together, alone, panel, view)[0].parts
+    assert part.weight == part.alone == 1
 
 
 def test_calm_weeks_and_a_named_family_keep_their_models():

@@ -1,5 +1,8 @@
 """The global model of rows shorter than an hour, on generated speeds that break down in rush hours."""
 
+import tomllib
+from dataclasses import replace
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -11,7 +14,10 @@ from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.data.tables.profile import survey
 from ledgerfed.data.tables.source import Source
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.forecast.first_settings import decide
+from ledgerfed.tasks.forecast.founding import _as_founded
+from ledgerfed.tasks.forecast.lines import series_text
 from ledgerfed.tasks.forecast.model.validation import stacked
 from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
@@ -20,11 +26,13 @@ pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 TIMES = np.datetime64("2026-03-02", "s") + 900 * np.arange(10 * DAY)
 
 
-def test_a_column_uses_nothing_after_its_origin():
+@pytest.mark.parametrize("last_week", [False, True])
+def test_a_column_uses_nothing_after_its_origin(last_week):
     values = np.random.default_rng(0).normal(size=len(TIMES))
     ahead, changed = np.arange(1, 2 * DAY), np.where(np.arange(len(TIMES)) > 8 * DAY, 9.0, values)
     before, after = (
-        short_term.columns(one, TIMES, 8 * DAY + ahead, ahead, DAY, 46) for one in (values, changed)
+        short_term.columns(one, TIMES, 8 * DAY + ahead, ahead, DAY, 46, last_week)
+        for one in (values, changed)
     )
     assert np.isfinite(before).all()
     assert np.allclose(before, after, atol=1e-9)
@@ -36,6 +44,45 @@ def test_the_random_features_are_pinned():
     )
     assert found.shape == (1, len(short_term.names(46)))
     assert found @ np.arange(found.size) == pytest.approx([180.452375], abs=1e-5)
+
+
+def test_last_week_adds_two_pinned_columns_and_changes_no_other():
+    given = np.sin(np.arange(len(TIMES)) / 7), TIMES, np.array([900]), np.array([3]), DAY, 46
+    earlier = dict(zip(short_term.names(46), short_term.columns(*given)[0], strict=True))
+    columns = dict(zip(short_term.names(46, True), short_term.columns(*given, True)[0], strict=True))
+    added = [columns.pop(name) for name in ("a week ago against the newest's", "a week ago, later")]
+    assert columns == earlier
+    assert added == pytest.approx([0.173013, 0.327941], abs=1e-5)
+
+
+def test_a_basis_without_last_week_keeps_the_id_that_it_had():
+    earlier = shared_columns("y", "", 900, 1000, short_term=True)
+    assert earlier.basis_id.hex() == "ec294bbbba218ecd44f00f5255b1332381fd9e47a651c714f860103eaa5a1b6b"
+    basis = shared_columns("y", "", 900, 1000, short_term=True, last_week=True)
+    assert basis.document()["target"] == earlier.document()["target"] | {"last_week": True}
+    assert Basis.from_document(basis.document()) == basis
+
+
+@pytest.mark.parametrize(("step", "value"), [(3600, True), (900, 1), (900, False)])
+def test_last_week_has_one_spelling_and_needs_random_features(step, value):
+    document = shared_columns("y", "", step, 1000, short_term=True).document()
+    document["target"]["last_week"] = value
+    with pytest.raises(InvalidValueError, match=r"last_week|unknown keys"):
+        Basis.from_document(document)
+
+
+def test_only_new_federations_get_last_week(tmp_path):
+    table = speeds(1, 5)
+    table.to_csv(tmp_path / "own.csv", index=False)
+    decisions = decide(survey(Source(str(tmp_path / "own.csv"))), None, 4)
+    assert decisions.basis().last_week
+    assert chosen_basis(read_series(table, 1), 1, (), logarithm=False).last_week
+    assert tomllib.loads(series_text(decisions, ""))["last_week"] is True
+    stored = {key: value for key, value in decisions.document().items() if key != "last_week"}
+    earlier = Decisions.from_document(stored)
+    assert earlier.document() == stored
+    assert earlier.basis() == replace(decisions.basis(), last_week=False)
+    assert _as_founded(decisions, earlier.basis(), print) == earlier  # a line that is added afterwards
 
 
 def test_the_rows_decide_how_many_random_features_there_are():

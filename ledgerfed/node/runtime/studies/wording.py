@@ -39,6 +39,7 @@ _SUBJECTS: Final = {
     "cut": "extreme values are cut",
     "ridge": "ridge penalty",
     "short_term": "short-term model",
+    "last_week": "it uses the same weekday a week ago",
     "window_seconds": "seconds for each step of a round",
     "anchor_every": "rounds between anchors",
 }

@@ -77,7 +77,7 @@ class VARX:
         """Return the equation of a column's channel; with too few rows or no noise, it stays as it was."""
         response = np.concatenate([design.X[lag:, column], np.full(min(lag, len(design.y)), np.nan)])
         rows, columns = design.rows & ~np.isnan(response), range(design.basis.width)
-        if rows.sum() >= ROWS_PER_COEFFICIENT * len(columns):
+        if rows.sum() + design.later >= ROWS_PER_COEFFICIENT * len(columns):
             with suppress(FitError):
                 return fit_linear(self.name, replace(design, y=response, rows=rows), columns).parameters
         return tuple(float(other == column) for other in columns)
@@ -99,5 +99,5 @@ class AR:
         lags = sorted(range(basis.past), key=lambda column: basis.lags[column] if basis.lags else column)
         known = [*range(basis.past + len(basis.channels), basis.width)]
         X, y = design.sample()
-        used = nested_order(X[:, known + lags], y, len(known))
+        used = nested_order(X[:, known + lags], y, len(known), design.later)
         return fit_linear(self.name, design, sorted(lags) + known, sorted(lags[:used]) + known)

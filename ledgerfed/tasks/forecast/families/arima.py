@@ -100,7 +100,7 @@ class ARMA:
 
     def fit(self, design: Design) -> FittedARIMA:
         """Return the fit of the order with the least AICc; raises FitError when none can be fitted."""
-        season = _season(design)
+        season = _season(design.for_form)
         orders = grid(self.largest_p, 3, season, self.differences, drift=1 in self.differences)
         order, fit = best_order(self.name, _fitted_values(design, season), orders)
         mean, s2 = on_grid((fit.mean, fit.s2))

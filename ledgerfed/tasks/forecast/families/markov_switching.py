@@ -171,7 +171,7 @@ def _needed_columns(design: Design) -> tuple[int, ...]:
     fewer = tuple(column for column in columns if column == _shortest_lag(design) or column in channels)
     if fewer == columns:
         return columns
-    without, within = (_regression(design, used)[1] for used in (fewer, columns))
+    without, within = (_regression(design.for_form, used)[1] for used in (fewer, columns))
     return columns if significant(without, within, len(columns) - len(fewer), len(columns) + 1) else fewer
 
 

@@ -22,6 +22,7 @@ import numpy as np
 
 from ledgerfed.data.regression.design import Design
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.errors import FitError
 from ledgerfed.tasks.forecast.families.univariate import (
     MOST_ORIGINS,
     TINY,
@@ -105,7 +106,9 @@ class MSTL:
 
     def fit(self, design: Design) -> FittedMSTL:
         """Return the fitted model; raises FitError when there are too few rows."""
-        values, cycles = counted(design, self.name), _cycles(design)
+        values, cycles = counted(design, self.name), _cycles(design.for_form)
+        if cycles and span(design) <= cycles[-1]:  # in a fit for validation, of a series with long gaps
+            raise FitError(f"'mstl' needs over {cycles[-1]} rows, found {span(design)}; train on more rows")
         seasons = _seasons(values, cycles, _decomposed_rows(span(design), cycles)) if cycles else ()
         return FittedMSTL(len(values), seasons, _smoothers(values, seasons))
 

@@ -37,7 +37,7 @@ def regressors(design: Design, others: int, intercept: bool = False) -> tuple[in
     known = tuple(range(first, first + len(basis.calendar) + (basis.intercept and intercept)))
     channels = tuple(range(basis.past, first))
     needed = ROWS_PER_COEFFICIENT * (len(channels) + len(known) + others)
-    return (*channels, *known) if int(design.rows.sum()) >= needed else known
+    return (*channels, *known) if int(design.rows.sum()) + design.later >= needed else known
 
 
 def explained(

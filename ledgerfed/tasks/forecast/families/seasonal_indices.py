@@ -67,9 +67,12 @@ class SeasonalIndices:
         return found
 
 
-def seasonal_indices(values: Floats, cycle: int) -> SeasonalIndices:
-    """Return the season of `values` [T], which repeats after `cycle` rows; none if the test finds none."""
-    if not _is_seasonal(values, cycle):
+def seasonal_indices(values: Floats, cycle: int, final: Floats | None = None) -> SeasonalIndices:
+    """Return the season of `values` [T], which repeats after `cycle` rows; none if the test finds none.
+
+    In a fit for validation, the values of the `final` fit are tested.
+    """
+    if not _is_seasonal(values if final is None else final, cycle):
         return SeasonalIndices()
     floor, trend = float(np.nanmin(values)), _centred_mean(values, cycle)
     distances, above = by_cycle(values - trend, cycle), by_cycle(trend - floor, cycle)

@@ -186,19 +186,21 @@ class ExponentialSmoothing:
 
     def fit(self, design: Design) -> FittedSmoothing:
         """Return the best combinations of shares; FitError: the newest rows have no value."""
+        further = len(design.for_form.y) - len(design.y)
         try:
-            return FittedSmoothing(fit_smoothing(design.y, design.basis.frequency.cycles))
+            return FittedSmoothing(fit_smoothing(design.y, design.basis.frequency.cycles, further))
         except InvalidValueError as error:
             raise FitError(f"{self.name!r} cannot be fitted: {error}") from error
 
 
-def fit_smoothing(values: Floats, cycles: Sequence[int] = ()) -> Smoothing:
+def fit_smoothing(values: Floats, cycles: Sequence[int] = (), further: int = 0) -> Smoothing:
     """Return the model fitted to a series, float64 [T]; NaN marks missing values.
 
     Args:
         values: the series, ending with the newest value that may be known.
         cycles: after how many rows its patterns repeat, the shortest first, two at most. A cycle that the
             series does not cover twice is left out.
+        further: how many more rows the final fit has, in a fit for validation; they count as covered.
     Raises:
         InvalidValueError: none of the newest MOST_ROWS has a value.
     """
@@ -206,7 +208,7 @@ def fit_smoothing(values: Floats, cycles: Sequence[int] = ()) -> Smoothing:
     known = values[first:]
     if np.isnan(known).all():
         raise InvalidValueError(f"none of the newest {len(known):,} rows has a value to smooth")
-    cycles = [cycle for cycle in cycles if 2 * cycle <= len(known)]
+    cycles = [cycle for cycle in cycles if 2 * cycle <= min(len(known) + further, MOST_ROWS)]
     patterns, numbers = _patterns(known, cycles)
     plain = known - sum((_repeated(pattern, len(known)) for pattern in patterns), np.zeros(len(known)))
     start = plain[: max(cycles[0] if cycles else 1, _NO_SEASON)]

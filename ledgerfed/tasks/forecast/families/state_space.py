@@ -82,7 +82,8 @@ def stretch(design: Design, season: int = 0) -> Stretch:
 
 def newest(design: Design, most: int) -> Design:
     """Return the design in which only the newest `most` of the rows that count do so."""
-    return replace(design, rows=design.rows & (np.cumsum(design.rows[::-1])[::-1] <= most))
+    final = None if design.final is None else newest(design.final, most)
+    return replace(design, rows=design.rows & (np.cumsum(design.rows[::-1])[::-1] <= most), final=final)
 
 
 def restarts(y: Floats, gap: int) -> Booleans:

@@ -55,8 +55,8 @@ class Components:
 
     @property
     def needed(self) -> int:
-        """The least number of values for a fit."""
-        return max(SEASONS * self.season, _LEAST + 2 * self.trend)
+        """The least number of values for a fit; one for validation may have only two of the SEASONS."""
+        return max(2 * self.season, _LEAST + 2 * self.trend)
 
     def models(self, given: Stretch) -> list[Any]:
         """Return each episode's model; its parameters are the variances of noise, level, trend, season."""
@@ -170,9 +170,10 @@ class LocalLevel:
 
 def _fitted_rows(design: Design) -> tuple[Stretch, int]:
     """Return the rows of a fit, and their season; 0 if they do not show one often enough."""
-    rows, season = newest(design, MOST_ROWS), season_modelled(design)
-    given = stretch(rows, season)
-    return (given, season) if given.values >= SEASONS * season else (stretch(rows), 0)
+    season = season_modelled(design.for_form)
+    if stretch(newest(design.for_form, MOST_ROWS), season).values < SEASONS * season:
+        season = 0
+    return stretch(newest(design, MOST_ROWS), season), season
 
 
 def fit_components(family: str, given: Stretch, choices: Sequence[Components]) -> FittedStructural:

@@ -78,7 +78,7 @@ class Theta:
     def fit(self, design: Design) -> FittedTheta:
         """Return the fitted model; raises FitError when there are too few rows."""
         values = counted(design, self.name)
-        season = seasonal_indices(values, design.basis.frequency.season)
+        season = seasonal_indices(values, design.basis.frequency.season, counted(design.for_form, self.name))
         alpha, drift = _alpha_and_drift(season.adjusted(values))
         return FittedTheta(len(values), alpha, drift, season)
 
