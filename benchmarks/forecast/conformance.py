@@ -1,8 +1,8 @@
 """Holds the default forecasts to their baselines, and to a limit for each figure.
 
-    python -m benchmarks.forecast.conformance DIRECTORY [--parts panels sales shifts]
+    python -m benchmarks.forecast.conformance DIRECTORY [--parts panels weekends sales shifts]
 
-`panels.py`, `sales.py` and `shifts.py` define the figures and limits, and name the files of the directory.
+The module of each part defines its figures and limits, and names its files in the directory.
 The exit status is 1 if a figure is beyond its limit, unless it is among the KNOWN_MISSES.
 """
 
@@ -14,11 +14,11 @@ import sys
 import warnings
 from pathlib import Path
 
-from benchmarks.forecast import panels, sales, shifts
+from benchmarks.forecast import panels, sales, shifts, weekends
 from benchmarks.limits import exit_status
 from ledgerfed.tasks.forecast.model.parallel import one_thread
 
-PARTS = {"panels": panels.checks, "sales": sales.checks, "shifts": shifts.checks}
+PARTS = {"panels": panels.checks, "weekends": weekends.checks, "sales": sales.checks, "shifts": shifts.checks}
 KNOWN_MISSES = {
     "a rise, with a flatter week, over last week's value": 0.97,
     "no shift, over last week's value": 0.87,

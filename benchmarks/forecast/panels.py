@@ -8,7 +8,8 @@ data/los_speed.csv in github.com/lehaifeng/T-GCN, which states no licence. All b
 The last third of the members are young. A federation trains once, and its members forecast from every later
 row. A figure is a ratio of RMSE: the geometric mean over members, horizons and periods. Its 95 % interval is
 Student's t over the periods, which do not overlap. *Partners* is the share of the gain that is lost if the
-global model knows no other member.
+global model knows no other member. The limits are on the mean; *worst* is the largest ratio of open updates
+to the local forecast, for one member in one period.
 """
 
 from __future__ import annotations
@@ -132,14 +133,15 @@ def judged(name: str, case: Case, errors: Floats) -> Iterator[Check]:
         ratios = [interval(one) for one in (shown - alone, hidden - alone, shown - naive, hidden - naive)]
         has_share = (lonely != shown).any() and ratios[0][2] < 1
         partners = f"{(shown - lonely).mean() / (shown - alone).mean():.0%}" if has_share else ""
-        say(name, group, *("{:.3f} ({:.2f} to {:.2f})".format(*ratio) for ratio in ratios), partners)
+        worst = f"{np.exp((members[..., 2] - members[..., 0]).max()):.2f}"
+        say(name, group, *("{:.3f} ({:.2f} to {:.2f})".format(*ratio) for ratio in ratios), partners, worst)
         for (heading, limit), (estimate, _, _) in zip(LIMITS.items(), ratios, strict=True):
             yield Check(f"{name}, {group}, {heading}", estimate, limit)
 
 
 def checks(directory: Path) -> Iterator[Check]:
     """Write the table of all panels, and yield its checks."""
-    head("panel", "members", *LIMITS, "partners")
+    head("panel", "members", *LIMITS, "partners", "worst")
     for name, case in CASES.items():
         found = [measured(case, rows) for rows in trials(case, table(directory, case.table))]
         yield from judged(name, case, np.concatenate(found))

@@ -1,4 +1,4 @@
-"""The quick part of the conformance suite, on the shipped railway stations."""
+"""The quick part of the conformance suite, on the shipped railway stations and on generated counts."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from benchmarks.forecast import weekends
 from benchmarks.forecast.panels import CASES, judged, measured, table, trials
 from benchmarks.limits import Check, exit_status
 
@@ -20,6 +21,14 @@ def test_no_group_of_stations_is_much_worse_than_alone_or_worse_than_last_week()
     assert exit_status(judged("few", case, errors), known) == 0
     unsteady = np.array([0.9, -0.5, 0.9, -0.5])[:, None, None]  # so wide an interval includes 1
     assert exit_status(judged("few", case, errors + unsteady * np.array([0, 0, 1, 0, 0])), known) == 1
+
+
+@pytest.mark.slow
+def test_joining_costs_at_most_three_per_cent_on_the_members_third_weekend():
+    errors = weekends.measured(weekends.counts(18 + 7, np.random.default_rng(7)))  # known up to a Friday
+    federated, local = np.exp(errors.mean(axis=0)).T
+    assert (federated / local <= 1.03).all()
+    assert local[0] < 11.5  # the ratio must not come from a poor local forecast of the weekend
 
 
 @pytest.mark.parametrize(("figure", "status"), [(0.7, 0), (0.65, 0), (0.55, 1), (np.nan, 1)])
