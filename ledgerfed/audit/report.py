@@ -42,6 +42,7 @@ from ledgerfed.protocol.replay.words import Names, namer
 from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.results.lighter_updates import ON_NODES, lighter_updates
+from ledgerfed.results.member_models import MemberModel, has_families
 from ledgerfed.results.network.checks import (
     exempted_by_owner,
     gaps_in_checks,
@@ -355,6 +356,8 @@ class AuditReport:
         The later certified rounds that the bundle says it lacks (no failure).
     messages : MessageFindings or None
         What the messages show, where rounds carry those in place of updates (no failure).
+    models : tuple of MemberModel
+        The family that each member states, and its modalities, where open updates tell them (no failure).
     """
 
     digest: bytes | None
@@ -387,6 +390,7 @@ class AuditReport:
     updates: tuple[UpdateRow, ...] = field(default=(), repr=False)
     lacking_rounds: tuple[int, ...] = ()
     messages: MessageFindings | None = None
+    models: tuple[MemberModel, ...] = ()
 
     @property
     def passed(self) -> bool:
@@ -662,6 +666,7 @@ class AuditReport:
             "epochs": plain(self.epochs),
             "members": plain(self.members),
             "statements": [statement.document() for statement in self.statements],
+            "models": plain(self.models),
             "notes": list(self.notes),
             "claims": plain(self.claims),
             "lighter_updates": [*lighter_updates(self.manifests, by_index, ON_NODES)],
@@ -719,6 +724,10 @@ class AuditReport:
         for signed in self.statements:
             member, purpose = signed.statement.index, signed.statement.answers["purpose"]
             yield f"member {member} says and signs, bound by rounds {_join_indices(signed.rounds)}: {purpose}"
+        for model in self.models:
+            stated = f"; model family, by its own statement: {model.family_words}"
+            line = f"{name(model.index)} has the modalities {model.modality_words}"
+            yield line + stated if has_families(self.config) else line
 
         # The results of the federation's task.
         privacy_lines = [] if self.privacy is None else [*self.privacy.lines()]

@@ -72,6 +72,7 @@ from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.task import RISK
 from ledgerfed.protocol.transition import Fault
 from ledgerfed.results.conduct import is_refusal
+from ledgerfed.results.member_models import MemberModel, member_models
 from ledgerfed.results.network.checks import exemptions
 from ledgerfed.results.network.members import member_figures
 from ledgerfed.results.risk.defences import Defences
@@ -279,7 +280,14 @@ def _build_report(case: Case, results: Sequence[StepResult]) -> AuditReport:
         manifests=_list_manifests(case) if has_decisions else (),
         updates=_list_updates(case) if has_no_failure else (),
         lacking_rounds=case.history.lacking_rounds if has_no_failure else (),
+        models=_list_models(case) if has_no_failure else (),
     )
+
+
+def _list_models(case: Case) -> tuple[MemberModel, ...]:
+    """Return the model family and the modalities of each member whose updates tell them."""
+    rounds = [(documents.manifest, documents.evidence) for _, _, documents in case.certified()]
+    return tuple(member_models(case.config, reversed(rounds), case.history.blobs.get).values())
 
 
 def _list_manifests(case: Case) -> tuple[Manifest, ...]:

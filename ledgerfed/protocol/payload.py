@@ -47,6 +47,10 @@ S2_SCALE = 32
 RESIDUAL_SCALE = 16
 """The fractional bits of the residual."""
 FAMILY_BYTES = 4
+NO_FAMILY = bytes(FAMILY_BYTES)
+"""The tag of a member that does not state its family."""
+MIXED_FAMILIES = "mixed"
+"""The name whose tag a member states if its series have different families."""
 _HEADER = struct.Struct("<4sBBBH4sII")
 """MAGIC, kind, flags, the bits of a mantissa of R, d, the family's tag, s2 and the residual."""
 MAGIC = b"LFU2"

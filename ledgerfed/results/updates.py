@@ -47,6 +47,8 @@ RowVerdict = Literal[MemberVerdict, "aborted", "unknown"]
 """The same, or what the one row of a whole round says."""
 Documents = tuple[Manifest, RoundEvidence]
 
+PASSED: Final = "passed the checks"
+"""The reason of an admitted update about which there is nothing more to say."""
 ON_HIDDEN: Final = (
     "Updates are hidden by secure aggregation. An update hash is that of the member's public commitments "
     "and proofs, and every admitted update has the weight 1."
@@ -76,6 +78,8 @@ _VERDICTS: Final[Mapping[Conduct, MemberVerdict]] = {
     "not-drawn": "not-drawn",
 }
 """The table does not tell an update that failed a check from a proven `breach` of the protocol."""
+_ALMOST_NONE: Final = ONE // 20
+"""An update with less than this weight hardly moves the model."""
 _NEARLY_FULL: Final = ONE - ONE // 10
 """Many honest updates lose a little weight, so only one below this gets an explanation."""
 
@@ -257,8 +261,9 @@ def _explain_verdict(config: FederationConfig, verdict: Verdict, *, has_left: bo
     if was_excused(verdict):
         return "was admitted as a member with unlike data, although its update disagrees with the others"
     if cause := _explain_low_weight(config, verdict):
-        return f"passed the checks, but weighs less: {cause}"
-    return "passed the checks" if verdict.weight else "passed the checks, and got no weight"
+        weight = "almost no weight" if verdict.weight < _ALMOST_NONE else "a reduced weight"
+        return f"passed the checks, but has {weight}: {cause}"
+    return PASSED if verdict.weight else "passed the checks, and got no weight"
 
 
 def _explain_low_weight(config: FederationConfig, verdict: Verdict) -> str | None:
@@ -270,7 +275,10 @@ def _explain_low_weight(config: FederationConfig, verdict: Verdict) -> str | Non
     # A forecast's regret is the share by which its error on the validators' rows exceeds the median one.
     regret = dict(verdict.measures).get("regret", 0)
     if regret and share(regret, config.gates.regret_scale) < _NEARLY_FULL:
-        return f"its error is {100 * regret / ONE:.0f} % above the median"
+        return (
+            f"its squared error on the validators' held-out rows is {100 * regret / ONE:.0f} % above the "
+            "median update's"
+        )
 
     # A risk model's score is the share of its weight that an update keeps.
     if config.risk is not None and verdict.score is not None and verdict.score < _NEARLY_FULL:

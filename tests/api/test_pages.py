@@ -66,9 +66,13 @@ def show(served):
     return page
 
 
-def test_the_first_page_says_how_it_goes_who_was_refused_and_why(show):
+def test_the_first_page_says_how_it_goes_who_was_refused_and_why(served, show):
     text = str(show("/"))
-    assert "It works: the newest global model came" in text
+    model = "0x" + served.chain.standing.model.hash().hex()[:8]
+    certified = (
+        rf"Certified in round 4, [^:]+: the global model {model}… from \d admitted updates, signed by \d"
+    )
+    assert re.search(certified, text)
     assert "scores a little below 0 are normal" in text
     assert "Round 5 is under way" in text
     assert "waits for new rows" not in text, "the updates of round 5 are sealed"
@@ -126,7 +130,10 @@ def test_the_clock_of_a_round_counts_to_where_its_step_can_begin_or_must_be_over
 def test_idle_pauses_are_no_trouble_and_failed_rounds_are(serve):
     served = serve(empty=True)
     served.chain.run_round()
-    for sealed, count, said in ((False, 2, "It works"), (True, 3, "The last 3 rounds were given up")):
+    for sealed, count, said in (
+        (False, 2, "Certified in round"),
+        (True, 3, "The last 3 rounds were given up"),
+    ):
         for _ in range(count):
             if sealed:
                 served.chain.seal()
@@ -134,7 +141,7 @@ def test_idle_pauses_are_no_trouble_and_failed_rounds_are(serve):
         served.observer.advance()
         text = str(Text(served.client.get("/").text))
         assert said in text
-        assert ("given up" in text) is ("It works" not in text) is sealed
+        assert ("given up" in text) is ("Certified in round" not in text) is sealed
 
 
 def test_a_round_says_so_if_the_chain_does_not_tell_what_it_cost(served, show):

@@ -42,11 +42,11 @@ def test_a_server_without_a_node_tells_of_aborts_and_absences_until_a_round_is_c
     assert found["rounds-abort"].startswith("The last 7 rounds were given up, from round 2 at 2025-06-15 ")
     assert found["rounds-abort"].endswith("to round 8: too few updates came for a seal.")
     assert "ledgerfed_rounds_failed 7.0" in served.client.get("/metrics").text
-    assert "It works" not in served.client.get("/").text
+    assert "Certified in round" not in served.client.get("/").text
     served.chain.run_round()
     served.observer.advance()
     assert checks(served.client) == (200, {})
-    assert "It works" in served.client.get("/").text
+    assert "Certified in round" in served.client.get("/").text
 
 
 def test_on_contract_2_any_number_of_pauses_is_no_failure() -> None:
@@ -74,7 +74,7 @@ def test_names_are_for_readers_and_the_reason_for_the_member_alone(serve) -> Non
             assert words in at_home.get(path).text
             assert words not in served.client.get(path).text
     page = at_home.get("/").text
-    assert ("It works" in page, "<b>south" in page, "lacks updates" in page) == (False, False, True)
+    assert ("Certified in round" in page, "<b>south" in page, "lacks updates" in page) == (False, False, True)
     keep_private(served.workspace)
     assert "east" not in served.client.get("/v1/node/health").text + served.client.get("/metrics").text
 

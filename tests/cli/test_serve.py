@@ -129,7 +129,7 @@ def test_a_nodes_page_opens_beside_it_and_ends_with_it(
     with socket.create_server(("127.0.0.1", 0)) as taken:
         monkeypatch.setattr(serve, "PORT", taken.getsockname()[1])
         with serve.page_of_node(demonstration[0], None, TerminalReporter(as_json=True), browser=True):
-            assert "It works:" in httpx.get(opened[0], timeout=PATIENCE).text
+            assert "Certified in round" in httpx.get(opened[0], timeout=PATIENCE).text
     assert opened == [json.loads(capsys.readouterr().out)["url"]]
     with pytest.raises(httpx.ConnectError):
         httpx.get(opened[0])
@@ -193,7 +193,7 @@ def test_a_page_opened_while_the_chain_is_away_says_so_and_is_shown_when_it_is_b
         assert (asked.status_code, asked.json()["code"]) == (503, "indexing")
         with DevnetServer(workspace / "devnet", port=port):
             until(lambda: page.get("/v1/node/health").status_code == 200)
-            assert "It works:" in page.get("/").text
+            assert "Certified in round" in page.get("/").text
 
 
 def is_still_open(connection: socket.socket) -> bool:

@@ -168,6 +168,22 @@ def test_every_task_of_a_release_goes_on_beside_nodes_of_that_release(tmp_path, 
         require_nothing_spent_twice(folder / name, answers(stored)[name]["spent"])
 
 
+def test_a_site_declines_to_state_its_family_beside_nodes_of_the_last_release(tmp_path):
+    folder, program = tmp_path / "clinics", released("4d1742ff", tmp_path / "program")
+    unpack(folder, TASKS["forecast"])
+    (folder / NAMES[1] / "policy.toml").write_text("state_family = false")
+    with running(folder) as clinics:
+        for name in NAMES:
+            clinics.start(name, TODAY if name in NAMES[:2] else program)
+        number = round_of_all(clinics, 2)
+        assert audited(clinics)[number]["admitted"] == [0, 1, 2, 3]
+    report = TODAY("audit", "verify", folder / "bundle.zip")
+    assert [model["family"] is None for model in report["models"]] == [False, True, False, False]
+    assert report["disputes"] == []
+    assert program("audit", "verify", folder / "bundle.zip")["passed"]
+    assert refusal(folder / "bundle.zip", TrustInputs()) is None
+
+
 def model_of_the_release_alone(folder, stored, program):
     """Return the hash of the model with which the release's own nodes end a study on this machine."""
     unpack(folder, stored, midway=True)

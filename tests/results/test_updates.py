@@ -8,7 +8,8 @@ from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.score import ONE
 from ledgerfed.results.updates import _explain_verdict
 
-LIGHTER = "passed the checks, but weighs less: "
+LIGHTER = "passed the checks, but has a reduced weight: "
+ERROR = "its squared error on the validators' held-out rows is 75 % above the median update's"
 
 
 def words(verdict: Verdict, **task: object) -> str:
@@ -21,7 +22,8 @@ def words(verdict: Verdict, **task: object) -> str:
     ("weight", "regret", "expected"),
     [
         (0.95, 0.04, "passed the checks"),
-        (0.01, 0.75, LIGHTER + "its error is 75 % above the median"),
+        (0.009, 0.75, f"passed the checks, but has almost no weight: {ERROR}"),
+        (0.4, 0.75, LIGHTER + ERROR),
         (0.25, 0.01, LIGHTER + "its member has little reputation, or is late, large or unusual"),
     ],
 )

@@ -25,9 +25,11 @@ from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.report.findings import pluralize
 from ledgerfed.report.page_reader import PageReader
 from ledgerfed.report.risk_sections import network_sections, questions, risk_sections, sum_sections
 from ledgerfed.results.conduct import is_refusal
+from ledgerfed.results.member_models import has_families
 from ledgerfed.results.network.checks import harm_in_words
 from ledgerfed.results.risk.figures import RiskRound
 from ledgerfed.results.updates import ON_HIDDEN
@@ -43,6 +45,7 @@ from ledgerfed.store.reading import (
 from ledgerfed.store.records import RoundRecord, TrailRecord
 from ledgerfed.transport.peers_note import awaits_batch, read_note, sitting_out
 from ledgerfed_api.event_names import EventPlace, event_name
+from ledgerfed_api.member_models import newest_model
 from ledgerfed_api.networks import design_of, harm_check, has_weights, training_finish
 from ledgerfed_api.pages.column_labels import reader_of
 from ledgerfed_api.pages.frame import frame_of
@@ -151,7 +154,7 @@ class Page:
             **self._newest_updates(newest),
             "fitted": newest and self._fitted(newest),
             "opened": newest and sum_as_known(view, newest),
-            "members": self._members(),
+            **self._members_with_models(),
             "rounds": rounds,
             "history": history(view, self.name, None, LATELY),
             "curves": self._curves(self._newest_rounds(), FEW_METRICS) if at_home else None,
@@ -186,8 +189,16 @@ class Page:
         return range(self.view.state.round - MOST, self.view.state.round + 1)
 
     def peers(self) -> Context:
-        """Return how the node that runs here hears the others."""
-        return peer_graph(self.view, self.name, *self._note())
+        """Return how the node that runs here hears the others; without such a node, who the members are."""
+        graph = peer_graph(self.view, self.name, *self._note())
+        if graph["links"]:
+            return graph
+        simulated = is_simulated(self.view.store.directory)
+        return (
+            graph
+            | self._members_with_models()
+            | {"committee": self.view.state.committee, "simulated": simulated}
+        )
 
     def rounds(self, before: int | None) -> Context:
         """Return rounds below a number, newest first."""
@@ -312,6 +323,8 @@ class Page:
             "address": to_hex([key for key in keys if key != VACANT][-1]),
             "updates": [row for found in certified[::-1][:ROUNDS] for row in updates_of(view, found, own)],
             "said": self._said(number),
+            "model": newest_model(view, number),
+            "has_families": has_families(view.config),
             "harm": harm_check(view, self.name),
             "reputation": newest,
             "size": view.newest_config().size_of(number) if view.has_plan else None,
@@ -368,10 +381,26 @@ class Page:
         proven = f" {len(faults)} breaches of the protocol were proven so far." if faults else ""
         refused = len(last["refused"])
         without = f" {refused} update{' was' if refused == 1 else 's were'} rejected." if refused else ""
-        newest = "sum" if self.view.is_hidden else model
         # A simulation's chain may have a simulated clock, whose dates are not real.
-        when = f"in round {last['number']}" if is_simulated(self.view.store.directory) else last["ago"]
-        return f"It works: the newest {newest} came {when}.{without}{proven}", True
+        when = "" if is_simulated(self.view.store.directory) or not last["ago"] else f", {last['ago']}"
+        return f"Certified in round {last['number']}{when}: {self._certified(last)}.{without}{proven}", True
+
+    def _certified(self, last: Context) -> str:
+        """Return what a round's certificate is for, and how many have signed it."""
+        view, admitted = self.view, last["trained"]  # 0 while the round's documents are not here
+        if view.has_messages:
+            result, part = "a step of the plan", "message"
+        elif view.has_plan or view.is_hidden:
+            result, part = "a sum", "update"
+        else:
+            model = view.round(str(last["number"])).model
+            result = "a global model" if model is None else f"the global model {to_hex(model)[:10]}…"
+            part = "admitted update"
+        if admitted:
+            result += f" from {pluralize(admitted, part)}"
+        if (certificate := view.state.certificate(last["number"])) is not None:
+            result += f", signed by {pluralize(len(certificate.signers), 'validator')}"
+        return result
 
     def _steps(self, head: RoundRecord) -> list[tuple[str, str, str]]:
         now = NOW[Phase(head.phase)]
@@ -401,6 +430,17 @@ class Page:
             return read_note(self.view.store.directory)
         except (OSError, ValueError, KeyError, TypeError):
             return 0, {}
+
+    def _members_with_models(self) -> Context:
+        """Return the members with their models, and the columns for which any of them has a value."""
+        models = {node: newest_model(self.view, node) for node in range(len(self.view.state.members))}
+        is_known = any(models.values())
+        return {
+            "members": self._members(),
+            "member_models": models,
+            "has_families": is_known and has_families(self.view.config),
+            "has_modalities": is_known,
+        }
 
     def _members(self) -> list[Context]:
         view = self.view

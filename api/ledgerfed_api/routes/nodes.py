@@ -22,6 +22,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.reading import last_reputation_round, read_reputation_history, read_reputations
 from ledgerfed.store.records import ReputationRecord
 from ledgerfed_api import paging, present
+from ledgerfed_api.member_models import newest_model
 from ledgerfed_api.paging import PageAsked, cut, cut_list
 from ledgerfed_api.replies import reply_live
 from ledgerfed_api.routes.parameters import DeskOf, FederationId, NodeId, member_of
@@ -136,6 +137,7 @@ def _present_node(view: View, index: int, latest: ReputationRecord | None) -> No
     first_epoch, _ = keys[0]
     _, newest_key = keys[-1]
     changed_in, present_entry = history[-1]
+    model = newest_model(view, index)
     return Node(
         index=index,
         name=view.name(index),
@@ -146,4 +148,7 @@ def _present_node(view: View, index: int, latest: ReputationRecord | None) -> No
         removed=index in state.convicted,  # for a fault that was proved to the contract
         keys=[Key(epoch=epoch, address=to_hex(address)) for epoch, address in keys],
         reputation=None if latest is None else present.reputation(latest),
+        family=None if model is None else model.family,
+        family_words=None if model is None or model.family is None else model.family_words,
+        modalities=None if model is None else [*model.modalities],
     )

@@ -15,10 +15,11 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import Final
 
-from ledgerfed.cli.demos.text import shorten_hash
+from ledgerfed.cli.demos.text import shorten_hash, wrap
 from ledgerfed.node.simulation.federation import SimulatedFederation
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
@@ -26,7 +27,10 @@ from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.replay.events import Aborted, Certified, LedgerEvent, Sealed
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.score import ONE
-from ledgerfed.results.updates import UpdateRow, round_updates
+from ledgerfed.results.member_models import NOT_STATED, MemberModel, member_models
+from ledgerfed.results.updates import PASSED, UpdateRow, round_updates
+
+_HEADER: Final = ("member", "update hash", "verdict", "weight", "reputation", "model", "modalities")
 
 
 class Story:
@@ -43,6 +47,7 @@ class Story:
         self._reputations: Sequence[Reputation] = file.config.genesis_reputations(len(file.members))
         self._round_events: list[LedgerEvent] = []  # from the newest `Sealed` on
         self._first_author: dict[bytes | None, str] = {}  # of each admitted update, by its hash
+        self._models: dict[int, MemberModel] = {}  # the newest of each member
 
     def describe_deployment(self) -> str:
         """Return the sentence that says where the contract is."""
@@ -82,12 +87,21 @@ class Story:
         )
         self._reputations = manifest.reputations
 
-        header, *lines = _format_table([self._attribute_copy(row) for row in rows], file.names)
+        self._models |= member_models(file.config, [(manifest, evidence)], fetch)
+
+        rows = [self._attribute_copy(row) for row in rows]
+        cells = [_format_cells(row, file.names) for row in rows]
         if self._details or certificate.round == 1:
             yield "The members reveal their updates, and the committee verifies each one:"
-            yield header
-            yield from lines
+            table = [
+                (*line, *_format_model(row, self._models)) for row, line in zip(rows, cells, strict=True)
+            ]
+            yield from _align([_HEADER, *table])
+            for row, (member, *_) in zip(rows, cells, strict=True):
+                if row.words != PASSED:
+                    yield from wrap(f"{member} {row.words}.", indent="  ")
         else:
+            lines = _align([(*line, row.words) for row, line in zip(rows, cells, strict=True)])
             yield from (line for row, line in zip(rows, lines, strict=True) if row.verdict != "admitted")
         admitted = sum(row.verdict == "admitted" for row in rows)
         yield (
@@ -104,15 +118,23 @@ class Story:
         return row
 
 
-def _format_table(rows: Sequence[UpdateRow], names: Sequence[str]) -> list[str]:
-    """Return the lines of a certified round's updates in aligned columns, the header first."""
-    table = [("member", "update hash", "verdict", "weight", "reputation", "reason")]
-    for row in rows:
-        member = "-" if row.node is None else names[row.node]
-        update_hash = "-" if row.update_hash is None else shorten_hash(row.update_hash)
-        verdict = row.verdict if row.verdict == "admitted" else row.verdict.upper()
-        reputation = f"{_format_q16(row.reputation_before, 2)} → {_format_q16(row.reputation_after, 2)}"
-        table.append((member, update_hash, verdict, _format_q16(row.weight, 3), reputation, row.words))
+def _format_cells(row: UpdateRow, names: Sequence[str]) -> tuple[str, ...]:
+    """Return an update's member, hash, verdict, weight and reputation."""
+    member = "-" if row.node is None else names[row.node]
+    update_hash = "-" if row.update_hash is None else shorten_hash(row.update_hash)
+    verdict = row.verdict if row.verdict == "admitted" else row.verdict.upper()
+    reputation = f"{_format_q16(row.reputation_before, 2)} → {_format_q16(row.reputation_after, 2)}"
+    return member, update_hash, verdict, _format_q16(row.weight, 3), reputation
+
+
+def _format_model(row: UpdateRow, models: Mapping[int, MemberModel]) -> tuple[str, str]:
+    """Return the model family that an update's member states, and its modalities."""
+    model = None if row.node is None else models.get(row.node)
+    return (NOT_STATED, "-") if model is None else (model.family_words, model.modality_words)
+
+
+def _align(table: Sequence[Sequence[str]]) -> list[str]:
+    """Return the lines of a table in aligned columns."""
     widths = [max(map(len, column)) for column in zip(*table, strict=True)]
     return ["  " + "  ".join(map(str.ljust, cells, widths)).rstrip() for cells in table]
 

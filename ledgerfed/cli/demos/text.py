@@ -12,6 +12,7 @@ import re
 import shlex
 import shutil
 import sys
+import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -28,6 +29,17 @@ OPEN_UPDATES: Final = (
 SECURE_AGGREGATION: Final = (
     "A clinic's sums are hidden unless two others collude. Totals are exact, without differential privacy."
 )
+WIDTH: Final = 110
+"""Sentences whose length depends on the results are wrapped at so many characters."""
+
+
+def wrap(sentence: str, indent: str = "") -> list[str]:
+    """Return the lines of a sentence; the later ones are indented further."""
+    glued = sentence.replace(" %", "\N{NO-BREAK SPACE}%")  # a number stays with its unit
+    lines = textwrap.wrap(
+        glued, WIDTH, initial_indent=indent, subsequent_indent=f"{indent}  ", break_on_hyphens=False
+    )
+    return [line.replace("\N{NO-BREAK SPACE}", " ") for line in lines]
 
 
 def shorten_hash(digest: bytes) -> str:

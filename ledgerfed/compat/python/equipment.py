@@ -13,6 +13,7 @@ from typing import Any
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.studies.policy import states_family
 from ledgerfed.node.rounds.task import TaskMaker
 from ledgerfed.node.runtime.node_setup import NodeSetup, member_data
 from ledgerfed.node.runtime.progress import CallbackReporter, Reporter
@@ -103,11 +104,11 @@ class Equipment:
             links=self.links,
             anchor_chain=self.anchor_chain,
             site=self.site(home, tell),
-            task=self._task(),
+            task=self._task(home),
             equipment=self,
         )
 
-    def _task(self) -> TaskMaker | None:
+    def _task(self, home: Path) -> TaskMaker | None:
         """Return the task that a release ran in place of the federation's own; None if it ran that."""
         config = self.file.config
         if config.risk is not None and self.data is not None:
@@ -115,7 +116,13 @@ class Equipment:
         if self.task is not None or config.network is not None:
             return self.task
         horizon = 1 if self.data is None else self.data.horizon
-        return forecast_task(self.rows, family=self.family, horizon=horizon, news_rows=self.news_rows)
+        return forecast_task(
+            self.rows,
+            family=self.family,
+            horizon=horizon,
+            news_rows=self.news_rows,
+            states_family=lambda: states_family(home),
+        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

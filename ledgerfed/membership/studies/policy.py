@@ -65,6 +65,10 @@ EXAMPLE: Final = """\
 # A linked study counts at a hospital, and so does each of its reruns. Its service spends nothing.
 # Studies without noise have no epsilon, and this limit does not refuse them: privacy = "epsilon" does.
 # max_epsilon = 8
+
+# An open update of a forecast names this site's model family, such as ARMA, to members and auditors.
+# With false it names none. That refuses no study, and the update still shows which modalities it has.
+# state_family = false
 """
 _OF_A_RELEASE: Final = ("min_cell", "round_to")
 _COUNTS: Final = {"min_cohort": 1 << 30, "min_patients": 1 << 30, "min_partners": MOST_INVITED - 1}
@@ -84,6 +88,7 @@ class Policy:
     max_epsilon: Decimal | None = None
     min_cell: int = 0
     round_to: int = 0
+    state_family: bool = True
 
     @property
     def least_members(self) -> int:
@@ -166,6 +171,8 @@ class Policy:
             yield f"max_epsilon: a patient spends {decimal_text(self.max_epsilon)} at most, in all studies"
             if self.privacy != EPSILON:
                 yield f'  studies without noise give no bound, and pass; privacy = "{EPSILON}" refuses them'
+        if not self.state_family:
+            yield "state_family: this site's updates do not name its model family"
 
     def _below(self, epsilon: Decimal) -> str | None:
         """Return the site's most epsilon if it is below this one."""
@@ -192,6 +199,14 @@ def read_policy(directory: Path) -> Policy:
         raise ConfigurationError(f"{path} cannot be used: {error}") from error
 
 
+def states_family(directory: Path) -> bool:
+    """Return whether a site's updates may name its model family; not while its policy is damaged."""
+    try:
+        return read_policy(directory).state_family
+    except ConfigurationError:  # the node reports that where it checks the limits
+        return False
+
+
 def write_example(directory: Path) -> Path:
     """Write a policy whose limits are all comments; ConflictError: the site has a policy."""
     path = policy_path(directory)
@@ -213,6 +228,8 @@ def _policy_of(document: Mapping[str, Any]) -> Policy:
         raise InvalidValueError(f"privacy is one of {levels}; got {privacy!r:.80}")
     if most is not None and (type(most) not in (int, float) or not 0 <= most < math.inf):
         raise InvalidValueError(f"max_epsilon is a number from 0 on, without quotes; got {most!r:.80}")
+    if not isinstance(state_family := document.get("state_family", True), bool):
+        raise InvalidValueError(f"state_family is true or false, without quotes; got {state_family!r:.80}")
     counts = {key: document.get(key, 0) for key in _COUNTS}
     for key, count in counts.items():
         if type(count) is not int or not 0 <= count <= _COUNTS[key]:
@@ -223,6 +240,7 @@ def _policy_of(document: Mapping[str, Any]) -> Policy:
         tasks=None if tasks is None else tuple(dict.fromkeys(tasks)),
         privacy=privacy,
         max_epsilon=None if most is None else Decimal(str(most)),
+        state_family=state_family,
         **counts,
     )
 

@@ -10,7 +10,7 @@ Rules (ADR 24):
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 import numpy as np
@@ -30,7 +30,7 @@ from ledgerfed.node.rounds.task import NodeTask, TaskMaker
 from ledgerfed.node.training.self_check import unless_refused
 from ledgerfed.node.training.task import RoundStart
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.protocol.payload import Update
+from ledgerfed.protocol.payload import MIXED_FAMILIES, NO_FAMILY, Update, family_tag
 from ledgerfed.protocol.replay.rounds import CertifiedRound
 from ledgerfed.tasks.forecast.families import Family
 from ledgerfed.tasks.forecast.local_data import Newest, OwnRows
@@ -53,12 +53,14 @@ def forecast_task(
     horizon: int = 1,
     news_rows: int = 1,
     make_update: UpdateMaker = honest_update,
+    states_family: Callable[[], bool] = lambda: True,
 ) -> TaskMaker:
     """Return what makes the task of a forecasting node for a `NodeAgent`, in either privacy mode.
 
     `read` reads the member's rows at the start, and again when a round opens. Without a `family`, one is
     selected for each series, for forecasts up to `horizon` rows ahead. `news_rows` new rows of a series make
-    it worth while to train again; with 0 the node takes part in every round. Secure sums use only `read`.
+    it worth while to train again; with 0 the node takes part in every round. `states_family` says, before
+    each update, whether that may name the family. Secure sums use only `read`.
     """
 
     def make(node: NodeContext) -> NodeTask:
@@ -67,7 +69,9 @@ def forecast_task(
             from ledgerfed.tasks.forecast.sums import NodeForecastSums
 
             return NodeForecastSums(node, rows)
-        return NodeForecasting.of(node, rows, make_update=make_update, enough=news_rows)
+        return NodeForecasting.of(
+            node, rows, make_update=make_update, enough=news_rows, states_family=states_family
+        )
 
     return make
 
@@ -92,6 +96,7 @@ class NodeForecasting(NodeTask):
     _behind: SeriesBehind
     _make_update: UpdateMaker
     _enough: int
+    _states_family: Callable[[], bool]
     _found: Newest | None = None
     _certified: tuple[CertifiedRound, ...] | None = None
     _learnt: Newest | None = None
@@ -104,6 +109,7 @@ class NodeForecasting(NodeTask):
         behind: SeriesBehind | None = None,
         make_update: UpdateMaker = honest_update,
         enough: int = 1,
+        states_family: Callable[[], bool] = lambda: True,
     ) -> NodeForecasting:
         """Return the task of a node with these rows; `enough` new rows of a series are new data."""
         behind = behind or SeriesBehind(node.chain, node.signing, node.reporter, rows)
@@ -116,6 +122,7 @@ class NodeForecasting(NodeTask):
             _behind=behind,
             _make_update=make_update,
             _enough=enough,
+            _states_family=states_family,
         )
 
     @property
@@ -170,7 +177,14 @@ class NodeForecasting(NodeTask):
         """Return each series' name and update, without those that fail or spoil the sum."""
         contexts = self._reporter.counted("summing series", self._contexts(start))
         made = series_updates(start, contexts, self._make_update, self._rows.leave_out)
-        return [(prepared.name, update) for prepared, update in made]
+        tag = self._choose_tag({update.family for _, update in made})  # their sum has the tag of the first
+        return [(prepared.name, replace(update, family=tag)) for prepared, update in made]
+
+    def _choose_tag(self, tags: set[bytes]) -> bytes:
+        """Return the tag of the family that the member states, given those of its series."""
+        if not self._states_family():
+            return NO_FAMILY
+        return next(iter(tags)) if len(tags) == 1 else family_tag(MIXED_FAMILIES)
 
     def _contexts(self, start: RoundStart) -> list[TrainingContext]:
         """Return what each series' update is made from; report a drift."""

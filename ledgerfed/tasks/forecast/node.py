@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 
+from ledgerfed.membership.studies.policy import states_family
 from ledgerfed.node.rounds.context import NodeContext
 from ledgerfed.node.rounds.task import Summands, TaskMaker
 from ledgerfed.node.runtime.node_setup import member_data
@@ -27,6 +29,7 @@ def learner(site: Site, config: FederationConfig) -> Iterator[TaskMaker]:
         family=named_family(site.options["family"]),
         horizon=site.options["horizon"],
         news_rows=site.options["news_rows"],
+        states_family=partial(states_family, site.home),
     )
 
 

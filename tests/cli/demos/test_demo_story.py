@@ -20,12 +20,16 @@ from chain_devnet import DevnetServer
 from ledgerfed.audit.bundle import open_archive
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.cli.demos.checks import check_reputation
+from ledgerfed.cli.demos.forecast import _describe_gains
+from ledgerfed.cli.demos.text import WIDTH
+from ledgerfed.cli.evaluation.demo import TRANSIT, demo_members
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.node.runtime.chain.devnet import own_chain
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.member_record import remembered
 from ledgerfed.protocol.replay.events import Certified
 from ledgerfed.protocol.replay.words import namer
+from ledgerfed.report.page import report_page
 
 Demonstration = tuple[Path, dict[str, Any]]
 
@@ -50,6 +54,43 @@ def test_the_story_has_the_hashes_and_reputations_of_the_bundle(
         assert told.index(row["commit_transaction"][:10]) < told.index(row["transaction"][:10])
     assert f"{min(document['reputations']):.2f}: CONFIRMED" in story
     assert f"{max(document['reputations']):.2f}: REFUSED" in story
+
+
+def test_the_story_says_which_models_and_data_are_joined_and_for_whom_that_pays(
+    demonstration: Demonstration, tmp_path: Path
+) -> None:
+    copy = shutil.copytree(demonstration[0], tmp_path / "copy")
+    story = called("demo", "--seed", "3", "--task", "forecast", "--dir", str(copy)).out
+    first_round = story.split("\nRound ")[1].splitlines()
+    assert max(map(len, first_round)) <= WIDTH
+    table = [re.split(" {2,}", line.strip())[-2:] for line in first_round[2:11]]
+    families = ("AR", "ARX", "ARMA", "local level (state space)") * 2
+    modalities = ["riders" if index in TRANSIT.lacking else "riders, weather" for index in range(8)]
+    assert table == [["model", "modalities"], *map(list, zip(families, modalities, strict=True))]
+    told = " ".join(story.split())
+    assert "kinds of time series (modalities): riders, which it forecasts, and weather." in told
+    assert re.search(r"Joining pays for \d of 6 honest members on the test year", told)
+
+
+def test_the_story_names_those_who_lose_by_joining_and_no_attacker() -> None:
+    members = demo_members(0)
+    honest = [member for member in members if member.attack is None]
+    errors = {member: {"alone": 2.0, "together": 1.0} for member in members if member.attack}
+    for member, together in zip(honest, (1.9, 2.2, 2.0), strict=False):
+        errors[member] = {"alone": 2.0, "together": together}
+    assert _describe_gains(errors, "the test year").startswith(
+        "Joining pays for 1 of 3 honest members on the test year. It lowers the RMSE of Addison by 5.0 %. "
+        "It raises the RMSE of Ashland by 10.0 %. This"
+    )
+
+
+def test_the_report_has_the_models_and_no_section_without_content(demonstration: Demonstration) -> None:
+    page = report_page(
+        verify_bundle(Path(demonstration[1]["bundle"])), require_founded(demonstration[0]).names
+    )
+    assert "<td>Monroe</td><td>ARMA</td><td>riders</td>" in page
+    assert "<h3>How good the forecasts were" not in page
+    assert "No member has stated how good its forecasts were" in page
 
 
 def test_the_contract_confirms_no_reputation_under_another_root(demonstration: Demonstration) -> None:
@@ -118,7 +159,12 @@ def test_it_goes_on_to_serve_its_federations_and_their_chains(
             page = client.get("/").text
             assert 'href="/studies/risk/overview"' in page
             assert ("simulated members and dates" in page, "just now" in page) == (True, False)
-            assert "the newest global model came in round 3" in page
+            assert f"Certified in round 3: the global model {said['rounds'][-1]['model_hash'][:10]}…" in page
+            assert "<td>ARX</td><td>riders</td>" in client.get("/peers").text
+            clinic = client.get("/studies/risk/v1/federations/risk/nodes/clinic-5").json()["node"]
+            assert (clinic["family"], clinic["modalities"]) == (None, ["signs", "patients"])
+            risk_page = client.get("/studies/risk/overview").text
+            assert ("Modalities" in risk_page, "Model family" in risk_page) == (True, False)
             assert client.get("/studies/risk/studies/forecast/overview").status_code == 404
         assert demo.end() in (0, 130)
 

@@ -13,7 +13,7 @@ from support.harness.node_processes import called
 
 from ledgerfed.errors import ConfigurationError, ConflictError
 from ledgerfed.membership.studies.outline import Outline
-from ledgerfed.membership.studies.policy import EXAMPLE, Policy, read_policy
+from ledgerfed.membership.studies.policy import EXAMPLE, Policy, read_policy, states_family
 from ledgerfed.membership.studies.record import Stage
 from ledgerfed.node.runtime.health.concerns import concerns_in
 from ledgerfed.node.runtime.progress import CallbackReporter
@@ -45,6 +45,7 @@ def test_the_example_sets_nothing_and_each_of_its_limits_can_be_set(tmp_path):
         max_epsilon=Decimal(8),
         min_cell=10,
         round_to=5,
+        state_family=False,
     )
 
 
@@ -60,6 +61,7 @@ def test_the_example_sets_nothing_and_each_of_its_limits_can_be_set(tmp_path):
         ("min_patients = -1", "min_patients is a whole number"),
         ("max_epsilon = nan", "max_epsilon is a number"),
         ('max_epsilon = "8"', "without quotes"),
+        ('state_family = "no"', "state_family is true or false"),
         ("tasks = [", "cannot be read"),
         ("", "it is empty"),
     ],
@@ -68,6 +70,7 @@ def test_a_wrong_policy_is_refused_with_its_file_and_the_reason(tmp_path, text, 
     (tmp_path / "policy.toml").write_text(text)
     with pytest.raises(ConfigurationError, match=rf"policy\.toml.*{said}"):
         read_policy(tmp_path)
+    assert not states_family(tmp_path)
 
 
 @pytest.mark.parametrize(
