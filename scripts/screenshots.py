@@ -11,7 +11,7 @@ from support.harness.command_line import PROGRAM
 from support.harness.node_processes import Running, called
 from support.harness.waiting import until
 
-WIDTH, HEIGHT = 1_100, 1_040
+WIDTH, HEIGHT = 1_100, 1_225
 
 
 def main(target: Path) -> None:

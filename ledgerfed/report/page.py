@@ -53,7 +53,6 @@ from ledgerfed.report.risk_sections import (
 from ledgerfed.report.validation_bundles import validations_in
 from ledgerfed.results.conduct import is_refusal
 from ledgerfed.results.lighter_updates import ON_NODES, lighter_updates
-from ledgerfed.results.member_models import has_families
 from ledgerfed.results.network import limits as network_limits
 from ledgerfed.results.risk.figures import NO_DEVICE
 from ledgerfed.results.risk.heading import certified_heading, units_in_words
@@ -157,7 +156,6 @@ def report_page(
         sums=report.privacy and sum_sections(report.privacy, name),
         lighter=lighter_updates(report.manifests, name, ON_NODES),
         models={model.index: model for model in report.models},
-        has_families=has_families(config),
         stale=sorted(stale.items()),
         limits=network_limits,
         reliability=reputation_words(config),
