@@ -9,6 +9,7 @@ Nodes, `init` and simulations share steps 3 to 5 (`panels.py`), and a data frame
    (`read.py`, `statistics_files.py`, `headers.py`, `time_axis.py`, `dated.py`).
 2. The target and the key columns are found (`schema.py`, `series_keys.py`).
 3. Rows are split into series, on each one's local clock (`series_rows.py`).
-4. The frequency is found, and rows are put on its grid or aggregated (`regular.py`, `resample.py`).
+4. The frequency is found, and rows are put on its grid or aggregated (`regular.py`, `resample.py`;
+   `over_time.py` for counters and for levels that are logged on change).
 5. Doubtful values are left out, and covariates added (`outliers.py`, `panels.py`).
 """
