@@ -52,11 +52,12 @@ def test_no_check_passes_with_a_false_value(on_free_ports, capsys):
     assert [line.split()[-1] for line in capsys.readouterr().out.splitlines()] == ["False"] * 3
 
 
-def test_the_query_of_the_readme_answers_as_shown(on_free_ports):
-    url, shown = re.search(
-        r'\$ curl "(.*?)"\n(.*?)```', (ROOT / "README.md").read_text("utf-8"), re.DOTALL
-    ).groups()
-    answer = httpx.get(on_free_ports(url), timeout=PATIENCE).text
-    fields = re.findall(r'("\w+"): ("[^"…]*|[\d.]+)', shown)
-    assert len(fields) > 5
-    assert [(key, value) for key, value in fields if f"{key}:{value}" not in answer] == []
+def test_the_queries_of_the_readme_answer_as_shown(on_free_ports):
+    readme = (ROOT / "README.md").read_text("utf-8")
+    queries = re.findall(r'\$ curl "?(.*?)"?\n(.*?)(?=\$ |```)', readme, re.DOTALL)
+    assert len(queries) == 2
+    for url, shown in queries:
+        answer = httpx.get(on_free_ports(url), timeout=PATIENCE).text
+        fields = re.findall(r'("\w+"): ("[^"…]*|[\d.]+|\[".*?\])', shown)
+        assert len(fields) >= 3
+        assert [(key, value) for key, value in fields if f"{key}:{value}" not in answer] == []
