@@ -171,6 +171,14 @@ def _find_strays(seconds: Integers, values: Floats, pace: _Pace) -> Booleans:
 
     steps = np.diff(values)
     breaks = 1 + np.flatnonzero((steps < 0) | (steps > _NEAR * pace.high(np.diff(seconds))))
+
+    def are_strays(first: int, end: int) -> bool:
+        """Return whether readings between two breaks are the wrong ones, and not those after them."""
+        if np.count_nonzero(steps[first : end - 1]) >= _TRIED:  # they count on
+            return False
+        next_break = np.append(breaks, len(values))[np.searchsorted(breaks, end, "right")]
+        return bool(end - first <= max(_TRIED, next_break - end) or not values[first:end].any())
+
     strays, settled = np.zeros(len(values), np.bool_), 0
     for number, first in enumerate(breaks.tolist()):
         if first <= settled:
@@ -191,6 +199,6 @@ def _find_strays(seconds: Integers, values: Floats, pace: _Pace) -> Booleans:
         # A reading that is a little too high shows only in the fall after it.
         if is_slight and end != first + 1 and last > settled and follows(last - 1, first):
             strays[last], settled = True, first
-        elif end is not None and np.count_nonzero(steps[first : end - 1]) < _TRIED:  # or it was counting
+        elif end is not None and are_strays(first, end):
             strays[first:end], settled = True, end
     return strays

@@ -6,8 +6,9 @@ Rules:
 2. a counter rises evenly between two readings (`tables.counters`), and a level holds until the next reading;
 3. a period that begins before the first reading or ends after the last is left out. A level holds for one
    more step if it is metered, and else until the table's last time;
-4. a counter's rise over a long gap is not shared out among periods, unless it is negligible. Nor is a reset
-   trusted if it hides much. A level is not held over a gap that is far longer than the series' others;
+4. a counter's rise over a long gap is not shared out among periods, unless it is negligible or comes
+   every day. Nor is a reset trusted if it hides much. A level is not held over a gap that is far longer
+   than the series' others;
 5. a covariate is aggregated as in `tables.resample`. But beside a level it is weighted by time too, and
    beside a counter, one that hardly ever falls is a counter.
 
@@ -30,6 +31,7 @@ from ledgerfed.data.tables.period_bounds import Periods
 from ledgerfed.data.tables.remarks import Remarks, some_times
 from ledgerfed.data.tables.repeats import clock_passes, note_hour_twice
 from ledgerfed.data.tables.series_rows import SeriesRows
+from ledgerfed.data.tables.time_names import role_of
 from ledgerfed.display.notes import Weight, weight_of_loss
 
 _SHORT: Final = 1 / 8
@@ -149,6 +151,7 @@ class OverTime:
         expected = np.minimum(rates[:-2], rates[2:]) * gaps
         hides_much = resets & (is_long | (expected > np.maximum(2 * amounts, amounts + negligible)))
         is_unknown = hides_much | (is_long & crossing & (amounts > negligible))
+        is_unknown &= hides_much | ~self._recur_daily(pieces, is_unknown, gaps)
         if (crossing & ~is_unknown & (amounts > 0)).any():
             said = "a rise between readings in different periods is shared out by time"
             self.remarks.add("interpolated readings", self.rows.name, said)
@@ -156,13 +159,30 @@ class OverTime:
         # 3. The sum of each period's pieces.
         shares = pieces.length / gaps[pieces.interval]
         sums = pieces.total(np.where(is_unknown, np.nan, amounts)[pieces.interval] * shares)
+        has_fallen = bool((sums < 0).any())
         sums[sums < 0] = np.nan
         if self.periods.frequency.within_day and period <= HOUR:  # rule 1
             passes = np.maximum(pieces.total(pieces.length) / period, 1)
             sums /= passes
             twice = self._dates(pieces, passes > 1)
             note_hour_twice(self.rows.name, twice, self.periods.frequency, self.remarks)
-        return self._whole(pieces, sums, "the counter fell or jumped there, or was not read for long")
+        causes = {
+            "fell or jumped": has_fallen or np.isnan(amounts).any(),
+            "was reset": hides_much.any(),
+            "was not read for long": (is_unknown & ~hides_much).any(),
+        }
+        return self._whole(
+            pieces, sums, f"the counter {', or '.join(c for c, holds in causes.items() if holds)}"
+        )
+
+    def _recur_daily(self, pieces: _Pieces, is_unknown: Booleans, gaps: Integers) -> Booleans:
+        """Return the intervals at times of day that would never have a value, and so would seem closed."""
+        if not self.periods.frequency.within_day:
+            return np.zeros_like(is_unknown)
+        slots = self.periods.starts(pieces.numbers).astype(np.int64) % DAY
+        is_known = pieces.is_whole & (pieces.total(is_unknown[pieces.interval] * 1) == 0)
+        never_known = ~np.isin(slots, slots[is_known])
+        return np.isin(np.arange(len(gaps)), pieces.interval[never_known[pieces.period]]) & (gaps < DAY)
 
     def _rises(self, readings: _Readings) -> tuple[Integers, Floats, Booleans]:
         """Return the seconds between which a counter rose, by how much, and where a reset may hide more."""
@@ -173,7 +193,6 @@ class OverTime:
             "stray readings", "readings that do not fit the others are left out: {}", strays, lost=True
         )
         self._note("rollovers", "the counter rolled over before {}", ends[rises.rollovers])
-        self._note("resets", "the counter was reset before {}, and counts from 0 there", ends[rises.resets])
         self._note(
             "corrections", "the counter falls a little before {}; that is subtracted", ends[amounts < 0]
         )
@@ -184,7 +203,10 @@ class OverTime:
         gaps, since_midnight = np.diff(readings.seconds), ends.astype(np.int64) % DAY
         is_overnight = (since_midnight > 0) & (since_midnight < gaps) & (gaps < DAY)
         daily = np.flatnonzero(is_overnight & rises.resets)
-        if len(daily) < max(_DAILY, is_overnight.sum() / 2):
+        is_daily = len(daily) >= max(_DAILY, is_overnight.sum() / 2)
+        said = "the counter was reset before {}, and counts from 0 there"
+        self._note("resets", said, ends[rises.resets], lost=not is_daily)
+        if not is_daily:
             return readings.seconds, amounts, rises.resets
         is_read_at_night = gaps[daily] <= _ONE_MISSED * np.median(gaps)
         seconds = np.insert(readings.seconds, daily + 1, readings.seconds[daily + 1] - since_midnight[daily])
@@ -222,7 +244,7 @@ class OverTime:
         try:
             if how != "increase":
                 return quiet.time_mean(values, self.rows.instants[given | self.rows.valued].max())
-            if given[self.rows.last + 1 :].any() or not hardly_falls(self.rows, values):
+            if role_of(name) or given[self.rows.last + 1 :].any() or not hardly_falls(self.rows, values):
                 return None
             found = quiet.increase(values)
         except NoReadingsError:  # it has no order in time, and the mean of its rows needs none

@@ -69,7 +69,7 @@ def test_the_story_says_which_models_and_data_are_joined_and_for_whom_that_pays(
     assert table == [["model", "modalities"], *map(list, zip(families, modalities, strict=True))]
     told = " ".join(story.split())
     assert "kinds of time series (modalities): riders, which it forecasts, and weather." in told
-    assert re.search(r"Joining pays for \d of 6 honest members on the test year", told)
+    assert re.search(r"Joining helps \d of 6 honest members on the test year", told)
 
 
 def test_the_story_names_those_who_lose_by_joining_and_no_attacker() -> None:
@@ -79,7 +79,7 @@ def test_the_story_names_those_who_lose_by_joining_and_no_attacker() -> None:
     for member, together in zip(honest, (1.9, 2.2, 2.0), strict=False):
         errors[member] = {"alone": 2.0, "together": together}
     assert _describe_gains(errors, "the test year").startswith(
-        "Joining pays for 1 of 3 honest members on the test year. It lowers the RMSE of Addison by 5.0 %. "
+        "Joining helps 1 of 3 honest members on the test year. It lowers the RMSE of Addison by 5.0 %. "
         "It raises the RMSE of Ashland by 10.0 %. This"
     )
 

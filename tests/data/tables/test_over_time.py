@@ -350,3 +350,21 @@ def test_zeros_at_the_ends_of_a_register_are_no_readings():
     rows.loc[[*range(5), *range(len(rows) - 9, len(rows))], "y"] = 0
     hours = values(read(rows, agg="increase"))
     np.testing.assert_allclose(hours, np.diff(rows["y"][5:-9]))
+
+
+def test_a_stale_reading_that_comes_back_does_not_displace_the_good_ones_after_a_reset():
+    times = pd.date_range("2026-01-05", periods=24 * 30 + 1, freq="h")
+    rain = np.zeros(len(times))
+    rain[5:200:9], rain[345] = 0.3, 4
+    readings = register(rain, 1_500)
+    readings[300:] -= readings[299] - 9.6
+    readings[[325, 400]] = readings[299]
+    days = values(read(frame(times, readings), keep_unusual=True, freq="D", agg="increase"))
+    assert days["2026-01-19"] == pytest.approx(4)
+
+
+def test_hours_that_a_logger_skips_every_night_get_their_share_and_are_not_closed():
+    rows = hourly_register()
+    hours = values(read(rows[rows["ds"].dt.hour != 2], agg="increase"))
+    assert hours.notna().all()
+    assert hours.sum() == pytest.approx(np.ptp(rows["y"]))

@@ -137,7 +137,8 @@ def test_each_start_of_an_alarm_is_one_event_and_the_alarm_is_no_sensor():
     starts = ordered.timestamp[ordered.groupby("line").alarm.diff() == 1]
     events = data.outcomes.frame
     assert sorted(events.timestamp[events.alarm == 1]) == sorted(starts)
-    assert events.unique_id.nunique() == 60
+    assert len({*data.checks.owners.values()}) == 60
+    assert len(data.modalities["sensors"].frame) == (ordered.groupby("line").head(-1).alarm == 0).sum()
     assert [*data.modalities["sensors"].frame][2:] == [f"sensor_{n}" for n in range(2, 10)]
 
 

@@ -37,7 +37,7 @@ _OFTEN, _NEAR_ZERO = 0.05, 0.25
 """So large a share of rows is absent, and the least value is so small a share of the median."""
 MAY_BE_ZEROS: Final = decisive(
     "many rows are absent, and no value is 0. They count as unknown, so the forecast is too high if they "
-    "were zeros, such as days without a sale; then give --agg sum (in Python, agg='sum')",
+    "were zeros of an amount, such as days without a sale; only then give --agg sum (in Python, agg='sum')",
     "absent rows",
 )
 

@@ -2,6 +2,8 @@
 
 An event is the start of a run of the outcome. Members and folds need units, so each machine's log is cut into
 consecutive periods of equally many rows. A period's cases are censored at its end, so no two share an event.
+While an alarm lasts no other can begin, and a model that saw those rows would score by recognising it. So the
+units are a period's stretches between alarms, and the period owns them.
 
 Internal: it may change in any release.
 """
@@ -16,11 +18,13 @@ import numpy as np
 import pandas as pd
 
 from ledgerfed.data.modalities.labels import counted, label
+from ledgerfed.data.modalities.later_columns import events_in
 from ledgerfed.data.modalities.named import names_of
 from ledgerfed.data.modalities.patient_table import Roles, open_patients
 from ledgerfed.data.tables.table import names_among
 from ledgerfed.display.notes import decisive
 from ledgerfed.tasks.risk.model.data import RiskData
+from ledgerfed.tasks.risk.model.role_checks import RoleChecks
 
 SENSORS: Final = "sensors"
 AS_EVENTS: Final = "log as events"
@@ -39,19 +43,24 @@ def as_events(data: RiskData, roles: Roles, settings: Mapping[str, Any]) -> Risk
     by_machine = rows.groupby(log.machine)
     period = by_machine.cumcount() * _PERIODS // by_machine[outcome].transform("size")
     period += 1 + _PERIODS * by_machine.ngroup()
+    in_alarm = events_in(rows[outcome]) == 1
+    stretch = ((period.diff() != 0) | np.r_[False, log.begins]).cumsum()
     times = log.times.values if log.time_col is None else rows[log.time_col]
-    keys = pd.DataFrame({table.id_col: "period " + period.astype(str), roles.time_col: times})
+    keys = pd.DataFrame({table.id_col: "stretch " + stretch.astype(str), roles.time_col: times})
 
-    # What happens between two rows belongs to the period of the first.
-    continues, begins = np.diff(log.machine) == 0, log.begins
-    ends = continues & ((np.diff(period) != 0) | ~np.r_[continues[1:], False])
-    events = keys[:-1].assign(**{roles.time_col: keys[roles.time_col][1:].to_numpy(), outcome: 1 * begins})
+    # What happens between two rows belongs to the stretch of the first.
+    is_at_risk = np.r_[np.diff(log.machine) == 0, False] & ~in_alarm
+    ends = is_at_risk[:-1] & ((np.diff(stretch) != 0) | ~is_at_risk[1:])
+    events = keys[:-1].assign(
+        **{roles.time_col: keys[roles.time_col][1:].to_numpy(), outcome: 1 * log.begins}
+    )
     if member is not None:
         events[member] = rows[member]
     note = decisive(
         f"{source.origin}: {len(rows):,} of its {len(source.frame):,} rows are read as the log of "
         f"{counted(by_machine.ngroups, 'machine')}, in which {outcome!r} begins "
-        f"{counted(int(begins.sum()), 'time')}. Each machine's log is cut into {_PERIODS} periods, which are "
+        f"{counted(int(log.begins.sum()), 'time')}. The {in_alarm.sum():,} rows in which it lasts are no "
+        f"cases. Each machine's log is cut into {_PERIODS} periods, which are "
         "held out in place of subjects; the figures say nothing of other machines",
         AS_EVENTS,
     )
@@ -65,8 +74,8 @@ def as_events(data: RiskData, roles: Roles, settings: Mapping[str, Any]) -> Risk
     # As a modality's numbers are measurements, each level gets the heading before it: mode 3.
     levels = {name: f"{name} " + rows[name].dropna().map(label) for name in named("categories")}
     columns = rows[chosen].assign(**levels)
-    sensors = replace(source, frame=pd.concat([keys, columns], axis=1), notes=())
-    outcomes = replace(
-        source, frame=events[begins | ends].reset_index(drop=True), notes=(note, *source.notes)
-    )
-    return replace(data, outcomes=outcomes, modalities={SENSORS: sensors}, id_col=table.id_col)
+    sensors = replace(source, frame=pd.concat([keys, columns], axis=1)[is_at_risk], notes=())
+    outcomes = replace(source, frame=events[ends].reset_index(drop=True), notes=(note, *source.notes))
+    owners = dict(zip(keys[table.id_col], "period " + period.astype(str), strict=True))
+    checks = RoleChecks(owners=owners, has_named_owners=True)
+    return replace(data, outcomes=outcomes, modalities={SENSORS: sensors}, id_col=table.id_col, checks=checks)
