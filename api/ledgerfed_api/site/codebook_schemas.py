@@ -19,6 +19,7 @@ Kind = Literal["number", "category", "date", "id", "text"]
 _SEX: Final = {"table": "outcomes", "name": "sex", "kind": "category", "label": "Sex", "unit": ""}
 _OWN: Final[dict[str, Any]] = _SEX | {
     "column": "GENDER",
+    "agg": "",
     "codes": {"1": "male", "2": "female"},
     "missing": ["9"],
     "listed": True,

@@ -33,9 +33,9 @@ def test_a_single_series_is_named_after_its_file_and_the_note_says_what_is_used(
     (panel,) = found.panels
     assert (panel.name, panel.target_name, panel.period, len(panel)) == ("north", "riders", 86_400, 40)
     np.testing.assert_array_equal(panel.target, [*VALUES[:2], np.nan, *VALUES[3:]])
-    assert found.notes == (
-        "39 of 40 rows, 2 of 3 columns (ignored: temp_c, which the federation does not use)",
-    )
+    used, rising = found.notes
+    assert used == "39 of 40 rows, 2 of 3 columns (ignored: temp_c, which the federation does not use)"
+    assert "hardly ever falls" in rising
 
 
 def test_a_long_table_and_a_wide_one_hold_the_same_series(tmp_path):
@@ -57,9 +57,9 @@ def test_days_to_come_stay_in_what_is_known_ahead(tmp_path):
     (known,) = panel.modalities
     assert (len(panel), len(known.times), known.known_ahead) == (40, 42, True)
     assert known.values[-2:].ravel().tolist() == [1, 0]
-    assert len(found.notes) == 1
+    assert not any("rows to come" in note for note in found.notes)
     without = read(tmp_path, rows[:-2], HOLIDAYS)
-    assert "holiday: no values for the rows to come" in without.notes[1].lower()
+    assert "holiday: no values for the rows to come" in without.notes[-1].lower()
 
 
 def test_a_partner_may_call_holidays_by_another_name(tmp_path):
