@@ -160,6 +160,15 @@ def write_whole(path: Path, data: bytes | Iterable[bytes], *, private: bool = Fa
     sync_directory(path.parent)
 
 
+def write_output(path: Path, data: bytes) -> None:
+    """Write a file that a user has asked for, and that may hold patients' rows.
+
+    A new file is its owner's alone from the first byte. One that exists keeps its mode, group and links.
+    """
+    with open(path, "wb", opener=partial(os.open, mode=0o600)) as file:
+        file.write(data)
+
+
 def read_toml(path: Path, remedy: str, revised: Callable[[str], str] = str) -> dict[str, Any]:
     """Return what a person has written; on Windows it may be saved as UTF-16, or begin with a mark.
 

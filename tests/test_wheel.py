@@ -114,6 +114,13 @@ def test_the_wheel_carries_every_file_of_the_packages_the_contract_and_the_migra
         assert {f"{home}/{path.relative_to(ROOT / source).as_posix()}" for path in files} <= names
 
 
+def test_the_image_has_a_fixed_base_and_keeps_its_state_in_a_volume_of_a_user_other_than_root() -> None:
+    last = dict(re.findall(r"^([A-Z]+) (.*)$", DOCKERFILE.read_text(), re.MULTILINE))
+    assert re.fullmatch(r"python:3\.\d+\.\d+-slim-[a-z]+(@sha256:\w{64})?", last["FROM"])
+    assert (last["USER"], last["VOLUME"]) == ("1000:1000", last["WORKDIR"])
+    assert "HEALTHCHECK" in last
+
+
 def test_nothing_with_a_common_name_lands_in_site_packages(wheel: Path) -> None:
     top = {name.split("/")[0] for name in zipfile.ZipFile(wheel).namelist()}
     assert {name for name in top if not name.endswith(".dist-info")} == {

@@ -1,5 +1,5 @@
 # docker build --file docs/deployment/Dockerfile --tag ledgerfed .
-FROM python:3.11-slim
+FROM python:3.11.14-slim-bookworm
 # demo, extras or torch: see docs/how-to/deployment.md.
 ARG LOCK=demo
 WORKDIR /src
@@ -8,8 +8,15 @@ RUN pip install --no-cache-dir --no-deps --require-hashes --requirement requirem
     && pip install --no-cache-dir --no-deps --require-hashes --requirement requirements/${LOCK}.txt
 COPY . .
 RUN pip install --no-cache-dir --no-deps --no-build-isolation . && rm -r /src/*
+RUN useradd --uid 1000 --user-group --no-create-home --home-dir /var/lib/ledgerfed ledgerfed \
+    && install -d -m 700 -o ledgerfed -g ledgerfed /var/lib/ledgerfed
 # Pretrained models are kept in the volume, since /tmp is emptied at each start.
 ENV HOME=/tmp XDG_CACHE_HOME=/var/lib/ledgerfed/.cache
 WORKDIR /var/lib/ledgerfed
+USER 1000:1000
+VOLUME /var/lib/ledgerfed
+# Healthy while the node of a founded federation runs in the default directory.
+HEALTHCHECK --interval=60s --timeout=30s --start-period=5m \
+    CMD ledgerfed status --json | python -c "import json, sys; sys.exit(not json.load(sys.stdin)['runs'])"
 ENTRYPOINT ["ledgerfed"]
 CMD ["--help"]

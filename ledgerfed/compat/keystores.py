@@ -15,6 +15,7 @@ from ledgerfed.cli.signing import KEY_VARIABLE, open_signer, read_password
 from ledgerfed.compat.federation_options import HiddenPath, PasswordFile, names_directory
 from ledgerfed.compat.notes import note
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.gitignore import hide_file_from_git
 
 
 class WithoutArguments(TyperCommand):
@@ -41,6 +42,7 @@ def key_new(
     password = read_password(password_file, f"Password for {keystore}", twice=True)
     keystore.parent.mkdir(parents=True, exist_ok=True)
     address = "0x" + write_keystore(keystore, os.urandom(32), password, CHOSEN_PASSWORD_WORK).hex()
+    hide_file_from_git(keystore)
     emit({"keystore": str(keystore), "address": address}, as_json=as_json, lines=[address])
 
 

@@ -32,7 +32,11 @@ def _init(folder, *options):
 
 
 def _files(folder):
-    return {path.name: path.read_text() for path in folder.iterdir() if path.is_file()}
+    return {
+        path.name: path.read_text()
+        for path in folder.iterdir()
+        if path.is_file() and path.name != ".gitignore"
+    }
 
 
 def _allowed(folder):

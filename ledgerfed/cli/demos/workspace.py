@@ -14,7 +14,9 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.gitignore import GITIGNORE
 from ledgerfed.node.runtime.storage.directory import EARLIER, ENCODINGS, SEED_FILE
+from ledgerfed.node.runtime.storage.own_names import hide_directory
 from ledgerfed.node.runtime.storage.places import MEMBER_TABLES
 from ledgerfed.node.runtime.storage.showcase import SHOWCASE, WORKSPACES
 
@@ -29,7 +31,7 @@ STATISTICS, COX = WORKSPACES["statistics"].parts
 OWN: Final = {
     *("blobs", "bundles", "chain.url", "cursor.key", "devnet", "founded.json", "locks", "nodes"),
     *(PICTURE, RISK, RISK_REPORT, SEED_FILE, SHOWCASE, STATISTICS, COX, "shares"),
-    *(ALTERED, f"{RISK_REPORT}.zip"),
+    *(ALTERED, f"{RISK_REPORT}.zip", GITIGNORE),
     *("member.json", "places.json", "models.json", "extent.json", ENCODINGS),  # of its first member
     *("page.port", "readers.json"),  # of its dashboard
     *(EARLIER, "names.json"),  # of earlier versions
@@ -59,6 +61,7 @@ def claim(directory: Path, seed: str, *, fresh: bool) -> None:
     directory.mkdir(parents=True, exist_ok=True)
     if not mark.exists():
         mark.write_text(f"{seed}\n", "ascii")
+    hide_directory(directory, is_ours=True)
     marked_seed = mark.read_bytes().decode("ascii", "backslashreplace").strip()
     if marked_seed != seed:
         raise ConfigurationError(

@@ -23,7 +23,7 @@ from ledgerfed.data.tables.spellings import Spelling
 from ledgerfed.data.tables.time_formats import is_day
 from ledgerfed.display.text import in_cell, is_formula, visible
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.files import disk_full
+from ledgerfed.files import disk_full, write_output
 from ledgerfed.limits import require_at_most
 
 Columns = Mapping[str, Sequence[Any]]
@@ -58,6 +58,8 @@ def checked_ending(path: Path) -> Path:
 def write_table(path: Path, columns: Columns, like: Writing = PLAIN) -> None:
     """Write a table; JSON holds one object per row, CSV has the format `like`.
 
+    Only its owner may read a new file.
+
     Raises:
         ConfigurationError: the file cannot be written, or no library for Parquet is installed.
         InvalidValueError: the ending is not known, or a sheet cannot hold the rows.
@@ -65,7 +67,7 @@ def write_table(path: Path, columns: Columns, like: Writing = PLAIN) -> None:
     data = encode_table(checked_ending(path).suffix.lower(), columns, like)
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_bytes(data)
+        write_output(path, data)
     except OSError as error:
         reason = disk_full(error, path) or error.strerror or error
         raise ConfigurationError(f"cannot write {path}: {reason}") from error

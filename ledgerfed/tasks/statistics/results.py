@@ -15,6 +15,7 @@ import pandas as pd
 
 from ledgerfed.consensus.totals.statistics.named_sites import SITES
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
+from ledgerfed.files import write_output
 from ledgerfed.node.simulation.verdicts import round_table, verdict_table
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
@@ -212,7 +213,7 @@ class StatisticsResult:
         text = csv_of(self._shown)
         if path is None:
             return text
-        Path(path).write_text(text, encoding="utf-8", newline="")
+        write_output(Path(path), text.encode())
         return None
 
     def _require_part(self, name: str, remedy: str) -> pd.DataFrame:

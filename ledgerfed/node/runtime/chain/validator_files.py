@@ -20,6 +20,7 @@ from eth_keys.datatypes import PrivateKey
 
 from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError
 from ledgerfed.files import write_whole
+from ledgerfed.gitignore import hide_from_git
 from ledgerfed.membership.besu import (
     DATA,
     GENESIS,
@@ -37,6 +38,7 @@ from ledgerfed.protocol.signature import address_of
 
 NEW: Final = ".new"
 """Ends the name of a file's new text, beside the edited file."""
+_NAMES: Final = (KEY, DATA, OWN, GENESIS, PERMISSIONS, CONFIG, COMPOSE, CONFIG + NEW, COMPOSE + NEW)
 _METADATA: Final = "DATABASE_METADATA.json"
 """Besu notes its database's storage format in this file."""
 _FOREST: Final = re.compile(r"""^\s*data-storage-format\s*=\s*["']forest""", re.MULTILINE | re.IGNORECASE)
@@ -67,6 +69,7 @@ def own_validator(folder: Path, account: bytes, place: Place) -> Validator:
     if not path.exists() and _has_run(folder):
         raise ConfigurationError(f"{path} is missing, and {data} holds a chain; bring the key back")
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    hide_from_git(folder, _NAMES)
     data.mkdir(exist_ok=True)
     if not path.exists():
         write_whole(path, f"0x{os.urandom(32).hex()}".encode(), private=True)
@@ -104,6 +107,7 @@ def write_chain_files(folder: Path, files: Mapping[str, str]) -> ChainFiles:
         del texts[GENESIS]
     allowed_before = _allowed(_text(folder / PERMISSIONS))
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    hide_from_git(folder, _NAMES)
     for name, text in texts.items():
         write_whole(folder / name, text.encode())
     return ChainFiles(

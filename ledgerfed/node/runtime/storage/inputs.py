@@ -11,49 +11,14 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.files import read_toml, require_spared
-from ledgerfed.node.runtime.storage.directory import BASIS, CLIENT_LOG, DEFAULT_FILE, ENCODINGS
+from ledgerfed.gitignore import GITIGNORE
+from ledgerfed.node.runtime.storage.directory import DEFAULT_FILE
+from ledgerfed.node.runtime.storage.own_names import FILES, FOLDERS
 from ledgerfed.node.runtime.storage.places import with_present_places
 
 if TYPE_CHECKING:
     from ledgerfed.node.runtime.task import Task
 
-_FILES: Final = {
-    "key": "key.json key.password key.lock cursor.key seed",
-    "federation": f"founded.json federation.json names.json followed.json history.cache {BASIS}",
-    "member": "joined.json member.json member.lock places.json statement.json terms.json terms.lock",
-    "withdrawals": "withdrawals.json withdrawals.lock",
-    "drift": "arrivals.json arrivals.lock drift.json",
-    "moved rounds": "moved-rounds.json moved-rounds.lock",
-    "port": "port.json outer-ca.pem",
-    "site": "policy.toml policy.lock min_cell.accepted patients.lock signing.keyed",
-    "people": "site.toml record.jsonl record.head record.lock mail.json releases.json releases.lock",
-    "codebooks": "codebooks.lock",
-    "newcomers": "guests.json guests.lock door.json doors.json peers.txt",
-    "votes": "votes.json votes.lock motions.json handovers.json announced.json",
-    "chain": "chain.url chain.behind chain.place chain.vote chain.waiver deployments.sent block.seconds",
-    "validators": "chain.validator chain.validators",
-    "finality": "chain.final chain.waits contract.lost",
-    "node": f"directory.version private last-backup peers.json readers.json page.port {CLIENT_LOG}",
-    "database": "ledgerfed.sqlite ledgerfed.sqlite-wal ledgerfed.sqlite-shm journal.heard",
-}
-"""The names of the files that a node of any task may write, by subject."""
-_FOLDERS: Final = (
-    "devnet",
-    "founders-chain",
-    "blobs",
-    "shares",
-    "locks",
-    "owner",
-    "nodes",
-    "proposals",
-    "patients",
-    "drafts",
-    "mappings",
-    "codebooks",
-    "studies",
-    ENCODINGS,
-)
-"""All in them is the node's. Elsewhere in its directory people may keep backups, bundles and reports."""
 _MOVE_TABLE: Final = "the node writes it, so move the table or choose another --dir"
 
 
@@ -70,7 +35,8 @@ def node_inputs(directory: Path, decided: Path = DEFAULT_FILE) -> list[Path]:
     decisions = _decisions(directory, decided)
     return [
         *_node_files(directory),
-        *(directory / folder for folder in _FOLDERS),
+        directory / GITIGNORE,
+        *(directory / folder for folder in FOLDERS),
         *(path for one in (directory, *study_folders(directory)) for path in member_inputs(one, decided)),
         *(path for one in (directory, *study_folders(directory)) for path in _moved_bundles(one)),
         *tasks_of(directory, decisions).spared(),
@@ -131,7 +97,7 @@ def _moved_bundles(directory: Path) -> list[Path]:
 
 
 def _node_files(directory: Path) -> list[Path]:
-    return [directory / name for names in _FILES.values() for name in names.split()]
+    return [directory / name for names in FILES.values() for name in names.split()]
 
 
 def _tables(directory: Path, decisions: tuple[Path, ...]) -> Iterator[str]:

@@ -79,7 +79,9 @@ def keep(directory: Path, manifest: Manifest, found: Sequence[Forecast]) -> None
     quoting = QUOTE_NONNUMERIC if table[SERIES].str.contains("\r").any() else QUOTE_MINIMAL
     try:
         path.parent.mkdir(exist_ok=True)
-        write_whole(path, table.to_csv(index=False, float_format="%.7g", quoting=quoting).encode())
+        write_whole(
+            path, table.to_csv(index=False, float_format="%.7g", quoting=quoting).encode(), private=True
+        )
     except OSError as error:
         raise disk_full(error, path) or ConfigurationError(
             f"cannot write {path}: {error.strerror}"
