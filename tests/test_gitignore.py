@@ -8,8 +8,11 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from support.forecast.daily_series import daily
 from support.harness.node_processes import called
 
+import ledgerfed as lf
+from ledgerfed.cli.demos.workspace import discard
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
 from ledgerfed.gitignore import hide_file_from_git, hide_from_git
@@ -146,10 +149,19 @@ def test_an_ignore_file_that_cannot_be_written_gives_one_warning(caplog: pytest.
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", ["demo --rounds 1", "simulate --rounds 1 --workspace played"])
-def test_a_workspace_is_hidden(command: str) -> None:
-    ended = called(*command.split())
+def test_the_demonstration_hides_its_workspace_once_and_can_delete_it() -> None:
+    ended = called("demo", "--rounds", "1")
     assert ended.code == 0, ended.err
-    assert list(Path().glob("*/founded.json"))
     assert _staged() == {"analysis.py"}
-    assert len(list(Path().rglob(".gitignore"))) == 1
+    assert list(Path().rglob(".gitignore")) == [Path("ledgerfed-demo/.gitignore")]
+    discard(Path("ledgerfed-demo"))
+    assert not Path("ledgerfed-demo").exists()
+
+
+@pytest.mark.slow
+def test_a_simulations_workspace_is_hidden() -> None:
+    lf.simulate(
+        daily(120, ("north", "south", "east", "west")), h=7, family="ar", rounds=1, workspace="played"
+    )
+    assert Path("played/founded.json").exists()
+    assert _staged() == {"analysis.py"}

@@ -8,8 +8,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from support.forecast.daily_series import daily
 from support.harness.node_processes import called
 
+import ledgerfed as lf
 from ledgerfed.data.tables.write import ENDINGS, write_table
 
 
@@ -44,8 +46,11 @@ def test_a_table_is_private_without_a_later_chmod_and_then_keeps_the_mode_that_i
 
 @pytest.mark.slow
 def test_a_simulations_forecasts_picture_and_tables_are_private() -> None:
+    lf.simulate(
+        daily(120, ("north", "south", "east", "west")), h=7, family="ar", rounds=1, workspace="played"
+    )
     for command in (
-        "simulate --rounds 1 --workspace played -o forecasts.csv --plot forecasts.png",
+        "simulate --rounds 1 -o forecasts.csv --plot forecasts.png",
         "results --dir played --csv tables",
     ):
         ended = called(*command.split())
