@@ -16,6 +16,7 @@ from ledgerfed_api.result_schemas import OUTPUT_EXAMPLES
 from ledgerfed_api.route_contents import is_open
 from ledgerfed_api.site.draft_schemas import DRAFT_EXAMPLES
 from ledgerfed_api.site.site_schemas import EXAMPLES
+from ledgerfed_api.site.withdrawal_schemas import WITHDRAWAL_EXAMPLES
 
 TAGS = [
     {"name": "studies", "description": "The studies of a consortium: proposals, answers, and links to each"},
@@ -114,7 +115,9 @@ def _document(app: FastAPI) -> dict[str, Any]:
                 content["example"] = examples[operation["operationId"]]
             elif content is not None and operation["tags"] == ["site"]:
                 schema = content["schema"]["$ref"].rpartition("/")[2]
-                content["example"] = {**EXAMPLES, **DRAFT_EXAMPLES, **OUTPUT_EXAMPLES}[schema]
+                content["example"] = {**EXAMPLES, **DRAFT_EXAMPLES, **OUTPUT_EXAMPLES, **WITHDRAWAL_EXAMPLES}[
+                    schema
+                ]
     document["paths"][app.openapi_url] = {"get": _ITSELF}
     document["components"]["securitySchemes"] = {"readerKey": _KEY}
     document["components"]["schemas"] = dict(sorted(schemas.items()))

@@ -97,7 +97,7 @@ class Result(Schema):
     title: str
     status: str = Field(
         description="running, done, rough (it stands, with a warning), withheld, held (it waits for a "
-        "custodian's release), or why it failed"
+        "custodian's release, or was refused: `problem` says which), or why it failed"
     )
     problem: str | None = Field(description="If it failed: what happened, with value and remedy")
     rows_used: int | None = Field(description="How many of the members' rows are behind it")

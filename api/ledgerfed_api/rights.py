@@ -40,7 +40,7 @@ class Content(Enum):
     PREDICTIONS = "the member's risks, forecasts and client's metrics"
     OWN = "pages and tables from the member's own rows"
     DRAFTS = "drafts, and what the data sets' codebooks list"
-    SIGNING = "checks of data, signatures, releases and the record"
+    SIGNING = "checks of data, signatures, releases, withdrawals and the record"
 
 
 @dataclass(frozen=True, slots=True)

@@ -76,6 +76,8 @@ ROUTES: Final[Mapping[Content, tuple[str, ...]]] = {
     Content.SIGNING: (
         *_get("/record", "/v1/record", "/outputs", "/v1/outputs"),
         "POST /v1/releases",
+        "GET /withdraw",
+        "POST /v1/withdrawals",
         "POST /v1/datasets/{name}/codebook",
         "POST /studies/{name}",
         "POST /v1/drafts/{name}/check",

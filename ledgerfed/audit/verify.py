@@ -77,6 +77,7 @@ from ledgerfed.results.network.checks import exemptions
 from ledgerfed.results.network.members import member_figures
 from ledgerfed.results.risk.defences import Defences
 from ledgerfed.results.risk.figures import ROUNDS, RiskFigures, risk_round
+from ledgerfed.results.statistics.outside_range import signed_statements
 from ledgerfed.results.study import Study
 from ledgerfed.results.sums import SumFigures, sum_summary
 from ledgerfed.results.updates import UpdateRow, history_updates
@@ -455,7 +456,8 @@ def _summarize_study(case: Case) -> Study | None:
     """Return how far a study with a fixed plan has come, as one of statistics; None if there is no plan."""
     if case.config.plan is None:
         return None
-    return Study(case.newest_config(), case.last_model())
+    statements = signed_statements(case.charter.charter, case.charter.later) if case.charter else frozenset()
+    return Study(case.newest_config(), case.last_model(), range_statements=statements)
 
 
 def _summarize_network(case: Case) -> NetworkFigures | None:

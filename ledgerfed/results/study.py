@@ -31,6 +31,7 @@ from ledgerfed.results.csv_tables import file_stems
 from ledgerfed.results.message_progress import MessageProgress
 from ledgerfed.results.statistics.analysis import build_results
 from ledgerfed.results.statistics.disclosure.release import release_analysis
+from ledgerfed.results.statistics.outside_range import with_range_note
 from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.tables import table_of
 from ledgerfed.results.statistics.words import Row
@@ -40,7 +41,9 @@ State = Literal["running", "restarting", "halted", "finished"]
 TOTALS: Final = "totals"
 """The kind of a plug-in's table, which has the numbers of one sum."""
 HELD: Final = "held"
-"""The status of a result that waits for a custodian."""
+"""The status of a result that waits for a custodian, or that the custodian has refused."""
+NOT_RELEASED: Final = "it was not released; this site's custodian has checked it and decided against that"
+_WAITS: Final = "it waits until this site's custodian has checked and released it"
 SIZES: Final = (
     "A size is the public limit of a member's rows, agreed at joining. It bounds what the member can add to "
     "a sum, and is no weight: every row counts once."
@@ -73,13 +76,17 @@ class Study:
         config: the newest configuration. Its `roster` has each member's size, 0 once the member has left.
         model: the newest certified model.
         is_released: its tables are redacted and rounded for readers outside the study; otherwise exact.
-        held: the analyses that wait for the check of the site's custodian, and show only their titles.
+        held: the analyses that the site's custodian has not released, which show only their titles.
+        refused: those of them that the custodian has decided against; the others wait.
+        range_statements: what sites have signed on values outside the plan's ranges.
     """
 
     config: FederationConfig
     model: GlobalModel
     is_released: bool = False
     held: frozenset[str] = frozenset()
+    refused: frozenset[str] = frozenset()
+    range_statements: frozenset[str] = frozenset()
 
     @property
     def in_report(self) -> Study:
@@ -187,7 +194,10 @@ class Study:
             tables = _build_analyses(self.config, self.model, names)
             if self.is_released:
                 tables = tuple(release_analysis(table) for table in tables)
-            tables = tuple(_withhold(table) if table.name in self.held else table for table in tables)
+            tables = tuple(with_range_note(table, self.range_statements) for table in tables)
+            tables = tuple(
+                _withhold(table, self.refused) if table.name in self.held else table for table in tables
+            )
         return dict(zip(file_stems([table.name for table in tables]), tables, strict=True))
 
     def results(self, name: Names) -> Results:
@@ -230,7 +240,7 @@ class Study:
                 yield place, quantity.kind, position, total if is_whole else total / (1 << UNIT_BITS)
 
 
-def _withhold(table: AnalysisResult) -> AnalysisResult:
+def _withhold(table: AnalysisResult, refused: frozenset[str]) -> AnalysisResult:
     """Return only what the plan says of an analysis, in the same words whatever it is held for."""
     return AnalysisResult(
         name=table.name,
@@ -240,7 +250,7 @@ def _withhold(table: AnalysisResult) -> AnalysisResult:
         header=table.header,
         rows=(),
         notes=(),
-        problem="it waits until this site's custodian has checked and released it",
+        problem=NOT_RELEASED if table.name in refused else _WAITS,
         table={},
         is_released=True,
     )

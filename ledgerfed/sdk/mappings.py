@@ -16,6 +16,7 @@ from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.task import STATISTICS
 
 if TYPE_CHECKING:
     from ledgerfed.data.modalities.column_settings import ColumnSetting, ColumnSettings
@@ -29,7 +30,8 @@ class MappedColumn:
     """The study's column `name` of a `table` is the site's `column`.
 
     `codes` say how its values are read, those in `missing` are left out, and numbers become `factor` times
-    themselves plus `offset`. With `own_unit`, these two replace IT's even if they change nothing.
+    themselves plus `offset`. With `own_unit`, these two replace IT's even if they change nothing. With
+    `outside_missing`, this one statistics study treats values outside its range as missing.
     """
 
     table: str
@@ -40,6 +42,7 @@ class MappedColumn:
     factor: float = 1.0
     offset: float = 0.0
     own_unit: bool = False
+    outside_missing: bool = False
 
     @property
     def converts(self) -> bool:
@@ -55,6 +58,10 @@ def require_valid(mapping: Sequence[MappedColumn]) -> None:
     for entry in mapping:
         if not entry.factor:
             raise InvalidValueError(f"the factor of {entry.name!r} is 0; give 1 to keep its unit")
+        if entry.outside_missing and entry.table != STATISTICS:
+            raise InvalidValueError(
+                f"only statistics have ranges; leave out outside_missing for {entry.name!r}"
+            )
         if (other := first.setdefault((entry.table, entry.column), entry)) != entry:
             raise InvalidValueError(
                 f"the column {entry.column!r} is chosen for both {other.name!r} and {entry.name!r}; choose "
@@ -117,6 +124,8 @@ def merge_setting(declared: ColumnSetting, entry: MappedColumn) -> ColumnSetting
     codes = {plain(code): (code, level) for code, level in (*declared.values, *entry.codes.items())}  # rule 2
     unchanged = {(code, level) for code, level in entry.codes.items() if code == level}
     merged = replace(merged, values=tuple(pair for pair in codes.values() if pair not in unchanged))
+    if entry.outside_missing:
+        merged = replace(merged, outside_missing=True)
     if entry.converts:  # rule 3
         merged = replace(merged, factor=entry.factor, offset=entry.offset, unit_confirmed=False)
     return merged

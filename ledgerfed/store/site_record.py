@@ -34,6 +34,7 @@ LOCK: Final = "record.lock"
 DOWNLOAD, VIEW, RELEASE, HOLD = "download", "view", "release", "hold"
 EXPORT, EXPORT_FAILED, RESTORE = "export", "export failed", "restore"
 GIVE_UP: Final = "give up rounds"
+WITHDRAW: Final = "withdraw a patient"
 _TAIL_BYTES: Final = 1 << 13
 """Holds the last line unless that has a long mapping, so a new entry seldom reads the whole file."""
 _LATEST_TIME: Final = 1 << 34

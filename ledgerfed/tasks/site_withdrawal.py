@@ -9,7 +9,8 @@ Rules:
 - a study that writes the id with other separators is reached too, and its answer has that spelling. Where
   the two may be different patients, as `1-23` and `12-3`, only a task that links ids takes them for one; any
   other names the spelling, and keeps its rows;
-- every study that has, or is promised, the site's data gets an answer, and one that fails stops no other.
+- every study that has, or is promised, the site's data gets an answer, and one that fails stops no other;
+- the site's record names a withdrawal by its reference, the beginning of a keyed hash, and never by the id.
 
 Internal: it may change in any release.
 """
@@ -38,6 +39,7 @@ from ledgerfed.node.runtime.studies.overlap import SiteStudy, Standing, recorded
 from ledgerfed.node.runtime.studies.site_view import present_patients
 from ledgerfed.node.runtime.task import Task, task_named
 from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
+from ledgerfed.store import site_record
 from ledgerfed.store.study_folders import consortium_home, is_study, study_folders
 from ledgerfed.tasks.products import product_in
 from ledgerfed.tasks.withdrawal import (
@@ -151,8 +153,10 @@ def withdraw_everywhere(
     for study in studies:
         for unit, names in study.known.items():
             spelt.setdefault(study.adopted.get(unit, unit), set()).update(names)
-    add_to_record(home, spelt, twins)
+    record = add_to_record(home, spelt, twins)
     found = [study.answers(0.0) for study in studies]  # all caches are erased before anything is awaited
+    for unit in units:
+        site_record.note(home, site_record.WITHDRAW, "", what=f"withdrawal {record.entry(unit).mark[:8]}")
     for at, study in enumerate(studies):
         is_waiting = any(one.withdrawal and one.withdrawal.state is State.WAITING for one in found[at])
         if is_waiting and (left := deadline - time.monotonic()) > 0:

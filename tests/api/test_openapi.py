@@ -14,7 +14,13 @@ from ledgerfed_api.application import bare_app
 from ledgerfed_api.openapi import rendered
 from ledgerfed_api.pages import forecast_schemas
 from ledgerfed_api.routes import history
-from ledgerfed_api.site import codebook_schemas, draft_schemas, site_schemas, study_schemas
+from ledgerfed_api.site import (
+    codebook_schemas,
+    draft_schemas,
+    site_schemas,
+    study_schemas,
+    withdrawal_schemas,
+)
 
 API = Path(__file__).parents[2] / "api" / "ledgerfed_api"
 
@@ -73,6 +79,7 @@ def test_every_example_fits_the_schema_of_its_answer(document: dict) -> None:
                 | vars(site_schemas)
                 | vars(draft_schemas)
                 | vars(codebook_schemas)
+                | vars(withdrawal_schemas)
             )[content["schema"]["$ref"].rsplit("/", 1)[1]]
             assert model.model_validate(content["example"]).model_dump(mode="json") == content["example"]
             checked += 1

@@ -21,6 +21,7 @@ pytestmark = pytest.mark.ci
 ALL = {"name": "all", "kind": "glm", "family": "gaussian", "formula": "days ~ arm"}
 FEWER = ALL | {"name": "fewer", "subset": "age < 99"}
 WAITS = "custodian has checked and released it"
+REFUSED = "it was not released"
 
 
 def finished(*analyses, oldest=99, **terms):
@@ -175,3 +176,25 @@ def test_a_readers_report_of_rules_7_has_no_exact_table(home):
     with serving(home, {"pair": walk}) as app:
         assert exact in client_of(app, "--exact").get("/studies/pair/report.html").text
         assert exact not in client_of(app).get("/studies/pair/report.html").text
+
+
+def test_a_refused_result_says_everywhere_that_it_was_not_released(home):
+    path = keep(home, pair())
+    assert "so it was not released" in called(*printed_command(home, "fewer"), "--refuse").out
+    with serving(home, {"pair": pair()}) as app:
+        researcher, custodian = (client_of(app, "--role", role) for role in ("researcher", "custodian"))
+        for way in (f"{path}/fewer", f"{path}/fewer.csv"):
+            text = researcher.get(way).text
+            assert (REFUSED in text, WAITS in text) == (True, False), way
+        assert REFUSED not in researcher.get(f"{path}/all").text
+        for page in ("results", "overview", "report.html"):
+            text = researcher.get(f"/studies/pair/{page}").text
+            assert (REFUSED in text, WAITS in text) == (True, True), page
+        for way in ("/studies/pair/results", "/outputs", "/outputs?study=pair&result=fewer"):
+            assert "not released" in custodian.get(way).text, way
+    for flags in ((), ("--release",)):
+        said = (
+            called("results", name, "--study", "pair", "--dir", str(home), *flags)
+            for name in ("fewer", "all")
+        )
+        assert [REFUSED in answer.out for answer in said] == [True, False]

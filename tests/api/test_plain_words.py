@@ -117,6 +117,7 @@ def test_a_custodians_results_have_them_only_for_it(app):
     client = client_of(app, "--role", "custodian", by_cookie=True)
     addresses = [f"/studies/{name}/results" for name in ("trial", "sepsis", "visits", "lost")]
     addresses += ["/studies/sepsis/risks", "/studies/visits/forecasts", "/studies/lost/forecasts", "/outputs"]
+    addresses.append("/withdraw")
     pages = {address: Page(client.get(address).text) for address in addresses}
     assert find_terminal_words(pages) == []
     assert "`" not in pages["/studies/lost/results"].for_it

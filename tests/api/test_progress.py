@@ -267,3 +267,5 @@ def test_a_finished_study_waits_for_the_check_of_its_outputs(world):
     for outputs, current in ((["waiting", "released"], "Output check"), (["released"], "Results")):
         steps = progress_of(finished, outputs).steps
         assert [step.title for step in steps if step.status == "now"] == [current]
+    steps = progress_of(finished, ["released", "refused"]).steps
+    assert "2 of 2 decided, 1 not released" in [step.note for step in steps]

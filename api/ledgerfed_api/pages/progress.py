@@ -177,6 +177,8 @@ def _step_notes(study: StudySummary, outputs: Sequence[str]) -> dict[Place, str]
         notes[Place.ROUNDS] = f"round {study.last_round} certified"
     if outputs:
         notes[Place.OUTPUT_CHECK] = f"{len(outputs) - outputs.count('waiting')} of {len(outputs)} decided"
+    if refused := outputs.count("refused"):
+        notes[Place.OUTPUT_CHECK] += f", {refused} not released"
     if voters := [reply for reply in study.answers if reply.votes_to_close]:
         notes[Place.CLOSED] = f"{len(voters)} voted for it"
     return notes

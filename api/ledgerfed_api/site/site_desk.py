@@ -60,7 +60,10 @@ SIGNING: Final = threading.Lock()
 """Held while a request signs, and while one changes a draft."""
 _KINDS: Final = {ColumnKind.NUMBER: "number", ColumnKind.DATE: "time"}
 _SILENT: Final = ("progress", "analysis", "codebook", "disclosure")
-_LATER_FIELDS: Final[dict[str, Any]] = {"checked": True, "mapping": {"__all__": {"own_unit"}}}
+_LATER_FIELDS: Final[dict[str, Any]] = {
+    "checked": True,
+    "mapping": {"__all__": {"own_unit", "outside_missing"}},
+}
 """Left out of a request's digest, which so stays that of release 0.2.0; the data are compared besides."""
 
 
@@ -201,6 +204,10 @@ class SiteDesk:
         """Do something else for a study."""
         study = self.site.studies[name]
         return self._once(name, action, given, lambda: does(study))
+
+    def for_people(self, text: str) -> str:
+        """Return a message without commands, and with names in place of the site's paths."""
+        return self._with_names(plain_note(text, {})).replace(f"of {self.home}", "of this site")
 
     @property
     def _person(self) -> str:

@@ -49,6 +49,10 @@ class ColumnMapping(BaseModel):
     own_unit: bool = Field(
         default=False, description="Factor and offset replace IT's even if they are 1 and 0"
     )
+    outside_missing: bool = Field(
+        default=False,
+        description="Treat values outside the plan's range as missing, in this statistics study",
+    )
 
 
 Mapped = Annotated[

@@ -62,6 +62,8 @@ def study_release(
     lines = []
     for output in outputs:
         state = f"is {output.state} by {output.decision.person}" if output.decision else "waits for a release"
+        if output.state == "refused":
+            state += ", so it was not released"
         lines.append(f"{output.result.name!r} of {output.study} {state}.")
         if digest is None and (result is not None or output.decision is None):
             lines += _review(output, directory)

@@ -37,7 +37,8 @@ class ColumnSetting:
     Values in `missing` are left out, and the others become `factor` × value + `offset`. `name` is the
     federation's. With `keep`, only rows that have one of these values, or none, are read. `values` are pairs
     of a value as it is written and as it is to be read; they come first. With `unit_confirmed`, the member
-    has checked that its unit is the federation's.
+    has checked that its unit is the federation's. With `outside_missing`, a member of a statistics study
+    treats values outside the plan's range as missing.
 
     A node marks the columns that a codebook has `listed`. A table with any such mark has no other column.
     """
@@ -50,6 +51,7 @@ class ColumnSetting:
     values: tuple[tuple[str, str], ...] = ()
     unit_confirmed: bool = False
     listed: bool = False
+    outside_missing: bool = False
 
     @property
     def converts(self) -> bool:
@@ -97,7 +99,8 @@ def _setting(given: object, where: str) -> ColumnSetting:
         [f.name for f in fields(ColumnSetting)],
     )
     if not isinstance(given, Mapping) or given.keys() - {*known}:
-        raise InvalidValueError(f"{where} takes {', '.join(known[:-1])}; got {given!r}")  # not `listed`
+        offered = ", ".join(key for key in known if key != "listed")
+        raise InvalidValueError(f"{where} takes {offered}; got {given!r}")
     lists = {
         k: [*v] if isinstance(v, list | tuple) else [v] for k, v in given.items() if k in ("missing", "keep")
     }
@@ -114,10 +117,20 @@ def _setting(given: object, where: str) -> ColumnSetting:
         raise InvalidValueError(f"{where}: name is a text in quotes, got {name!r}")
     if not isinstance(is_confirmed := given.get("unit_confirmed", False), bool):
         raise InvalidValueError(f"{where}: unit_confirmed is true or false, got {is_confirmed!r}")
+    if not isinstance(outside_missing := given.get("outside_missing", False), bool):
+        raise InvalidValueError(f"{where}: outside_missing is true or false, got {outside_missing!r}")
     missing = tuple(map(float, lists["missing"])) if "missing" in lists else None
     keep, values = tuple(map(label, lists.get("keep", ()))), _pairs(given.get("values", {}), where)
     return ColumnSetting(
-        name.strip(), factor, offset, missing, keep, values, is_confirmed, bool(given.get("listed"))
+        name.strip(),
+        factor,
+        offset,
+        missing,
+        keep,
+        values,
+        is_confirmed,
+        bool(given.get("listed")),
+        outside_missing,
     )
 
 
@@ -272,6 +285,7 @@ def setting_in_words(setting: ColumnSetting) -> str:
     said = [
         *(f"{written!r} read as {read!r}" for written, read in setting.values),
         *([f"{', '.join(map(label, setting.missing))} left out as missing"] if setting.missing else []),
+        *(["missing outside the range, if a statistics node reads it"] if setting.outside_missing else []),
         *([f"multiplied by {setting.factor:g}"] if setting.factor != 1 else []),
         *([f"{setting.offset:g} added"] if setting.offset else []),
         *([f"read as {setting.name!r}"] if setting.name else []),

@@ -91,6 +91,17 @@ def proposal_in(home: Path) -> StudyProposal | None:
     return StudyBook(home).record_in(home).proposal if is_study(home) else None
 
 
+def range_statements_in(home: Path) -> frozenset[str]:
+    """Return what the founders of the study in a folder have signed on values outside the plan's ranges."""
+    from ledgerfed.membership.studies.book import StudyBook
+    from ledgerfed.results.statistics.outside_range import signed_statements
+
+    if not is_study(home):
+        return frozenset()
+    record = StudyBook(home).record_in(home)
+    return signed_statements(record.charter, (signed.answer for signed in record.answers))
+
+
 def with_backlog(home: Path, certified: Results) -> Results:
     """Return the results; at a site that is behind, their first note says so instead of an old state."""
     backlog = read_backlog(home)
@@ -119,7 +130,7 @@ def study_in(home: Path, config: FederationConfig) -> Study:
 
     if _is_members(home) and isinstance(task := task_for(config), RosterTask):
         try:
-            return Study(config, task.kept_model(home))
+            return Study(config, task.kept_model(home), range_statements=range_statements_in(home))
         except NotFoundError:
             return Study(config, config.genesis_model())
     if (audited := last_audit(home)) is not None and audited.manifests:

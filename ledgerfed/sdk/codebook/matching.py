@@ -81,6 +81,7 @@ def match_column(
     mapped = chosen or MappedColumn(table=wanted.table, name=wanted.name, column=entry.column)
     signed = _signed_mapping(entry, wanted, in_any_task=True)
     if signed is not None and not mapped.codes and not mapped.converts:
+        signed = replace(signed, outside_missing=mapped.outside_missing)
         mapped = replace(signed, table=wanted.table, missing=(*signed.missing, *mapped.missing))
     mapped = with_missing_codes(mapped, entry)
     if entry.kind is ColumnKind.CATEGORY and wanted.choices:

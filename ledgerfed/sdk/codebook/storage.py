@@ -59,6 +59,8 @@ def update_codebook(home: Path, name: str, change: Callable[[Codebook], Codebook
 
 def _document(codebook: Codebook) -> dict[str, Any]:
     document = asdict(codebook)
+    for alias in (alias for entry in document["entries"] for alias in entry["aliases"]):
+        del alias["mapped"]["outside_missing"]  # it is never kept, and 0.4.0 would refuse the key
     if any(entry.agg for entry in codebook.entries):
         return {"format": FORMAT, **document}
     for entry in document["entries"]:

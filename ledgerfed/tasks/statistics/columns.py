@@ -83,6 +83,10 @@ class OutsideError(InvalidValueError):
     rows: Booleans
 
 
+class OutsideRangeError(OutsideError):
+    """A column of the table, and no derived one, has a number or a date outside its range."""
+
+
 def read_column(column: SiteColumn) -> tuple[Floats, list[str]]:
     """Return each row's number, or the index of its level, NaN if it is missing; and the notes.
 
@@ -197,13 +201,19 @@ def _read_dates(column: SiteColumn) -> tuple[Floats, list[str]]:
     outside = (values < low) | (values > high)
     if outside.any():
         position = int(outside.argmax())
-        raise InvalidValueError(
+        error = _range_error(column)(
             f"{column.place}, row {_find_row_number(column.cells, position)}: "
             f"{_spell_date(values[position])} is not from {_spell_date(low)} to {_spell_date(high)}; "
             "correct it, or if it stands for a missing date, empty the cell"
         )
+        error.rows = outside
+        raise error
     # `read_column` puts the place before each note.
     return values, [note.removeprefix(f"{column.place}: ") for note in notes]
+
+
+def _range_error(column: SiteColumn) -> type[OutsideError]:
+    return OutsideError if column.variable.expression else OutsideRangeError
 
 
 def _spell_date(days: float) -> str:
@@ -232,7 +242,7 @@ def _read_numbers(column: SiteColumn) -> tuple[Floats, list[str]]:
         if is_code(CODES, first_outside).any() and np.isfinite(first_outside):
             remedy = "if it stands for a missing value, empty the cell; else correct it, or"
         problem = f"is outside the range {written_range(column.variable)}"
-        _refuse(column, outside, problem, f"{remedy} make the plan with a wider range")
+        _refuse(column, outside, problem, f"{remedy} make the plan with a wider range", _range_error(column))
 
     # Within the range, a code such as 999 may be a true value, so it only gets a note.
     notes += [
@@ -387,7 +397,13 @@ def _find_row_number(cells: pd.Series, position: int) -> int:
     return 1 + position
 
 
-def _refuse(column: SiteColumn, wrong_rows: Booleans, problem: str, remedy: str) -> NoReturn:
+def _refuse(
+    column: SiteColumn,
+    wrong_rows: Booleans,
+    problem: str,
+    remedy: str,
+    kind: type[OutsideError] = OutsideError,
+) -> NoReturn:
     """Raise OutsideError for these rows; its message shows the first of them."""
     position = int(wrong_rows.argmax())
     row = _find_row_number(column.cells, position)
@@ -395,6 +411,6 @@ def _refuse(column: SiteColumn, wrong_rows: Booleans, problem: str, remedy: str)
     shown = repr(value) if isnan(number_of(value)) else value  # only a text is quoted
     other_rows = int(wrong_rows.sum()) - 1
     more = f" (and {counted(other_rows, 'more row')})" if other_rows else ""
-    error = OutsideError(f"{column.place}, row {row}{more}: {shown} {problem}; {remedy}")
+    error = kind(f"{column.place}, row {row}{more}: {shown} {problem}; {remedy}")
     error.rows = wrong_rows
     raise error

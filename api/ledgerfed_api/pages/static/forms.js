@@ -121,6 +121,7 @@ document.addEventListener("submit", async event => {
     const said = await answer.json();
     output.replaceChildren();
     if (isCheck) showCheck(form, said);
+    else if ("showsAnswer" in form.dataset) form.dispatchEvent(new CustomEvent("answered", { detail: { sent: body, said } }));
     else if (said.page === location.pathname && !location.search) location.reload();
     else location.assign(said.page ?? document.body.dataset.top + "/");
   } catch (error) {

@@ -80,6 +80,7 @@ export function showCheck(form, check) {
   for (const cell of form.querySelectorAll("[data-counts]")) {
     const count = counts.get(cell.dataset.counts);
     cell.replaceChildren(...(count ? ownValues(count, cell.dataset) : [element("small", "not counted")]));
+    if (count?.outside) cell.parentElement.querySelector("[data-outside]")?.removeAttribute("hidden");
     counts.delete(cell.dataset.counts);
   }
   form.querySelector("output").append(verdict(check));

@@ -183,7 +183,10 @@ def propose_study(
         with admitted(proposal, unsigned.config, site):
             signed = SignedProposal(proposal, signer.sign_digest(study_digest(file.federation, proposal)))
             least = read_policy(book.home).least_members
-            approval = _signed(signer, unsigned.record, Stance.APPROVE, stake=unsigned.stake, least=least)
+            reason = task_named(proposal.task).statement(site, settings_of(proposal))
+            approval = _signed(
+                signer, unsigned.record, Stance.APPROVE, stake=unsigned.stake, least=least, reason=reason
+            )
             note(book.home, "propose", proposal.name, **about(approval), **rows)
             return book.add_proposal(signed, site.home, approval)
 
@@ -285,7 +288,11 @@ def approve_study(
         standing = given.answer
         exposes = tuple(dict.fromkeys([*standing.exposes, *exposed]))
         if (standing.least, standing.lowers, standing.exposes) != (least, lowers, exposes):
-            kept: dict[str, Any] = {"stake": standing.stake, "rules": standing.rules}
+            kept: dict[str, Any] = {
+                "stake": standing.stake,
+                "rules": standing.rules,
+                "reason": standing.reason,
+            }
             signed = _signed(
                 signer, record, Stance.APPROVE, least=least, lowers=lowers, exposes=exposes, **kept
             )
@@ -312,6 +319,7 @@ def approve_study(
     )
     startup = replace(startup, client=task.changed_client(startup.site(folder, tell), config, site.client))
     rows = about_data(book.home, site.source, site.modalities)
+    reason = task.statement(site, settings)
     record = book.record_in(folder)
     _require_open(record, signer.address)  # it may have started while the files were read
     if has_fixed_rows(record, site):
@@ -319,6 +327,8 @@ def approve_study(
             raise ConflictError(ROWS_ARE_FIXED)
         tell("note", ROWS_ARE_FIXED)
         rows = {}
+        if (standing_answer := record.newest(signer.address)) is not None:  # it is about the fixed rows
+            reason = standing_answer.answer.reason
     needs_vote = settings.agrees_on_sizes and record.start is not None  # its node names the vote
     is_signed = _is_approved(record, signer.address, None if needs_vote else stake)
     with admitted(proposal, config, startup.site(folder, tell), has_started=record.start is not None):
@@ -333,11 +343,12 @@ def approve_study(
                 lowers,
                 rules,
             )
+            is_signed = is_signed and newest.answer.reason == reason
         else:
             tell_size(tell, stake, config)
         if (exposes := tuple(dict.fromkeys([*before, *exposed]))) != before or not is_signed:
             said: dict[str, Any] = {"stake": stake, "least": least, "lowers": lowers, "exposes": exposes}
-            signed = _signed(signer, record, Stance.APPROVE, rules=rules, **said)
+            signed = _signed(signer, record, Stance.APPROVE, rules=rules, reason=reason, **said)
             add_own_answer(book, record, signed, **rows)
         elif rows and newest is not None:  # an answer names no rows, so the one that stands covers these
             note(book.home, "approve anew", record.name, **about(newest), **rows)
@@ -423,7 +434,9 @@ def invite_to_study(home: Path, name: str, guests: Sequence[str]) -> StudyRecord
         raise ConflictError(f"{who} is invited to {name!r} already, and can approve it until it starts")
     if invites := {*named} - {*approval.invites}:
         configuration_for(record.proposal, len({*record.invited, *named}))
-        said = {key: getattr(approval, key) for key in ("stake", "least", "lowers", "exposes", "rules")}
+        said = {
+            key: getattr(approval, key) for key in ("stake", "least", "lowers", "exposes", "rules", "reason")
+        }
         signed = _signed(signer, record, Stance.APPROVE, invites=invites, **said)
         add_own_answer(book, record, signed, action="invite")
     return book.record_in(record.folder)

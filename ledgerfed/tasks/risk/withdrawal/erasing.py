@@ -24,6 +24,7 @@ from ledgerfed.data.modalities.same_ids import plain, spellings
 from ledgerfed.data.modalities.source import open_with_ids
 from ledgerfed.data.modalities.withdrawn import Withdrawn
 from ledgerfed.display.notes import Note
+from ledgerfed.display.wording import Wording
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, without_secrets
 from ledgerfed.node.runtime.health.concerns import concerns_in
 from ledgerfed.node.runtime.health.standing import read_sight
@@ -37,6 +38,9 @@ from ledgerfed.tasks.risk.withdrawal.history import History, RiskNode
 from ledgerfed.tasks.withdrawal import ERASED, OBSTACLE, State, Withdrawal, units_of
 
 POLL_SECONDS: Final = 1.0
+_ASK_AGAIN: Final = Wording(
+    "`ledgerfed withdraw` gives the state later", "send the id again later for the state"
+)
 
 
 def withdraw(member: RiskNode, ids: Sequence[str | int], wait: float) -> tuple[Withdrawal, ...]:
@@ -96,7 +100,7 @@ def _states(member: RiskNode, withdrawn: Withdrawn, entries: Sequence[Entry]) ->
     notes: dict[State, tuple[str, ...]] = {}
     node = read_sight(member.directory)
     if any(one.state is State.WAITING for one in found):
-        notes[State.WAITING] = _obstacles(member.directory) or ("`ledgerfed withdraw` gives the state later",)
+        notes[State.WAITING] = _obstacles(member.directory) or (_ASK_AGAIN,)
     if node is not None and (held_back := node.note.get("held_back")):
         notes[State.OUT] = (f"in this member's updates, {held_back}",)
     return tuple(replace(one, notes=notes.get(one.state, ())) for one in found)
