@@ -27,6 +27,7 @@ from typing import Any, Final
 
 from ledgerfed.data.modalities.same_ids import compact, is_distinctive, plain
 from ledgerfed.display.notes import kind_of
+from ledgerfed.display.wording import Wording
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
 from ledgerfed.membership.data_use import KnownBy, WithdrawalEffect
 from ledgerfed.membership.federation_file import FOUNDED
@@ -412,8 +413,14 @@ def _remedy(study: SiteStudy) -> str:
     if study.outline.task == RISK:
         return "delete the row from its table, and the node leaves it out of all further updates"
     product = study.folder and product_in(study.folder)
-    leave = ", or leave this one if it is not complete" if product == STATISTICS else ""
-    return remedy_of(product or study.outline.task) + leave
+    remedy = remedy_of(product or study.outline.task)
+    if product != STATISTICS:
+        return remedy
+    return Wording(
+        f"{remedy}, or leave this one if it is not complete",
+        "it has started, and its results keep the patient: totals with and without one patient would show "
+        "that patient. If it is not finished, your site can still leave it",
+    )
 
 
 def _with_first_notes(later: StudyReach, first: StudyReach) -> StudyReach:

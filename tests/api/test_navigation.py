@@ -60,7 +60,7 @@ def current(page, row):
     [
         ("reader", ["Studies", "Members"]),
         ("researcher", ["Studies", "Data sets", "Members"]),
-        ("custodian", ["Studies", "Data sets", "Outputs", "Withdraw", "Record", "Members"]),
+        ("custodian", ["Studies", "Data sets", "Outputs", "Record", "Members"]),
     ],
 )
 def test_each_header_names_the_site_and_the_person_and_has_the_roles_links(app, role, row):

@@ -83,7 +83,7 @@ def test_every_example_fits_the_schema_of_its_answer(document: dict) -> None:
             )[content["schema"]["$ref"].rsplit("/", 1)[1]]
             assert model.model_validate(content["example"]).model_dump(mode="json") == content["example"]
             checked += 1
-    assert checked == 74
+    assert checked == 75
 
 
 def test_operations_have_camel_case_names_a_tag_a_summary_and_an_example(document: dict) -> None:

@@ -37,7 +37,7 @@ class Tab(StrEnum):
 
 _OF_RESULTS: Final = ("/results", "/model", "/risks", "/forecasts")
 _OF_CONSORTIUM: Final = {"/peers": "Peers", "/trail": "Audit trail"}
-_PARENTS: Final = {"/drafts": "/", "/propose": "/", "/studies": "/"}
+_PARENTS: Final = {"/drafts": "/", "/propose": "/", "/studies": "/", "/withdraw": "/data"}
 """By the beginning of a path, the link of the site's row that leads to it."""
 
 
@@ -129,7 +129,7 @@ def _site_links(request: Request, page: PageValues, site: SiteNames, *, is_of_st
     if page["has_people"] and person.may_draft:
         labels["/data"] = "Data sets"
     if page["has_people"] and person.may_sign:
-        labels |= {"/outputs": "Outputs", "/withdraw": "Withdraw", "/record": "Record"}
+        labels |= {"/outputs": "Outputs", "/record": "Record"}
     is_served_alone = is_study(request.app.state.desk.settings.workspace) and TOP not in request.scope
     if site.is_bare and not is_served_alone:
         labels["/peers"] = "Members"

@@ -35,6 +35,14 @@ def prepare(folder, site):
     return setup["url"]
 
 
+def open_the_form(browser):
+    browser.press("Data sets")
+    browser.sees("Withdraw a patient")
+    look(browser, "data-sets")
+    browser.press("Withdraw a patient")
+    browser.sees("The patient's id")
+
+
 def withdraw(browser, patient, answer):
     browser.fill({"id": patient})
     browser.press("Withdraw this patient", confirms=True)
@@ -72,8 +80,7 @@ def test_a_value_is_treated_as_missing_and_a_patient_is_withdrawn(tmp_path):
         look(browser, "outside-as-missing")
         sign(browser, "Approve and sign")
 
-        browser.press("Withdraw")
-        browser.sees("Withdraw a patient")
+        open_the_form(browser)
         withdraw(browser, "east-70001", "nobody was withdrawn; check the id")
         look(browser, "withdraw-mistyped")
         withdraw(browser, "east-7001", "east-7001 is withdrawn at this site.")
@@ -86,10 +93,9 @@ def test_a_value_is_treated_as_missing_and_a_patient_is_withdrawn(tmp_path):
         browser.sees("239")
         look(browser, "outside-in-results")
 
-        browser.press("Withdraw")
-        browser.sees("Withdraw a patient")
+        open_the_form(browser)
         withdraw(browser, "east-7002", "that has not reached every study")
-        browser.sees("The totals stay in the history")
+        browser.sees("its results keep the patient")
         look(browser, "withdraw-too-late")
         browser.press("Record")
         browser.sees("withdraw a patient")
