@@ -10,10 +10,15 @@ from collections.abc import Iterable, Mapping
 from typing import Final
 
 from ledgerfed.display.labels import Label, Labels
-from ledgerfed.display.wording import plain_of
+from ledgerfed.display.wording import plain_of, shortened
 from ledgerfed.membership.wanted_columns import ColumnCount
 
 _FIRST: Final = ("This site's role", "What is read", "What leaves this site", "What is at risk")
+_LISTS: Final = ("What is computed", "What is read")
+MOST_WORDS: Final = 120
+"""Of the five lines with their questions: about half a minute of reading."""
+_LEAST_WORDS: Final = 12
+"""A list that is cut shorter than this says nothing."""
 _CLAUSE_END: Final = re.compile(r"(?<=[.;]) ")
 _FOR_A_TERMINAL: Final = re.compile(r"(?<![\w'-])--[a-z]|`")
 
@@ -22,6 +27,20 @@ def in_page_order(brief: Mapping[str, str], *, is_weakened: bool) -> dict[str, s
     """Return the five lines with what is read, what leaves and what is at risk first."""
     first = ("What is at risk", *_FIRST) if is_weakened else _FIRST
     return {question: brief[question] for question in (*first, *brief) if question in brief}
+
+
+def in_short(brief: Mapping[str, str], labels: Labels) -> dict[str, str]:
+    """Return the short forms, or the full ones where MOST_WORDS allow. Only lists are cut, never a warning."""
+    short = {question: plain_of(shortened(answer), labels) for question, answer in brief.items()}
+    lines = {question: answer for question, answer in short.items() if answer}
+    for question in (question for question in (*_LISTS, "What is at risk") if question in lines):
+        room = MOST_WORDS - len(" ".join([*lines, *(lines | {question: ""}).values()]).split())
+        full, words = plain_of(brief[question], labels), lines[question].split()
+        if len(full.split()) <= room:
+            lines[question] = full
+        elif question in _LISTS and len(words) > (kept := max(room, _LEAST_WORDS)):
+            lines[question] = " ".join(words[:kept]) + "…"
+    return lines
 
 
 def labels_of(counts: Iterable[ColumnCount]) -> Labels:

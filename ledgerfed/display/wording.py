@@ -5,6 +5,7 @@ Rules:
 - its `plain` form says the same without a path, a command, a flag or a setting's key. Only the pages of a
   site with a `site.toml` show it;
 - the plain form can mention columns, for which a page fills in the labels of its site's codebook;
+- an `abridged` text also has a short form, for the five lines of a page. That page has the rest in a fold;
 - an f-string or a method of `str` drops the plain form, so texts are put together by `compose` and `join`;
 - an error's message may quote a path, so a site's people get it only if it was raised with `plain=`.
 
@@ -14,6 +15,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from itertools import count
 from string import Formatter
 from typing import Self
@@ -21,7 +23,17 @@ from typing import Self
 from ledgerfed.display.labels import Labels, Mention, TitleOf
 from ledgerfed.errors import LedgerFedError
 
-Piece = str | Mention
+
+@dataclass(frozen=True, slots=True)
+class _Abridged:
+    full: str
+    short: str
+
+    def fill(self, labels: Labels) -> str:
+        return plain_of(self.full, labels)
+
+
+Piece = str | Mention | _Abridged
 
 
 class Wording(str):
@@ -50,6 +62,17 @@ def plain_of(text: object, labels: Labels | None = None) -> str:
     """Return the plain form of a `Wording`, with any `labels` for its columns; any other value as text."""
     pieces = _pieces_of(text)
     return "".join(piece if isinstance(piece, str) else piece.fill(labels or {}) for piece in pieces)
+
+
+def abridged(text: str, short: str) -> Wording:
+    """Return a text with a `short` form, which may be empty. `compose` keeps that form."""
+    return Wording(text, _Abridged(text, short), is_for_it=is_for_it(text))
+
+
+def shortened(text: str) -> Wording:
+    """Return a text whose plain form is the short one, in all its parts that are `abridged`."""
+    pieces = (shortened(piece.short) if isinstance(piece, _Abridged) else piece for piece in _pieces_of(text))
+    return Wording(text, *pieces)
 
 
 def is_for_it(*texts: object) -> bool:
@@ -108,4 +131,4 @@ def error_wording(error: LedgerFedError, otherwise: str) -> Wording:
 def _pieces_of(text: object) -> tuple[Piece, ...]:
     if isinstance(text, Wording):
         return text.pieces
-    return (text,) if isinstance(text, Mention) else (str(text),)
+    return (text,) if isinstance(text, Mention | _Abridged) else (str(text),)

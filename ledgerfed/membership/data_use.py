@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
-from ledgerfed.display.wording import Wording, column_name, compose, join
+from ledgerfed.display.wording import Wording, abridged, column_name, compose, join
 from ledgerfed.protocol.encoding import Encoding
 
 _HOLDS: Final = {
@@ -36,7 +36,11 @@ class Read:
 
     def in_words(self) -> str:
         """Return the source with its columns; a page has the labels of those that are a `Wording`."""
-        return compose("{}: {}", self.source, join(", ", self.columns)) if self.columns else self.source
+        if not self.columns:
+            return self.source
+        names = join(", ", self.columns)
+        number = f"{len(self.columns)} columns" if len(self.columns) > 1 else names
+        return compose("{}: {}", self.source, abridged(names, number))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields
 from typing import Final
 
-from ledgerfed.display.wording import Wording, compose, setting_key
+from ledgerfed.display.wording import Wording, abridged, compose, setting_key
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network.basis import read_network_basis
 from ledgerfed.protocol.risk.basis import read_risk_basis
@@ -204,7 +204,7 @@ def _weakened_controls(config: FederationConfig) -> Iterator[str]:
         value = getattr(plan, name)
         if value is not None and value < defaults[name]:
             limit = Wording(name, "its limit")
-            yield compose("{} ({} is {}, not {})", effect, limit, value, defaults[name])
+            yield abridged(compose("{} ({} is {}, not {})", effect, limit, value, defaults[name]), effect)
 
 
 def _worst_of_series(config: FederationConfig) -> str:

@@ -156,8 +156,8 @@ def _explain_names(basis: RiskBasis, *, is_in_words: bool) -> dict[str, str]:
     used = set() if is_in_words else {_read_statistic(basis, column) for column in basis.columns}
     meanings = {f".{name}": meaning for name, meaning in _OF_WINDOWS.items() if name in used}
     if any(column.shape is Shape.DEVIATION for column in basis.columns):
-        meanings["either side of the usual" if is_in_words else "deviation of"] = (
-            "the distance from the usual value, up or down, whose odds ratio multiplies that of the feature"
+        meanings["unusually high or low" if is_in_words else "deviation of"] = (
+            "how far a value is from the usual one, up or down; this odds ratio multiplies the feature's own"
         )
     if basis.rules:
         meanings["above, not above"] = (

@@ -89,11 +89,12 @@ def _written_plan(model: CertifiedModel, given: Mapping[str, Any]) -> WrittenPla
     columns = {**model_columns(model.basis), **columns}
     for name in uses_in(analysis, subset):
         if name not in columns:
-            examples = {keys["by"]: f"--by {name}=A,B", keys["against"]: f"--against {name}=0..100"}
-            raise InvalidValueError(
-                f"the sites must agree on the levels or the range of {name!r}; write them as in "
-                + examples.get(name, f"--column {name}=0..100")
-            )
+            remedies = {
+                keys["by"]: f"list its groups, such as {name}=A,B",
+                keys["against"]: f"give its least and its largest score, such as {name}=0..100",
+            }
+            remedy = remedies.get(name, f"give its levels or its range, such as --column {name}=0..100")
+            raise InvalidValueError(f"all sites must read {name!r} alike, so {remedy}")
     return WrittenPlan(
         risk_model=model, columns=columns, analysis=[INPUTS, analysis], subset=subset, cluster_col=CLUSTER
     )

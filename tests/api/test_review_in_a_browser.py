@@ -5,6 +5,7 @@ import re
 import pytest
 from ledgerfed_api import readers
 from ledgerfed_api.readers import Role
+from support.federations import paper_study
 from support.federations import planted_sites as planted
 from support.federations.served_studies import on_paper
 from support.harness.api_server import online
@@ -14,9 +15,12 @@ from support.harness.ports import reserved_port
 from support.harness.review_forms import check, look, map_column
 
 import ledgerfed as lf
+from ledgerfed.sdk.drafts import Drafts, SavedDraft
 
 pytestmark = pytest.mark.slow
 MOST_PIXELS = 1600
+SPARE_PIXELS = 120
+"""Room for the notes that only some data bring."""
 
 
 @pytest.fixture
@@ -25,6 +29,7 @@ def office(tmp_path):
     for part, name in enumerate(("north", "south")):
         planted.declare(sites.home(name), part, url=f"http://127.0.0.1:{port}")
         planted.confirm(sites.home(name))
+        paper_study.declare(sites.home(name), part)
     key = readers.admit(sites.home("north"), "custodian", readers.EVERYTHING, Role.CUSTODIAN)
     with online(sites.home("north"), port, answer=print) as url, visiting(tmp_path / "profile") as browser:
         browser.get(f"{url}/sign-in")
@@ -52,10 +57,18 @@ def read_review(browser, name):
     assert not re.search(r"\s--[a-z]|`", all_words)
     assert not re.search(r"\by\b", browser.text("#brief"))
     assert not planted.PLANTED.search(browser.page_source)
-    return browser.execute_script(
-        "return document.querySelector('[data-after-check]').getBoundingClientRect().bottom"
-        " - document.querySelector('#brief').getBoundingClientRect().top"
+    return height_above_signature(browser)
+
+
+def height_above_signature(browser):
+    browser.as_wide_as(1280)
+    height = browser.execute_script(
+        "return document.querySelector('[data-after-check]').getBoundingClientRect().top + scrollY"
     )
+    words = len(browser.text("#brief").split())
+    print(f"{browser.current_url}: {height:.0f} px, {words} words")
+    assert words <= 120
+    return height
 
 
 def test_the_review_of_a_folders_study_fits_in_1600_pixels_and_drops_no_note(office):
@@ -87,7 +100,7 @@ def test_the_review_of_a_folders_study_fits_in_1600_pixels_and_drops_no_note(off
     ],
     ids=["risk", "forecast", "linked"],
 )
-def test_a_partners_signature_is_within_1600_pixels_of_the_five_lines(office, data, keywords):
+def test_a_partners_signature_is_within_1600_pixels_of_the_top(office, data, keywords):
     sites, browser, url = office
     lf.consortium(sites.home("south")).propose("study", data, purpose="Why", **keywords)
     sites.share()
@@ -95,3 +108,52 @@ def test_a_partners_signature_is_within_1600_pixels_of_the_five_lines(office, da
     if data == "registry":
         map_column(browser, "y", "status", {"dead": "the event", "alive": "no event"})
     assert read_review(browser, f"partner-{data}") <= MOST_PIXELS
+
+
+def test_the_draft_of_a_papers_analyses_is_signed_within_1600_pixels(office):
+    sites, browser, url = office
+    draft = SavedDraft(
+        name="paper", purpose="Who is admitted", data="survey", task="statistics", plan=paper_study.PLAN
+    )
+    Drafts(sites.home("north")).save(draft)
+    browser.get(f"{url}/drafts/paper")
+    assert read_review(browser, "paper-draft") <= MOST_PIXELS - SPARE_PIXELS
+    assert "Mortality: Cox model" in browser.text("#plan")
+    browser.press("The whole plan")
+    browser.sees("Family income", "#plan")
+    look(browser, "paper-draft-unfolded")
+
+
+def test_a_partner_signs_a_papers_analyses_within_1600_pixels_and_can_unfold_all(office):
+    sites, browser, url = office
+    (plan := sites.root / "plan.toml").write_text(paper_study.PLAN)
+    keywords = {"task": "statistics", "options": {"plan": str(plan)}}
+    lf.consortium(sites.home("south")).propose("paper", "survey", purpose="Who is admitted", **keywords)
+    sites.share()
+    browser.get(f"{url}/studies/paper?data=survey")
+    assert read_review(browser, "paper-partner") <= MOST_PIXELS - SPARE_PIXELS
+    assert "whose outcomes they can then show" in browser.text("#signature")
+    browser.press("In full")
+    browser.sees("logistic regression of Admitted to hospital on Age at entry", "#in-full")
+
+
+def test_a_validation_is_proposed_within_1600_pixels(office, monkeypatch):
+    sites, browser, url = office
+    paper_study.finish_risk_study(sites, monkeypatch)
+    browser.get(f"{url}/studies/admission-risk")
+    browser.press("Propose a validation")
+    browser.fill({"data": "survey"})
+    browser.press("Check the data")
+    browser.sees("The data fit", "#validating output", seconds=30)
+    look(browser, "validation-draft")
+    assert height_above_signature(browser) <= MOST_PIXELS - SPARE_PIXELS
+
+
+def test_a_partner_signs_a_validation_within_1600_pixels(office, monkeypatch):
+    sites, browser, url = office
+    paper_study.finish_risk_study(sites, monkeypatch)
+    lf.consortium(sites.home("south")).studies["admission-risk"].validate("survey", name="check")
+    sites.share()
+    browser.get(f"{url}/studies/check?data=survey")
+    assert read_review(browser, "validation-partner") <= MOST_PIXELS - SPARE_PIXELS
+    assert "0x" not in browser.find("#five-lines").get_property("textContent")

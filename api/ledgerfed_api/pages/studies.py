@@ -49,7 +49,7 @@ from ledgerfed_api.pages.navigation import Tab
 from ledgerfed_api.pages.progress import progress_of
 from ledgerfed_api.pages.rendering import banner_concerns, rendered
 from ledgerfed_api.pages.validation import validation_context
-from ledgerfed_api.plain_review import in_page_order
+from ledgerfed_api.plain_review import in_page_order, in_short
 from ledgerfed_api.problems import KeyRequiredError
 from ledgerfed_api.site.present_studies import study_events, study_item, study_warnings
 from ledgerfed_api.site.study_directory import BROKEN, STUDIES_ARE_PRIVATE, ListedStudy, StudyDirectory
@@ -110,6 +110,7 @@ def study_page(request: Request, desk: Desk, name: str, tab: Tab = Tab.PROGRESS)
         "signed": study_events(record, studies.names_by_address()),
         "disclosure": disclosure_of(record).sections() if record else (),
         "brief": in_page_order(brief, is_weakened=is_weakened),
+        "short_brief": in_page_order(in_short(brief, {}), is_weakened=is_weakened),
         "unlisted": unlisted_notes(record) if record and person.is_member else (),
         "settings": for_people(proposed_in_words(record, loads=may_load(record, None)))
         if record and (person.sees_own or person.may_draft)

@@ -52,7 +52,7 @@ from ledgerfed.store.site_record import acting, entries
 from ledgerfed.store.study_folders import consortium_home
 from ledgerfed_api.access import STUDY_PREFIX, person_of
 from ledgerfed_api.below_path import top_of
-from ledgerfed_api.plain_review import in_page_order, labels_of, plain_note
+from ledgerfed_api.plain_review import in_page_order, in_short, labels_of, plain_note
 from ledgerfed_api.query import single_values
 from ledgerfed_api.site import site_schemas as schemas
 
@@ -235,6 +235,10 @@ class SiteDesk:
             plain_brief=[
                 schemas.BriefLine(question=question, answer=plain_of(answer, labels))
                 for question, answer in brief.items()
+            ],
+            short_brief=[
+                schemas.BriefLine(question=question, answer=answer)
+                for question, answer in in_short(brief, labels).items()
             ],
             plain_notes=[
                 schemas.PlainNote(text=note, decisive=weight_of(note) >= Weight.DECISIVE) for note in plain

@@ -220,6 +220,7 @@ class Checked(Schema):
     weakened: list[str] = Field(description="Controls on what is released that are weaker than the defaults")
     checked: str = Field(description="If it `fits`, the hash of plan, mapping and rows, for the signature")
     plain_brief: list[BriefLine] = Field([], description="`brief` as the page has it, with the site's labels")
+    short_brief: list[BriefLine] = Field([], description="`plain_brief` as the page shows it before its fold")
     plain_notes: list[PlainNote] = Field([], description="`notes` as the page has them")
 
 
@@ -289,6 +290,7 @@ EXAMPLES: Final[dict[str, dict[str, Any]]] = {
         "weakened": [],
         "checked": _HASH,
         "plain_brief": [{"question": "What is read", "answer": "one table, in all its rows: Age"}],
+        "short_brief": [],
         "plain_notes": [],
     },
     "Outcome": {

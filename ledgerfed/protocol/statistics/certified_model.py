@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, Final
 
+from ledgerfed.display.wording import Wording
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.document import Record
@@ -97,8 +98,9 @@ class CertifiedModel(Record):
 
     @property
     def label(self) -> str:
-        """The model's name for people."""
-        return f"the certified model {to_hex(self.hash)} of {self.study!r}, round {self.round}"
+        """The model's name for people; a site's pages leave out its hash."""
+        origin = f"of {self.study!r}, round {self.round}"
+        return Wording(f"the certified model {to_hex(self.hash)} {origin}", f"the certified model {origin}")
 
     @property
     def model_bytes(self) -> bytes:

@@ -157,7 +157,7 @@ def column_words(basis: RiskBasis, column: Column) -> Wording:
     elif column.flag:
         pieces += [": ", _yes_or_no(parts, is_set=True), " against ", _yes_or_no(parts, is_set=False)]
     if column.shape is Shape.DEVIATION:
-        pieces.append(", either side of the usual")
+        pieces.append(", unusually high or low")
     if column.point is not None:  # the feature's product with an operating point
         pieces += [", ", *_describe_point(column.point)]
     return Wording(column.label, *pieces)
@@ -180,8 +180,8 @@ def change_words(basis: RiskBasis, column: Column) -> Wording:
         text, plain = f"× {scale:.3g}", Wording("", f"per factor of {scale:.3g}")
     if column.shape is not Shape.DEVIATION:
         return Wording(text, plain)
-    further = f" further from {centre:.4g}"
-    return Wording(text.removeprefix("+ ") + further, plain, further, parts.unit)
+    further = f"{text.removeprefix('+ ')} further from {centre:.4g}"
+    return Wording(further, plain, f" above or below {centre:.4g}", parts.unit)
 
 
 def term_words(basis: RiskBasis, column: Column) -> Wording:

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Final
+from dataclasses import replace
+from typing import Any, Final
 
-from ledgerfed.display.wording import compose, setting_key
+from ledgerfed.display.wording import abridged, compose, setting_key
 from ledgerfed.membership.data_use import DataUse, Read, Role, Roles
 from ledgerfed.protocol.messages import MessagePlan
 from ledgerfed.tasks.linked.model.time_kinds import NO_TIMES, TIME_KINDS
 from ledgerfed.tasks.linked.settings import LinkedSettings, LinkedTerms, terms_of
 
 EXPERIMENTAL: Final = "this task is experimental, and its protocol has had no outside review"
+_RESULT: Final = "a risk model on the service's signals, from the outcomes of the people whom both have"
 _UNCHECKED: Final = "nobody can check the linkage, the noise, the outcomes or the fit"
 _REUSED_SCORES: Final = "Scores that it uses in another study are outside epsilon"
 _NODE_KEY: Final = (
@@ -29,12 +31,15 @@ def data_use(plan: MessagePlan) -> DataUse:
         spoiling += ", and the service can send false scores"
     return DataUse(
         reads=hospital.reads,
-        results=("a risk model on the service's signals, from the outcomes of the people whom both have",),
+        results=(abridged(_RESULT, "a risk model"),),
         how_often=(
             "once: the service sends one table, and each hospital one reply",
             f"a rerun is a new study, and spends epsilon {plan.epsilon} again at each hospital",
         ),
-        warnings=(EXPERIMENTAL, _UNCHECKED),
+        warnings=(
+            abridged(EXPERIMENTAL, "experimental, with no outside review"),
+            abridged(_UNCHECKED, "nobody can check it"),
+        ),
         roles=Roles(
             proposer=_service(terms),
             invited=hospital,
@@ -72,11 +77,11 @@ def _hospital(plan: MessagePlan, terms: LinkedTerms) -> Role:
         consent = f"{_REUSED_SCORES}. {consent}"
         scores = "the service's score of each of those"
         of_others = "and can estimate the pooled noisy figures from their scores"
-    return Role(
+    role = Role(
         name="a hospital",
         reads=(
             Read(
-                "a table with a row for each patient",
+                abridged("a table with a row for each patient", "patients"),
                 (*_keys(terms), f"the outcome (1 for {_event(terms)}, else 0)"),
             ),
         ),
@@ -100,6 +105,23 @@ def _hospital(plan: MessagePlan, terms: LinkedTerms) -> Role:
             "patient's prediction",
         ),
     )
+    reuse = ", unless scores are reused" if terms.has_scores else ""
+    return _with_short_forms(
+        role,
+        gives="disguised ids, and one encrypted, noisy reply",
+        learns="to know the service's users among its patients"
+        + (", with scores" if terms.has_scores else ""),
+        shows="the service: noisy totals. Other hospitals: its size"
+        + (", and pooled estimates" if terms.has_scores else ""),
+        at_worst=f"the service can guess a patient's outcome better than chance, within epsilon {plan.epsilon} "
+        f"per run{reuse}. This node's key can test ids for good. "
+        "Approving again after a restore states that the study never ran here",
+    )
+
+
+def _with_short_forms(role: Role, **short: str) -> Role:
+    texts: dict[str, Any] = {name: abridged(getattr(role, name), text) for name, text in short.items()}
+    return replace(role, **texts)
 
 
 def _service(terms: LinkedTerms) -> Role:
@@ -117,9 +139,12 @@ def _service(terms: LinkedTerms) -> Role:
             "a hospital can test who is a user, also among people who are not its patients, and by a false "
             "reply learn a little of a user's signals from the fit's public summary"
         )
-    return Role(
+    role = Role(
         name="the service",
-        reads=(Read("a table of users", _keys(terms)), Read(f"their signals ({_signals(terms)})")),
+        reads=(
+            Read("a table of users", _keys(terms)),
+            Read(abridged(f"their signals ({_signals(terms)})", "their signals")),
+        ),
         gives=(
             "an encrypted row for each user under a blinded id, answers to the hospitals' blinded ids, and "
             + ("each user's sealed score" if terms.has_scores else "the hash of its model")
@@ -133,6 +158,15 @@ def _service(terms: LinkedTerms) -> Role:
             "before then keep them, and so does a study that ends early until it is erased",
             "each hospital chooses its size after the proposal, up to 131,072 ids",
         ),
+    )
+    signals = "roughly reconstruct" if terms.has_scores else "learn a little of"
+    return _with_short_forms(
+        role,
+        gives="encrypted rows under disguised ids" + (", and sealed scores" if terms.has_scores else ""),
+        learns="noisy totals and the model",
+        shows="hospitals learn who is a user" + (", and their exact scores" if terms.has_scores else ""),
+        at_worst=f"a hospital can test anybody's id, and {signals} users' signals, also of those who are not "
+        "its patients. Epsilon does not protect the service or its users",
     )
 
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from math import ceil, log2
 from typing import Final
 
-from ledgerfed.display.wording import Wording, compose
+from ledgerfed.display.wording import Wording, abridged, compose
 from ledgerfed.node.rounds.stray_shards import kept_models
 from ledgerfed.node.rounds.update_wait import TRANSFER_EIGHTHS
 from ledgerfed.protocol.configuration import FederationConfig
@@ -101,18 +101,22 @@ def traffic_in_words(config: FederationConfig, members: int) -> tuple[str, ...]:
             _size(traffic.bundle),
         ),
     ]
+    in_short = (
+        f"about {_size(traffic.behind_one_port)} a round",
+        compose("about {} of disk {}", _size(traffic.disk), until),
+    )
+    lines = [*map(abridged, lines, in_short)]
     if traffic.behind_one_port >= LARGE_ROUND or traffic.disk >= LARGE_DISK:
         seconds = ceil(traffic.behind_one_port / (USUAL_MBIT * _BYTES_PER_MBIT))
-        lines.append(
-            compose(
-                "behind one port of {} Mbit/s, a round's transfers take {:,} s; members that {} share the "
-                "load, and {} shrinks transfers and disk",
-                USUAL_MBIT,
-                seconds,
-                Wording("run their nodes with `--listen`", "open a port of their own"),
-                Wording("a small `--top-k`", "sending only the largest changes"),
-            )
+        remedies = compose(
+            "behind one port of {} Mbit/s, a round's transfers take {:,} s; members that {} share the "
+            "load, and {} shrinks transfers and disk",
+            USUAL_MBIT,
+            seconds,
+            Wording("run their nodes with `--listen`", "open a port of their own"),
+            Wording("a small `--top-k`", "sending only the largest changes"),
         )
+        lines.append(abridged(remedies, f"a round's transfers take {seconds:,} s at {USUAL_MBIT} Mbit/s"))
     return tuple(lines)
 
 

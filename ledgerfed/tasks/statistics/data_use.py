@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import chain, repeat
 
 from ledgerfed.display.labels import Label
-from ledgerfed.display.wording import Wording, compose, plain_of
+from ledgerfed.display.wording import Wording, abridged, column_name, compose, plain_of
 from ledgerfed.membership.data_use import DataUse, Read
 from ledgerfed.membership.naming_consent import NAMED, WHAT_NAMING_OPENS, can_name_sites
 from ledgerfed.membership.wanted_columns import WantedColumn
@@ -24,13 +25,16 @@ def data_use(plan: AnalysisPlan) -> DataUse:
     table = f"one table, in all its rows (and its ids, only for this site's own record of patients{joins})"
     labels = {variable.name: Label(title=variable.label or "") for variable in plan.variables}
     results = [Wording(words, plain_of(words, labels)) for words in map(analysis_in_words, plan.analyses)]
+    shorts = chain([_kinds_in_words(plan)], repeat(""))  # the first short form speaks for all
+    results = [*map(abridged, results, shorts)]
     if can_name_sites(plan):
         option = Wording(f" (--option {NAMED}=true)")
-        results.append(compose("only if this site consents{}: {}", option, WHAT_NAMING_OPENS))
+        naming = compose("only if this site consents{}: {}", option, WHAT_NAMING_OPENS)
+        results.append(abridged(naming, ""))  # a page has all of it beside the box that gives the consent
     read = [variable for variable in plan.variables if variable.expression is None]
     columns = tuple(Wording(variable.name, variable.label or variable.name) for variable in read)
     use = DataUse(
-        reads=(Read(table, columns),),
+        reads=(Read(abridged(table, "all rows (ids stay here)"), columns),),
         results=tuple(results),
         how_often=(
             "one answer for each sum until the plan is complete, and then nothing more; a model takes a sum "
@@ -40,6 +44,18 @@ def data_use(plan: AnalysisPlan) -> DataUse:
         ),
     )
     return use if plan.risk_model is None else _add_model(use, plan, plan.risk_model)
+
+
+def _kinds_in_words(plan: AnalysisPlan) -> str:
+    """Return such as "1 descriptive table, 2 regressions"."""
+    counts = {
+        "descriptive table": len(plan.describe),
+        "regression": len(plan.regressions),
+        "survival plot": len(plan.curves),
+        "validation": len(plan.validations),
+    }
+    kinds = ", ".join(f"{count} {kind}{'s' if count > 1 else ''}" for kind, count in counts.items() if count)
+    return f"{kinds}, with row filters" if any(analysis.subset for analysis in plan.analyses) else kinds
 
 
 def wanted_with_model(plan: AnalysisPlan, model: CertifiedModel) -> tuple[WantedColumn, ...]:
@@ -56,16 +72,27 @@ def _add_model(use: DataUse, plan: AnalysisPlan, model: CertifiedModel) -> DataU
     reads = [*task.data_use(training).reads]
     further = further_names(plan, model.basis)
     if further:
-        reads.append(Read("further columns of these tables", further))
+        reads.append(
+            Read(abridged("further columns of these tables", "also"), tuple(map(column_name, further)))
+        )
     parts = "its coefficients" if training.has_descent else "its coefficients, their information matrix"
-    warnings = (
+    of_model = (
         f"the proposal shows the model to all members of the consortium, also to those outside "
         f"{model.study!r}, and to whoever gets this study's audit bundle: {parts}, and its round's pooled "
-        "totals and verdicts on each site. These are statistics of the training patients, and not anonymous",
+        "totals and verdicts on each site. These are statistics of the training patients, and not anonymous"
+    )
+    of_one_site = (
         "if only one site has patients outside the training, the external figures are that site's own; the "
-        "same holds for the training's",
-        *note_epsilon(training),
+        "same holds for the training's"
+    )
+    warnings = (
+        abridged(of_model, "the whole consortium and auditors get the model, which is not anonymous"),
+        abridged(of_one_site, "figures on new or training patients may be one site's"),
+        *(abridged(note, "the training's privacy bound (epsilon) ends") for note in note_epsilon(training)),
     )
     scoring = compose("at this site, each case's {} by {}", Wording(MODEL_RISK, "risk"), model.label)
-    results = (scoring, *use.results)
+    in_short = f"how well the model of {model.study!r} predicts"
+    if any(analysis.subset for analysis in plan.analyses):
+        in_short += ", with row filters"
+    results = (abridged(scoring, in_short), *(abridged(result, "") for result in use.results))
     return replace(use, reads=tuple(reads), results=results, warnings=warnings)

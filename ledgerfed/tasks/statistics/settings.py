@@ -123,7 +123,7 @@ def plan_in_words(plan: AnalysisPlan) -> dict[str, str]:
         for curves in plan.curves
     }
     if plan.risk_model is not None:
-        words["model"] = plan.risk_model.label
+        words["model"] = str(plan.risk_model.label)  # a page keeps the hash among the settings
     for variable in plan.variables:
         traits = [*_describe_values(variable)]
         if variable.skewed:

@@ -49,7 +49,7 @@ def column(modality, feature, **fields):
         (column("table", "bili", log_shift="0"), "Serum bilirubin (per factor of 2.72)"),
         (
             column("table", "bili", shape=Shape.DEVIATION),
-            "Serum bilirubin, either side of the usual (per 1 mg/dL further from 2 mg/dL)",
+            "Serum bilirubin, unusually high or low (per 1 mg/dL above or below 2 mg/dL)",
         ),
         (
             column("table", "bili", shape=Shape.PRODUCT, point=POINT),

@@ -85,12 +85,12 @@ export function showCheck(form, check) {
   }
   form.querySelector("output").append(verdict(check));
   if (check.plain_brief.length) { // a draft's five lines follow from the data, and a proposal's gain the site's labels
-    const brief = facts(check.plain_brief.map(line => [line.question, [line.answer]]), "facts brief");
+    const [brief, full] = [check.short_brief, check.plain_brief].map(lines => facts(lines.map(line => [line.question, [line.answer]]), "facts brief"));
     brief.id = "brief";
     brief.classList.toggle("weakened", check.weakened.length > 0);
-    const shown = document.getElementById("brief");
-    if (shown) shown.replaceWith(brief);
-    else form.querySelector("#in-brief").append(brief);
+    const fold = Object.assign(element("details"), { id: "in-full", open: document.getElementById("in-full")?.open });
+    fold.append(element("summary", "In full, with each column and analysis"), full);
+    (document.getElementById("five-lines") ?? form.querySelector("#in-brief")).replaceChildren(brief, fold);
   }
   if (counts.size) addValues(form, counts.values());
   findings.append(...noteParts(check.plain_notes));

@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any, Final
 
-from ledgerfed.display.wording import Wording, change_both, compose, error_wording, join
+from ledgerfed.display.wording import Wording, abridged, change_both, compose, error_wording, join, shortened
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.data_use import DataUse, Read, Role, Roles
 from ledgerfed.membership.disclosure import disclosure_for
@@ -50,7 +50,9 @@ _PLUG_IN: Final = (
     "a plug-in's code runs with the node's rights; ledgerfed cannot check what it reads or sends"
 )
 _GOES_ON: Final = "the study goes on without a member that is voted out, unless that is its proposer"
-_LEAVING: Final = "this site can leave at any time, but what it has sent stays"
+_LEAVING: Final = abridged(
+    "this site can leave at any time, but what it has sent stays", "leaving takes nothing back"
+)
 _FOR_GOOD: Final = (
     "what has been sent stays with its readers, also if this site leaves or a patient withdraws"
 )
@@ -153,6 +155,7 @@ class StudyDisclosure:
 
         Each states the worst case. `exposed` are sentences on what the differences from earlier studies show.
         Weakened redaction is said first. In a plan of messages, the two roles stand before and after them.
+        The answers are `abridged` for a page, but for `exposed`, of which nothing may be out of sight.
         """
         if self.roles:
             return self._brief_of_roles()
@@ -163,16 +166,16 @@ class StudyDisclosure:
             leaves = "updates that are computed from its rows"
             sees = f"each of the study's {sizes} members, and whoever gets an audit bundle or a key from one"
         else:
-            leaves = f"secret shares of its figures; the study's {sizes} members learn sums over all sites"
+            leaves = f"its figures, in scrambled pieces; the {sizes} members learn sums over all sites"
             colluding = min(self.sizes, key=lambda size: size.colluders or 0).colluding
-            sees = (
-                f"any member can work out some of this site's figures, and {colluding} can read them all"
-                if self.epsilon is None
-                else f"{colluding}, who can take away all noise but this site's own"
-            )
+            if self.epsilon is None:
+                some = abridged("some of this site's figures", "some")
+                sees = compose("any member can work out {}, and {} can read them all", some, colluding)
+            else:
+                sees = compose("{}, who can take away all noise but this site's own", colluding)
         answers = {
-            "What is read": join("; ", (read.in_words() for read in self.reads)),
-            "What is computed": join("; ", self.results) or f"a model of the task {self.task}",
+            "What is read": _listed([read.in_words() for read in self.reads]),
+            "What is computed": _listed(self.results) or f"a model of the task {self.task}",
             "What leaves this site": _sentences(leaves, *self.traffic),
             "Who can see this site's own figures": _sentences(*exposed, sees),
         }
@@ -181,7 +184,7 @@ class StudyDisclosure:
             return answers | {"What is at risk": risk}
         warning = compose(
             "redaction is weakened, so released results can show single patients: {}",
-            join("; ", self.weakened),
+            _listed(self.weakened),
         )
         return {"What is at risk": _sentences(warning, risk)} | answers
 
@@ -189,12 +192,12 @@ class StudyDisclosure:
         own, other = self.roles
         return {
             "This site's role": own.name,
-            "What is read": join("; ", (read.in_words() for read in self.reads)),
+            "What is read": _listed([read.in_words() for read in self.reads]),
             "What is computed": _sentences(*self.results, compose("this site gets {}", own.learns)),
             "What leaves this site": _sentences(own.gives, *self.traffic),
             "Who can see this site's own figures": own.shows,
             "What is at risk": _sentences(self.at_worst, _LEAVING),
-            "The other role": _sentences(*other.in_words()),
+            "The other role": abridged(_sentences(*other.in_words()), ""),
         }
 
     def lines(self) -> list[str]:
@@ -211,7 +214,13 @@ def _own_role_lines(role: Role) -> tuple[str, ...]:
 
 
 def _sentences(first: str, *others: str) -> str:
-    return join(". ", [first, *(change_both(_capitalize, other) for other in others)])
+    full = [first, *(change_both(_capitalize, other) for other in others)]
+    short = [shortened(first), *(change_both(_capitalize, shortened(other)) for other in others)]
+    return abridged(join(". ", full), join(". ", short))
+
+
+def _listed(texts: Sequence[str]) -> str:
+    return abridged(join("; ", texts), join("; ", map(shortened, texts)))
 
 
 def _capitalize(text: str) -> str:
@@ -385,13 +394,16 @@ def _at_worst(outline: Outline, config: FederationConfig) -> Iterator[str]:
         yield _PLUG_IN
     if outline.epsilon is None:
         yield disclosure_for(config).at_worst(config)
-        yield "there is no differential privacy, so results may show that a patient took part"
+        yield compose(
+            "{}results may show that a patient took part",
+            abridged("there is no differential privacy, so ", ""),
+        )
     else:
         yield (
             f"results have differential privacy with epsilon {outline.epsilon} only if enough members add "
             "their noise, which nobody can check"
         )
-        yield "that bound holds neither against members who collude, nor for a patient at two sites"
+        yield "that bound holds neither against members who work together, nor for a patient at two sites"
 
 
 def _unknown(record: StudyRecord, counts: Sequence[tuple[str, int]], why: str) -> StudyDisclosure:
@@ -457,7 +469,8 @@ def _insiders(configs: Sequence[FederationConfig], members: Sequence[int]) -> It
 def _colluders(count: int, members: int) -> str:
     if count == members - 1:
         return "the one other member" if count == 1 else f"all {count} other members together"
-    return f"{count} committee members who collude"
+    which = abridged(" (of those that add up the sums)", "")
+    return compose("{} members working together{}", count, which)
 
 
 def _outsiders(*, has_sizes: bool, bounds_cases: bool = False, of_messages: bool = False) -> Iterator[Reader]:

@@ -23,6 +23,7 @@ from ledgerfed.results.statistics.validation.groups import (
     groups_of,
     leading_record,
     level_names,
+    name_groups,
     record_of,
     rows_of,
 )
@@ -71,7 +72,7 @@ def exact_figures(analysis: Validation, table: Table, plan: AnalysisPlan) -> Val
     ]
     if too_small := [record["group"] for record in records if record["observed"] is None]:
         notes.append(
-            f"estimates need 2 events and 2 non-events, and there are fewer in: {', '.join(too_small)}"
+            f"estimates need 2 events and 2 non-events, and there are fewer among {name_groups(too_small)}"
         )
     if empty_subgroups := [
         name for name in level_names(analysis, plan) if name not in (*groups.by_level, *groups.unfollowed)

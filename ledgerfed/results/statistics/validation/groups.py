@@ -203,3 +203,9 @@ def wilson_interval(share: float, size: float) -> tuple[float, float]:
     lower, upper = (centre - half_width) / (1 + shrinkage), (centre + half_width) / (1 + shrinkage)
     # Rounding must not move an end past the share, or out of 0 to 1.
     return max(0.0, min(lower, share)), min(1.0, max(upper, share))
+
+
+def name_groups(groups: Sequence[str]) -> str:
+    """Return such as "the patients in the training; the patients with sex = F"."""
+    names = {ALL: "all patients", EXTERNAL: f"the patients {EXTERNAL}", TRAINED: f"the patients {TRAINED}"}
+    return "; ".join(names.get(group, f"the patients with {group}") for group in groups)

@@ -29,6 +29,7 @@ from ledgerfed.results.statistics.validation.groups import (
     groups_of,
     is_weighted,
     leading_record,
+    name_groups,
 )
 from ledgerfed.results.statistics.validation.spread import MEASURE_NAMES
 from ledgerfed.results.statistics.words import Table
@@ -127,7 +128,7 @@ def _note_weak_estimates(analysis: Validation, estimated: Sequence[Record]) -> I
     if too_small := [record["group"] for record in estimated if has_few_events(record)]:
         yield decisive(
             f"a sound validation needs {SOUND_EVENTS} patients with an event and {SOUND_EVENTS} without; "
-            f"there are fewer in: {', '.join(too_small)}"
+            f"there are fewer among {name_groups(too_small)}"
         )
 
     leading = leading_record(estimated)  # the group that the model is judged by

@@ -27,7 +27,7 @@ from ledgerfed.data.modalities.encoder import Encoded, Feature, Flags, Scale
 from ledgerfed.data.modalities.static import Indicator
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.labels import Labels
-from ledgerfed.display.wording import column_name, plain_of
+from ledgerfed.display.wording import Wording, column_name, plain_of
 from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
 from ledgerfed.results.risk.feature_words import value_words
 from ledgerfed.tasks.risk.model.checks import (
@@ -99,6 +99,7 @@ def checked_values(
             for case in np.flatnonzero(is_doubtful & ~is_named):
                 value = float(feature.values[case])
                 doubt = _describe_doubt(feature.column, value, basis.limit, unused=is_left_out)
+                doubt = doubt if labels is None else plain_of(doubt)
                 doubts[case].append(f"{name_value(feature.column, value)} {doubt}")
             is_named |= is_doubtful
 
@@ -232,9 +233,12 @@ def _clip_value(column: Column, value: float, limit: int) -> float:
 
 def _describe_doubt(column: Column, value: float, limit: int, *, unused: bool) -> str:
     low, high = _compute_ends(column, RANGE)
-    expected = f"the expected {max(low, _compute_floor(column)):.4g} to {high:.4g}"
+    low = max(low, _compute_floor(column))
+    expected = f"the expected {low:.4g} to {high:.4g}"
     if unused:
         return f"was not used, as the member's own values are mostly far from {expected}"
     used = _clip_value(column, value, limit)
     done = "used as it is" if used == value else f"cut to {used:.4g}"
-    return f"is outside {expected} and was {done}"
+    # A page names only the end that was passed: the other may be impossible, such as a count of -3.
+    side = f"high (above {high:.4g})" if value > high else f"low (below {low:.4g})"
+    return Wording(f"is outside {expected} and was {done}", f"is unusually {side} and was {done}")
