@@ -30,7 +30,7 @@ def in_page_order(brief: Mapping[str, str], *, is_weakened: bool) -> dict[str, s
 
 
 def in_short(brief: Mapping[str, str], labels: Labels) -> dict[str, str]:
-    """Return the short forms, or the full ones where MOST_WORDS allow. Only lists are cut, never a warning."""
+    """Return the short forms, or the full ones where MOST_WORDS allow. No warning is ever cut."""
     short = {question: plain_of(shortened(answer), labels) for question, answer in brief.items()}
     lines = {question: answer for question, answer in short.items() if answer}
     for question in (question for question in (*_LISTS, "What is at risk") if question in lines):

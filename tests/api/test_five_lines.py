@@ -39,7 +39,6 @@ def short_text(record):
     assert disclosure.is_complete
     lines = in_short(disclosure.brief(), {})
     text = " ".join(f"{question} {answer}" for question, answer in lines.items())
-    print(len(text.split()), lines)
     assert len(text.split()) <= 120, text
     assert not HARD_WORDS.search(text), text
     assert len([question for question in lines if "role" not in question]) == 5
@@ -63,6 +62,7 @@ def test_a_risk_model(sites, mode):
     assert worst[mode] in text
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("mode", MODES)
 def test_a_validation(sites, mode, monkeypatch):
     model = paper_study.model_of_survey(sites, **MODES[mode])

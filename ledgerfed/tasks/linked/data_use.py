@@ -113,8 +113,8 @@ def _hospital(plan: MessagePlan, terms: LinkedTerms) -> Role:
         + (", with scores" if terms.has_scores else ""),
         shows="the service: noisy totals. Other hospitals: its size"
         + (", and pooled estimates" if terms.has_scores else ""),
-        at_worst=f"the service can guess a patient's outcome better than chance, within epsilon {plan.epsilon} "
-        f"per run{reuse}. This node's key can test ids for good. "
+        at_worst="the service can guess a patient's outcome better than chance, within epsilon "
+        f"{plan.epsilon} per run{reuse}. This node's key can test ids for good. "
         "Approving again after a restore states that the study never ran here",
     )
 
