@@ -11,10 +11,12 @@ from support.federations.custodian_office import PLAN, open_office
 from support.federations.served_studies import TABLES, on_paper
 
 from ledgerfed.display.wording import abridged, plain_of
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.studies.genesis import configuration_for, settings_of
 from ledgerfed.node.runtime.studies.disclosing import disclosure_of
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.network.basis import NetworkBasis, Tensor
+from ledgerfed.results.statistics.validation.groups import name_groups
 from ledgerfed.sdk.validation_proposal import _written_plan
 from ledgerfed.tasks.network.settings import NetworkDecisions
 from ledgerfed.tasks.transformer.model.risk_inputs import RiskNetwork
@@ -117,3 +119,14 @@ def test_the_page_has_the_full_lines_and_every_note_of_the_check(tmp_path):
     assert all(line["answer"] in page for line in check["short_brief"])
     assert len(check["plain_brief"]) == len(check["short_brief"]) == len(brief)
     assert len(check["plain_notes"]) == len(check["notes"]) > 0
+
+
+def test_a_score_without_a_range_is_refused_without_a_flag(sites):
+    model = paper_study.model_of_survey(sites, publish_units=True)
+    with pytest.raises(InvalidValueError, match=r"its least and its largest score, such as nihss=0\.\.100$"):
+        _written_plan(model, defaultdict(lambda: None, against="nihss"))
+
+
+def test_a_note_names_groups_as_patients():
+    words = name_groups(["all", "in the training", "sex = F"])
+    assert words == "all patients; the patients in the training; the patients with sex = F"

@@ -66,7 +66,6 @@ def height_above_signature(browser):
         "return document.querySelector('[data-after-check]').getBoundingClientRect().top + scrollY"
     )
     words = len(browser.text("#brief").split())
-    print(f"{browser.current_url}: {height:.0f} px, {words} words")
     assert words <= 120
     return height
 
