@@ -5,7 +5,6 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 from ledgerfed.cli.output import emit
@@ -21,7 +20,7 @@ def export_risk_model(directory: Path, path: Path, number: int | None, *, as_jso
         InvalidValueError, ConfigurationError: the file has another ending, or cannot be written.
     """
     from ledgerfed.tasks.risk.member import open_risk
-    from ledgerfed.tasks.risk.model.export import export_model
+    from ledgerfed.tasks.risk.model.export import export_bytes, export_model
 
     if path.suffix.lower() != ".json":
         raise InvalidValueError(f"a risk model is written as JSON, and {path} must end in .json")
@@ -30,7 +29,7 @@ def export_risk_model(directory: Path, path: Path, number: int | None, *, as_jso
     found = export_model(member.basis_of(certified), certified.model, certified.fit, certified.round)
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        write_whole(path, (json.dumps(found, indent=1) + "\n").encode())
+        write_whole(path, export_bytes(found))
     except OSError as error:
         raise ConfigurationError(f"cannot write {path}: {error.strerror or error}") from error
     document = {"file": str(path), **{key: found[key] for key in ("round", "model", "notes")}}

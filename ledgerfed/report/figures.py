@@ -9,12 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import cycle
-from math import ceil, floor, log10
+from math import ceil, floor, inf, log10
 from typing import Final
 
 from markupsafe import Markup
 
-from ledgerfed.display.text import visible
+from ledgerfed.display.numbers import readable
 from ledgerfed.report.plot import (
     INK,
     MAIN,
@@ -22,13 +22,12 @@ from ledgerfed.report.plot import (
     Axis,
     Plot,
     Point,
-    fitted,
     linear_axis,
     log_axis,
-    plot_with_captions,
     plot_with_rows,
 )
-from ledgerfed.results.value import CalibrationPlot, Curve, Figure, ForestPlot, LineChart
+from ledgerfed.results.statistics.text import INTERVAL, with_interval
+from ledgerfed.results.value import CalibrationPlot, Curve, Estimate, Figure, ForestPlot, LineChart
 
 _COLOURS: Final = (MAIN, OTHER, "#1a9e77", "#c4569f", "#8673d9", "#d6453d", "#8f8a00", "#808080")
 _DASHES: Final = ("", "7 3", "2 2", "10 3 2 3", "2 6", "16 4", "8 2 2 2 2 2", "5 7")
@@ -36,33 +35,37 @@ LINES: Final = tuple(zip(_COLOURS, _DASHES, strict=True))
 """Each colour has dashes of its own, so that lines differ in black and white too."""
 _WIDTH: Final = 460
 """The pixels of a plot that is still legible on a phone."""
-_LONGEST: Final = 26
-"""The most letters of a row's label."""
-_X_TITLE_ROOM, _Y_TITLE_ROOM = 380, 260
-"""The pixels that the axes' titles may take."""
+_FOREST: Final = {"label_room": 280, "axis_length": 280}
+_NARROW_FOREST: Final = {"label_room": 130, "axis_length": 160}
+"""The pixels of a forest plot's labels and axis; two narrow ones fit side by side on paper."""
 _SQUARE: Final = 420
 """The height at which both axes are about as long."""
-_TICKS: Final = ((0.5, 0.67, 0.8, 1, 1.25, 1.5, 2), (0.1, 0.2, 0.5, 1, 2, 5, 10))
-"""The ticks of an axis of ratios, the finer first; beyond both, it has powers of ten."""
+_TICKS: Final = (
+    (0.9, 0.95, 1, 1.05, 1.1),
+    (0.5, 0.6, 0.8, 1, 1.2, 1.5, 2),
+    (0.2, 0.3, 0.5, 1, 2, 3, 5),
+    (0.1, 0.2, 0.5, 1, 2, 5, 10),
+    (0.03, 0.1, 0.3, 1, 3, 10, 30),
+)
+"""The ticks of an axis of ratios, the finer first; beyond all, it has powers of ten."""
 _MOST_DECADES: Final = 6
 
 
 def svg_of(figure: Figure, *, is_narrow: bool = False) -> Markup:
-    """Return a figure as SVG, with all text escaped; a forest plot that `is_narrow` has labels above rows."""
+    """Return a figure as SVG, with all text escaped; a forest plot that `is_narrow` fits half a page."""
     if isinstance(figure, CalibrationPlot):
         return _draw_calibration(figure)
     if isinstance(figure, LineChart):
         return _draw_lines(figure)
-    return _draw_forest(figure, is_narrow=is_narrow)
+    return draw_forest(figure, is_narrow=is_narrow)
 
 
 def _draw_lines(chart: LineChart) -> Markup:
     xs = [x for curve in chart.curves for x in curve.x] or [0.0]
     ys = [y for curve in chart.curves for y in (*curve.y, *curve.lower, *curve.upper)] or [0.0]
-    title = fitted(chart.y_title, _Y_TITLE_ROOM)
     make_axis = _share_axis if chart.of_shares else linear_axis
-    y = make_axis(title, min(ys), max(ys))
-    plot = Plot(chart.title, linear_axis(fitted(chart.x_title, _X_TITLE_ROOM), min(xs), max(xs)), y, _WIDTH)
+    y = make_axis(chart.y_title, min(ys), max(ys))
+    plot = Plot(chart.title, linear_axis(chart.x_title, min(xs), max(xs)), y, _WIDTH)
     for curve, colour in zip(chart.curves, cycle(_COLOURS)):
         if curve.lower:
             plot.band(_points(curve, curve.lower), _points(curve, curve.upper), colour)
@@ -93,26 +96,51 @@ def _share_axis(title: str, lowest: float, highest: float) -> Axis:
     return Axis(title, axis.low / 100, axis.high / 100, [(at / 100, f"{label}%") for at, label in axis.ticks])
 
 
-def _draw_forest(figure: ForestPlot, *, is_narrow: bool) -> Markup:
-    """Draw a row for each estimate, row k at the height -k; a value that is None stands at the right end."""
+def draw_forest(figure: ForestPlot, *, is_narrow: bool = False, has_intervals: bool = True) -> Markup:
+    """Return a forest plot, with labels at the left and numbers at the right; row k is at the height -k.
+
+    A number that is None stands at the right end. Without `has_intervals`, only the values are shown.
+    """
     rows = [(estimate.value, estimate.lower, estimate.upper) for estimate in figure.estimates]
     reference = figure.line_at
     ends = [reference, *(end for row in rows for end in row if end is not None)]
     title = figure.x_title
     x = _ratio_axis(title, ends) if figure.of_ratios else linear_axis(title, min(ends), max(ends))
-    labels = [visible(estimate.label) for estimate in figure.estimates]
-    if is_narrow:
-        plot = plot_with_captions(figure.title, x, labels or [""])
+    labels = [estimate.label for estimate in figure.estimates]
+    plot = plot_with_rows(figure.title, x, labels or [""], **(_NARROW_FOREST if is_narrow else _FOREST))
+    if has_intervals:
+        level = "95 % " if "95 %" in figure.caption else ""  # a plug-in's intervals may have any level
+        plot.add_column(f"Estimate ({level}interval)", [*map(_format_estimate, figure.estimates)])
     else:
-        plot = plot_with_rows(figure.title, x, labels or [""], width=_WIDTH, longest=_LONGEST)
+        plot.add_column("Estimate", [_format_end(estimate.value) for estimate in figure.estimates])
     plot.line([(reference, plot.y.low), (reference, plot.y.high)], INK, dashed=True)
     for place, row in enumerate(rows):
-        value, low, high = (x.high if end is None else end for end in row)
+        value, low, high = (inf if end is None else end for end in row)
         is_summary = place >= len(rows) - figure.summaries  # those are the last rows
-        colour = OTHER if is_summary else MAIN
+        colour, mark = (OTHER, plot.diamond) if is_summary else (MAIN, plot.dot)
         plot.line([(low, -place), (high, -place)], colour)
-        plot.dot((value, -place), colour)
+        for end in (low, high):
+            if not x.low <= end <= x.high:
+                plot.arrowhead((end, -place), colour)
+        mark((value, -place), colour)
     return plot.svg()
+
+
+def _format_estimate(estimate: Estimate) -> str:
+    """Return a value and its interval in two decimals, or as a table has them if that tells too little."""
+    numbers = estimate.value, estimate.lower, estimate.upper
+    texts = [*map(_format_end, numbers)]
+    if None in numbers or len({*texts}) == len(texts):
+        return INTERVAL.format(*texts)
+    return with_interval(*numbers)
+
+
+def _format_end(number: float | None) -> str:
+    if number is None:
+        return "∞"
+    if abs(number) >= 100:
+        return readable(number)
+    return format(number, ".2f" if abs(number) >= 0.1 else ".2g")
 
 
 def _points(curve: Curve, values: Sequence[float]) -> list[Point]:

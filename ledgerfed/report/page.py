@@ -198,7 +198,7 @@ def _render_result(report: AuditReport, name: Names) -> Markup:
         return result_sections(report.study.in_report.results(name))
     if report.network is not None:
         return network_sections(report.network.design, report.network.traffic)
-    return Markup() if report.risk is None else risk_sections(report.risk, name, is_wide=True)
+    return Markup() if report.risk is None else risk_sections(report.risk, name)
 
 
 def _select_calibration_plots(validations: ModelValidations | None) -> list[ForestPlot]:

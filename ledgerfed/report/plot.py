@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from math import ceil, floor, log, log10
 from unicodedata import east_asian_width
 
@@ -15,10 +15,13 @@ INK, GRID, MAIN, OTHER = "currentColor", "#9999994d", "#1f78c1", "#c77700"
 """Colours that show on a light and on a dark page."""
 _RIGHT, _TOP, _BOTTOM = 20, 12, 42
 """The margins around the area within the axes. All lengths are pixels."""
-_ROW, _KEY, _LEAST_AXIS = 20, 28, 260
-"""The height of a row, the length of a line in the legend, and that of an axis beside long labels."""
-_NARROW, _CAPTIONED_ROW = 380, 36
-"""The width at which labels can still be read on a phone, and the height of a row with its label above it."""
+_ROW, _KEY, _GAP = 20, 28, 6
+"""The height of a row, the length of a line in the legend, and the least room beside a label."""
+LINE_HEIGHT = 14
+_Y_TITLE = 24
+"""The width of the vertical axis's title."""
+_MOST_LINES = 4
+"""A row's label of more lines loses its middle."""
 
 Point = tuple[float, float]
 
@@ -31,8 +34,9 @@ class Axis:
         title: what it measures.
         low: the value at its left or lower end.
         high: the value at its other end.
-        ticks: the value and the label of each grid line.
+        ticks: the value and the label of each grid line; on a vertical axis a label may have several lines.
         logarithmic: whether equal ratios are equally long.
+        has_rows: whether its ticks name rows, and are no scale.
     """
 
     title: str
@@ -40,6 +44,7 @@ class Axis:
     high: float
     ticks: Sequence[tuple[float, str]]
     logarithmic: bool = False
+    has_rows: bool = False
 
     def share(self, value: float) -> float:
         """Return where a value lies, from 0 to 1; what is beyond an end lies at it."""
@@ -48,7 +53,7 @@ class Axis:
         return (inside - low) / (high - low)
 
 
-def linear_axis(title: str, low: float, high: float, spelled: str = "g") -> Axis:
+def linear_axis(title: str, low: float, high: float, spelled: str = ".10g") -> Axis:
     """Return an axis with round ends that holds both values; `spelled` is the format of its labels."""
     # About five steps of 1, 2 or 5 times a power of ten. The 1e-9 keep a rounding error from adding a step.
     rough_step = max(high - low, 0.04) / 5
@@ -69,7 +74,7 @@ def log_axis(title: str, values: Sequence[float], ticks: Sequence[float]) -> Axi
 
 def rows_axis(labels: Sequence[str]) -> Axis:
     """Return a vertical axis on which row k, counted from the top, has the value -k."""
-    return Axis("", 0.4 - len(labels), 0.6, [(-k, label) for k, label in enumerate(labels)])
+    return Axis("", 0.4 - len(labels), 0.6, [(-k, label) for k, label in enumerate(labels)], has_rows=True)
 
 
 @dataclass(slots=True)
@@ -82,7 +87,9 @@ class Plot:
         y: the vertical axis.
         width: the whole width.
         height: the height without the legend, which adds a row below for each `curve`.
-        left: the room for the labels of the vertical axis.
+        left: the room for the labels of the vertical axis; it grows if they need more.
+        right: the room on the other side, likewise.
+        top: the room above the axes.
     """
 
     title: str
@@ -91,13 +98,21 @@ class Plot:
     width: int = 420
     height: int = 320
     left: int = 58
+    right: int = _RIGHT
+    top: int = _TOP
     _shapes: list[str] = field(default_factory=list)
     _legend_rows: int = 0
+
+    def __post_init__(self) -> None:
+        y_labels = _widest([line for _, label in self.y.ticks for line in label.split("\n")])
+        overhang = _widest([label for _, label in self.x.ticks]) // 2 + 1  # of a label at an end of the axis
+        self.left = max(self.left, overhang, y_labels + _GAP + (_Y_TITLE if self.y.title else _GAP))
+        self.right = max(self.right, overhang)
 
     def line(self, points: Sequence[Point], colour: str = MAIN, *, dashed: bool = False) -> None:
         """Draw a line through the points; a dashed one is thin, for reference."""
         through = self._format_points(points)
-        look = 'stroke-dasharray="5 4"' if dashed else f'stroke-width="{1 if colour == GRID else 2}"'
+        look = 'stroke-dasharray="5 4"' if dashed else f'stroke-width="{1 if colour in (GRID, INK) else 2}"'
         self._shapes.append(f'<polyline points="{through}" fill="none" stroke="{colour}" {look} />')
 
     def curve(self, points: Sequence[Point], label: str, colour: str, dashes: str = "") -> None:
@@ -125,26 +140,57 @@ class Plot:
             f'<circle cx="{x}" cy="{y}" r="3.5" fill="{fill}" stroke="{colour}" stroke-width="1.5" />'
         )
 
-    def caption(self, value: float, label: str) -> None:
-        """Write a label above the row with this value."""
-        x, y = self._to_pixels((self.x.low, value))
-        self._shapes.append(_svg_text(x + 3, y - 9, fitted(label, self.width - x - 3), "start"))
+    def diamond(self, point: Point, colour: str) -> None:
+        """Mark a point that summarises others."""
+        x, y = self._to_pixels(point)
+        corners = f"{x - 7:g},{y:g} {x:g},{y - 6:g} {x + 7:g},{y:g} {x:g},{y + 6:g}"
+        self._shapes.append(f'<polygon points="{corners}" fill="{colour}" fill-opacity="1" />')
+
+    def arrowhead(self, point: Point, colour: str) -> None:
+        """Mark that a line goes on beyond the end of the horizontal axis at which this point lies."""
+        x, y = self._to_pixels(point)
+        back = x + 7 if x <= self.left else x - 7
+        corners = f"{back:g},{y - 4:g} {x:g},{y:g} {back:g},{y + 4:g}"
+        self._shapes.append(f'<polygon points="{corners}" fill="{colour}" fill-opacity="1" />')
+
+    def add_column(self, heading: str, cells: Sequence[str]) -> None:
+        """Write a text to the right of each row; the plot grows by their room, and its axes stay."""
+        room = _widest([heading, *cells]) + 2 * _GAP
+        self.width, self.right = self.width + room, self.right + room
+        start = self.width - room
+        self._shapes.append(_svg_text(start, self.top - _GAP, heading, "start"))
+        for row, cell in enumerate(cells):
+            self._shapes.append(_svg_text(start, self._to_pixels((self.x.low, -row))[1] + 4, cell, "start"))
 
     def svg(self) -> Markup:
         """Return the plot over its grid, with all text escaped."""
-        grid = Plot(self.title, self.x, self.y, self.width, self.height, self.left)
-        floor_at, texts = self.height - _BOTTOM, []
+        grid = replace(self, _shapes=[])
+        floor_at, texts, free_from = self.height - _BOTTOM, [], 0.0
         for value, label in self.x.ticks:
             grid.line([(value, self.y.low), (value, self.y.high)], GRID)
-            texts.append(_svg_text(self._to_pixels((value, self.y.low))[0], floor_at + 16, label, "middle"))
+            x, half = self._to_pixels((value, self.y.low))[0], _estimate_width(label) / 2
+            if x - half >= free_from:  # a label that would touch the last one is left out
+                texts.append(_svg_text(x, floor_at + 18, label, "middle"))
+                free_from = x + half + _GAP
         for value, label in self.y.ticks:
-            grid.line([(self.x.low, value), (self.x.high, value)], GRID)
-            texts.append(_svg_text(self.left - 6, self._to_pixels((self.x.low, value))[1] + 4, label, "end"))
-        texts.append(
-            _svg_text((self.left + self.width - _RIGHT) / 2, self.height - 6, self.x.title, "middle")
-        )
-        texts.append(_svg_text(16, (_TOP + floor_at) / 2, self.y.title, "middle", upright=True))
+            if not self.y.has_rows:  # in a row, a grid line would look like an interval
+                grid.line([(self.x.low, value), (self.x.high, value)], GRID)
+            lines = label.split("\n")
+            first = self._to_pixels((self.x.low, value))[1] + 4 - LINE_HEIGHT * (len(lines) - 1) / 2
+            x, anchor = (_GAP, "start") if self.y.has_rows else (self.left - _GAP, "end")
+            texts += [_svg_text(x, first + LINE_HEIGHT * n, line, anchor) for n, line in enumerate(lines)]
+        grid.line([(self.x.low, self.y.low), (self.x.high, self.y.low)], INK)
+        if not self.y.has_rows:
+            grid.line([(self.x.low, self.y.low), (self.x.low, self.y.high)], INK)
+
+        middle = (self.left + self.width - self.right) / 2
+        x_title = fitted(self.x.title, 2 * min(middle, self.width - middle))
+        y_title = fitted(self.y.title, floor_at + self.top)
+        texts.append(_svg_text(middle, self.height - 6, x_title, "middle"))
+        texts.append(_svg_text(16, (self.top + floor_at) / 2, y_title, "middle", upright=True))
         size = f'viewBox="0 0 {self.width} {self.height + _ROW * self._legend_rows}" width="{self.width}"'
+        if self.y.has_rows:  # a page lets it scroll, as a table does, since its text must not shrink
+            size += ' data-rows=""'
         opening = f'<svg class="plot" {size} role="img"><title>{escape(visible(self.title))}</title>'
         return Markup("".join([opening, *grid._shapes, *self._shapes, *texts, "</svg>"]))
 
@@ -152,33 +198,34 @@ class Plot:
         return " ".join("{},{}".format(*self._to_pixels(point)) for point in points)
 
     def _to_pixels(self, point: Point) -> Point:
-        across, up = self.width - self.left - _RIGHT, self.height - _TOP - _BOTTOM
-        x, y = self.left + across * self.x.share(point[0]), _TOP + up * (1 - self.y.share(point[1]))
+        across, up = self.width - self.left - self.right, self.height - self.top - _BOTTOM
+        x, y = self.left + across * self.x.share(point[0]), self.top + up * (1 - self.y.share(point[1]))
         return round(x, 1), round(y, 1)
 
 
-def plot_with_rows(
-    title: str, x: Axis, labels: Sequence[str], *, width: int = 720, longest: int = 42
-) -> Plot:
-    """Return a plot with a row for each label; a long one loses its middle, and a table has it whole."""
-    short = [without_middle(text, longest) for text in labels]
-    left = round(16 + max(map(_estimate_width, short)))
-    return Plot(title, x, rows_axis(short), max(width, left + _LEAST_AXIS), 58 + _ROW * len(labels), left)
-
-
-def narrow_plot_with_rows(title: str, x: Axis, labels: Sequence[str]) -> Plot:
-    """Return a plot that fits a phone, with a row for each short label beside it."""
-    room = _NARROW - _LEAST_AXIS - 16
-    return plot_with_rows(title, x, [fitted(label, room) for label in labels], width=_NARROW)
-
-
-def plot_with_captions(title: str, x: Axis, labels: Sequence[str]) -> Plot:
-    """Return a plot that fits a phone, with a row for each long label above it."""
-    rows = Axis("", 0.6 - len(labels), 0.7, [(-row, "") for row in range(len(labels))])
-    plot = Plot(title, x, rows, _NARROW, _TOP + _BOTTOM + _CAPTIONED_ROW * len(labels), _RIGHT)
-    for row, label in enumerate(labels):
-        plot.caption(-row, label)
+def plot_with_rows(title: str, x: Axis, labels: Sequence[str], *, label_room: int, axis_length: int) -> Plot:
+    """Return a plot with a row for each label. The labels are a column at the left, and wrap in its room."""
+    rows = [wrapped(label, label_room) for label in labels]
+    for lines in rows:
+        if len(lines) > _MOST_LINES:
+            lines[_MOST_LINES - 1 :] = [fitted(" ".join(lines[_MOST_LINES - 1 :]), label_room)]
+    top, row_height = _TOP + LINE_HEIGHT, 8 + LINE_HEIGHT * max(map(len, rows))
+    y = rows_axis(["\n".join(lines) for lines in rows])
+    plot = Plot(title, x, y, 0, top + round(row_height * (y.high - y.low)) + _BOTTOM, top=top)
+    plot.left += _GAP
+    plot.width = plot.left + axis_length + plot.right
     return plot
+
+
+def wrapped(text: str, room: float) -> list[str]:
+    """Return a user's text as it is shown, in lines that fit the room; they end at a space if they can."""
+    lines = [""]
+    for letter in visible(text):
+        lines[-1] += letter
+        if _estimate_width(lines[-1]) > room:
+            start, _, rest = lines[-1].rpartition(" ")
+            lines[-1:] = [start, rest] if start else [lines[-1][:-1], letter]
+    return [line for line in lines if line] or [""]
 
 
 def fitted(text: str, room: float) -> str:
@@ -188,17 +235,27 @@ def fitted(text: str, room: float) -> str:
     return next((label for label in shorter if _estimate_width(label) <= room), without_middle(shown, 4))
 
 
+def _widest(texts: Sequence[str]) -> int:
+    return ceil(max(map(_estimate_width, texts), default=0))
+
+
 def _estimate_width(text: str) -> float:
     """Return about how wide a label is, in a wide font."""
     return sum(map(_estimate_letter_width, text))
 
 
 def _estimate_letter_width(letter: str) -> float:
-    if east_asian_width(letter) in "WF" or letter in "MW@%…mw":
+    if (
+        east_asian_width(letter) in "WF"
+        or letter in "MW@%…—mw"
+        or (letter.isupper() and not letter.isascii())
+    ):
         return 12
-    if letter.isupper() or letter in "<=>+~#&":
-        return 9
-    return 6.8
+    if letter.isupper() or letter in "<=>+~#&^" or not letter.isascii():
+        return 10
+    if letter in "ijl.,:;'| /":
+        return 4.1
+    return 5 if letter in "frt()[]-!" else 7.7
 
 
 def _svg_text(x: float, y: float, words: str, anchor: str, *, upright: bool = False) -> str:

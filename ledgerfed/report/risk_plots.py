@@ -16,6 +16,7 @@ from markupsafe import Markup
 from ledgerfed.consensus.newton.decision import CONVERGED, CONVERGED_WITHOUT_RIDGE
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.report.figures import draw_forest
 from ledgerfed.report.plot import (
     INK,
     OTHER,
@@ -24,21 +25,17 @@ from ledgerfed.report.plot import (
     Point,
     linear_axis,
     log_axis,
-    narrow_plot_with_rows,
-    plot_with_captions,
     plot_with_rows,
 )
 from ledgerfed.results.risk.figures import RiskRound
 from ledgerfed.results.risk.odds_ratios import OddsRatio
 from ledgerfed.results.risk.reported import MemberGain, PooledValidation
+from ledgerfed.results.value import Estimate, ForestPlot
 
 STRONGEST: Final = 15
 """The most features in the forest plot."""
 MOST_MEMBERS: Final = 40
 """The most members for whom a page plots the gain."""
-_CLOSE_RATIOS: Final = (0.33, 0.5, 0.67, 0.8, 1, 1.25, 1.5, 2, 3)
-_RATIOS: Final = (0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100)
-"""The ticks of odds ratios; the first set serves if all of them lie within it."""
 
 
 def roc_plot(said: PooledValidation) -> Markup:
@@ -75,30 +72,22 @@ def strongest(terms: Sequence[OddsRatio]) -> list[OddsRatio]:
     return sorted(features[:STRONGEST], key=lambda term: -term.odds_ratio)
 
 
-def forest_plot(
-    terms: Sequence[OddsRatio], *, is_wide: bool = False, words: Mapping[tuple[str, str], str] | None = None
-) -> Markup:
-    """Return odds ratios with their intervals, if known, a row each; the plot fits a phone, or `is_wide`.
-
-    Any `words` are the rows' labels, by modality and feature.
-    """
-    ends = [
-        1.0,
-        *(end for term in terms for end in (term.lower, term.odds_ratio, term.upper) if not isnan(end)),
-    ]
-    ticks = _CLOSE_RATIOS if _CLOSE_RATIOS[0] < min(ends) and max(ends) < _CLOSE_RATIOS[-1] else _RATIOS
-    x = log_axis("odds ratio: below 1 lower risk, above 1 higher risk", ends, ticks)
-    with_labels = plot_with_rows if is_wide else plot_with_captions
-    labels = [
-        words[term.modality, term.feature] if words else f"{term.modality}: {term.feature}" for term in terms
-    ]
-    plot = with_labels("Forest plot of odds ratios", x, labels)
-    plot.line([(1, plot.y.low), (1, plot.y.high)], INK, dashed=True)
-    for row, term in enumerate(terms):
-        if not isnan(term.lower):
-            plot.line([(term.lower, -row), (term.upper, -row)])
-        plot.dot((term.odds_ratio, -row))
-    return plot.svg()
+def forest_plot(terms: Sequence[OddsRatio], *, words: Mapping[tuple[str, str], str] | None = None) -> Markup:
+    """Return odds ratios with their intervals, if known; any `words` are labels, by modality and feature."""
+    has_intervals = not any(isnan(term.lower) for term in terms)
+    estimates = []
+    for term in terms:
+        label = words[term.modality, term.feature] if words else f"{term.modality}: {term.feature}"
+        ends = (term.lower, term.upper) if has_intervals else (term.odds_ratio, term.odds_ratio)
+        estimates.append(Estimate(label, term.odds_ratio, *ends))
+    figure = ForestPlot(
+        title="Forest plot of odds ratios",
+        x_title="odds ratio: below 1 lower risk, above 1 higher risk",
+        estimates=estimates,
+        caption="With 95 % intervals.",
+        of_ratios=True,
+    )
+    return draw_forest(figure, has_intervals=has_intervals)
 
 
 def gain_plot(members: Sequence[MemberGain], name: Callable[[int], str]) -> Markup:
@@ -106,7 +95,9 @@ def gain_plot(members: Sequence[MemberGain], name: Callable[[int], str]) -> Mark
     areas = [area for member in members for area in (member.auroc, member.local_auroc)]
     x = linear_axis("AUROC: higher is better", min(areas), max(areas))
     names = [name(member.node) for member in members]
-    plot = narrow_plot_with_rows("AUROC of each member, local and personal", x, names)
+    plot = plot_with_rows(
+        "AUROC of each member, local and personal", x, names, label_room=110, axis_length=250
+    )
     for row, member in enumerate(members):
         plot.line([(member.local_auroc, -row), (member.auroc, -row)], INK, dashed=True)
         plot.dot((member.local_auroc, -row), OTHER, hollow=True)

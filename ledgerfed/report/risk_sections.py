@@ -51,13 +51,13 @@ def risk_sections(
     figures: RiskFigures,
     name: Callable[[int], str],
     *,
-    is_wide: bool = False,
     reader: PageReader | None = None,
+    figure_link: Callable[[str], str] | None = None,
 ) -> Markup:
     """Return the sections as well-formed XML, in which all text is escaped; `name` names a registry index.
 
-    If the page `is_wide`, as paper is, the forest plot has its labels beside its rows. For a dashboard's
-    `reader`, features are in words, the odds ratios come first, and the method is folded away.
+    For a dashboard's `reader`, features are in words, the odds ratios come first, and the method is folded
+    away. `figure_link` gives the address of a figure's file by its name.
     """
     basis, last = figures.basis, figures.rounds[-1]
     # Under secure aggregation (`hidden`), only a fit by descent has counts of each member to show.
@@ -85,7 +85,7 @@ def risk_sections(
             meanings=_explain_names(basis, is_in_words=reader is not None),
             unreported=UNREPORTED,
             noisy=NOISY,
-            is_wide=is_wide,
+            figure_link=figure_link,
             plots=risk_plots,
             name=name,
             listed=lambda nodes: ", ".join(map(name, nodes)),

@@ -38,6 +38,7 @@ NO_ROUND: Final = "No round is certified yet."
 MOST_ESTIMATES: Final = 20
 """The most rows of a forest plot."""
 ROUNDS_TABLE: Final = "rounds"
+ODDS_RATIOS_TABLE: Final = "odds-ratios"
 _ROUNDS_HEADER: Final = ("round", "admitted", "rejected", "model")
 
 
@@ -115,7 +116,7 @@ def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterab
     )
     return Table.of_records(
         (term.document() for term in terms),
-        name="odds-ratios",
+        name=ODDS_RATIOS_TABLE,
         heading="Odds ratios",
         title=compose(
             "Odds ratios of {}{}{} (certified model)",

@@ -237,10 +237,14 @@ class Page:
         found = fitting_round(self.view, found)
         figures = figures_of(self.view, found)
         reader = PageReader() if request is None else self.reader(request)
+
+        def link(name: str) -> str:
+            return f"{self._rest_path()}/rounds/{found.number}/figures/{name}.svg"
+
         return {
             "number": found.number,
             "reader": reader,
-            "sections": figures and risk_sections(figures, self.name, reader=reader),
+            "sections": figures and risk_sections(figures, self.name, reader=reader, figure_link=link),
             "opened": sum_as_known(self.view, found),
         }
 
@@ -266,15 +270,13 @@ class Page:
     def results(self, request: Request) -> Context:
         """Return the tables as far as they are certified; raises as `results_of`."""
         found, results, study = results_of(self.view, request)
-        path = f"{self._base}/v1/federations/{to_hex(self.view.record.federation.contract)}/results"
         return {
             "number": found.number,
             "study": study,
             "results": results,
             "awaited": awaited(self.view, study),
-            "sections": page_sections(
-                results, self.reader(request), lambda stem: f"{path}/{quote(stem)}.csv"
-            ),
+            "has_document": study is not None or self.view.risk is not None,
+            "sections": page_sections(results, self.reader(request), f"{self._rest_path()}/results"),
         }
 
     def sums(self, before: int | None) -> Context:
@@ -282,6 +284,9 @@ class Page:
         rounds = certified_rounds(self.view, before, ROUNDS + 1)
         more = rounds[ROUNDS - 1].number if len(rounds) > ROUNDS else None
         return {"sections": sum_sections(sum_figures(self.view, rounds[:ROUNDS]), self.name), "more": more}
+
+    def _rest_path(self) -> str:
+        return f"{self._base}/v1/federations/{to_hex(self.view.record.federation.contract)}"
 
     def _scores_harm(self, config_hash: bytes) -> bool:
         is_known = self.view.network is not None and self.view.store.blobs.has(config_hash)

@@ -5,11 +5,12 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
+from urllib.parse import quote
 
-from jinja2 import Environment, PackageLoader
+from jinja2 import ChoiceLoader, Environment, PackageLoader
 from markupsafe import Markup
 
 from ledgerfed.display.labels import Label, Labels
@@ -21,8 +22,10 @@ from ledgerfed.report.figures import svg_of
 from ledgerfed.report.page_reader import PageReader
 from ledgerfed.report.risk_sections import templates
 from ledgerfed.report.scheme_results import ROUNDS_TABLE
+from ledgerfed.results.csv_tables import file_stems
 from ledgerfed.results.message_progress import MESSAGES
 from ledgerfed.results.statistics.tables import AnalysisTable, table_of
+from ledgerfed.results.statistics.text import NOT_FOR_PUBLICATION
 from ledgerfed.results.study import SIZES
 from ledgerfed.results.value import (
     MOST_ROWS,
@@ -41,6 +44,7 @@ class Section:
 
     Attributes:
         reader: whose labels include those of the table's terms.
+        figures: each by its name in an address.
         warnings: the notes that may change a decision; `method` has the others.
         is_folded: whether it is background, and the study has other tables.
     """
@@ -49,7 +53,7 @@ class Section:
     table: Table
     reader: PageReader
     grid: Grid
-    figures: Sequence[Figure]
+    figures: Mapping[str, Figure]
     warnings: Sequence[str]
     method: Sequence[str]
     is_folded: bool
@@ -57,16 +61,17 @@ class Section:
     @property
     def leads_with_figures(self) -> bool:
         """Whether its curves are the answer, and its rows only their numbers."""
-        has_only_curves = not any(isinstance(figure, ForestPlot) for figure in self.figures)
+        has_only_curves = not any(isinstance(figure, ForestPlot) for figure in self.figures.values())
         return self.table.summary is not None or (
             has_only_curves and not isinstance(self.table, AnalysisTable)
         )
 
 
-def page_sections(
-    results: Results, reader: PageReader, csv_link: Callable[[str], str] | None = None
-) -> Markup:
-    """Return the sections, in which all text is escaped; `csv_link` gives the address of a table's stem."""
+def page_sections(results: Results, reader: PageReader, path: str | None = None) -> Markup:
+    """Return the sections as well-formed XML, in which all text is escaped.
+
+    With the `path` of the results in the REST API, tables and figures have links to their files.
+    """
     sections = [
         _section(stem, table, _reader_of_table(table, results, reader))
         for stem, table in results.by_stem().items()
@@ -78,8 +83,10 @@ def page_sections(
         page.render(
             sections=sorted(sections, key=lambda section: section.is_folded),
             members=results.listed_members,
-            csv_link=csv_link,
+            csv_link=path and (lambda stem: f"{path}/{quote(stem)}.csv"),
+            figure_link=path and (lambda name: f"{path}/{quote(name)}.svg"),
             sizes=SIZES,
+            exact=NOT_FOR_PUBLICATION,
             not_finished=NOT_FINISHED,
             most=MOST_ROWS,
         )
@@ -88,7 +95,8 @@ def page_sections(
 
 @cache
 def _templates() -> Environment:
-    environment = templates().overlay(loader=PackageLoader("ledgerfed_api.pages"))
+    loader = ChoiceLoader([PackageLoader("ledgerfed_api.pages"), PackageLoader("ledgerfed.report")])
+    environment = templates().overlay(loader=loader)
     environment.globals = {**environment.globals, "svg_of": svg_of, "is_for_it": is_for_it}
     return environment
 
@@ -108,12 +116,15 @@ def _section(stem: str, table: Table, reader: PageReader) -> Section:
             method.append(f"the formula is {fit.formula}")
     terms = {term: Label(title=words) for term, words in table.labels.items()}
     reader = replace(reader, labels={**terms, **reader.labels})
+    # A name by the title, and not by the position, since a release may leave out one of the figures.
+    names = file_stems([figure.title for figure in table.figures])
+    figures = (_name_series(figure, reader) for figure in table.labelled_figures)
     return Section(
         stem=stem,
         table=table,
         reader=reader,
         grid=table.page_grid or table.readable,
-        figures=[_name_series(figure, reader) for figure in table.labelled_figures],
+        figures={f"{stem}/{name}": figure for name, figure in zip(names, figures, strict=True)},
         warnings=[note for note in table.notes if weight_of(note) is not Weight.ROUTINE],
         method=method,
         is_folded=_is_background(table),

@@ -9,6 +9,7 @@ are ours: a flowable that `leads` stays on one page with the next, and one with 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from threading import Lock
 from typing import Any, Final
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element
@@ -40,6 +41,8 @@ _FULLEST: Final = 1.4 * HEIGHT
 """A summary of up to this height is set smaller to fit page one; a longer one goes on to page two."""
 _IN_A_BOX: Final = WIDTH - 16
 """The width of the text in a shaded box."""
+_SETTING: Final = Lock()
+"""One document at a time: all share ReportLab's fonts."""
 
 
 def pdf_of(page: str) -> bytes:
@@ -47,10 +50,11 @@ def pdf_of(page: str) -> bytes:
     head, body = ElementTree.fromstring(visible(page, WHITESPACE))
     texts = [*body.itertext(), *(meta.get("content") for meta in head)]
     commands = (line for block in body.iter("pre") for line in _split_lines(block))
-    letters = lettering_for([*map(collapsed, texts), *commands])
-    if letters.fonts.missing:
-        ElementTree.SubElement(body, "p").text = _CODE_POINTS.format(escaped(letters.fonts.missing[0]))
-    return paged(_add_page_breaks([*_convert_children(body, letters)]), head, letters)
+    with _SETTING:
+        letters = lettering_for([*map(collapsed, texts), *commands])
+        if letters.fonts.missing:
+            ElementTree.SubElement(body, "p").text = _CODE_POINTS.format(escaped(letters.fonts.missing[0]))
+        return paged(_add_page_breaks([*_convert_children(body, letters)]), head, letters)
 
 
 def _convert_children(parent: Element, letters: Lettering) -> Iterator[Any]:
@@ -80,6 +84,7 @@ def _convert_children(parent: Element, letters: Lettering) -> Iterator[Any]:
             case "table" if "grid" in kinds:
                 yield grid_of(element, letters)
             case "table":
+                element[:] = [*element.iter("tr")]  # without any thead and tbody
                 yield table_of(element, letters, of_figures="figures" in classes(parent))
             case "div" if "verdict" in kinds:
                 yield _set_verdict(element, letters)

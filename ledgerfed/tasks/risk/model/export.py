@@ -11,6 +11,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+import json
 from typing import Any, Final
 
 import numpy as np
@@ -110,6 +111,11 @@ def export_model(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) ->
     if apart:
         document.update(apart=apart, discount=DISCOUNT)
     return document
+
+
+def export_bytes(document: dict[str, Any]) -> bytes:
+    """Return the file of a model's document."""
+    return (json.dumps(document, indent=1) + "\n").encode()
 
 
 def _export_need(basis: RiskBasis, need: Need) -> dict[str, Any]:
