@@ -49,6 +49,8 @@ _TICKS: Final = (
 )
 """The ticks of an axis of ratios, the finer first; beyond all, it has powers of ten."""
 _MOST_DECADES: Final = 6
+_DIAMOND: Final = ((-7, 0), (0, -6), (7, 0), (0, 6))
+_LEFT_ARROW, _RIGHT_ARROW = ((7, -4), (0, 0), (7, 4)), ((-7, -4), (0, 0), (-7, 4))
 
 
 def svg_of(figure: Figure, *, is_narrow: bool = False) -> Markup:
@@ -117,12 +119,16 @@ def draw_forest(figure: ForestPlot, *, is_narrow: bool = False, has_intervals: b
     for place, row in enumerate(rows):
         value, low, high = (inf if end is None else end for end in row)
         is_summary = place >= len(rows) - figure.summaries  # those are the last rows
-        colour, mark = (OTHER, plot.diamond) if is_summary else (MAIN, plot.dot)
+        colour = OTHER if is_summary else MAIN
         plot.line([(low, -place), (high, -place)], colour)
-        for end in (low, high):
-            if not x.low <= end <= x.high:
-                plot.arrowhead((end, -place), colour)
-        mark((value, -place), colour)
+        if low < x.low:
+            plot.mark((low, -place), colour, _LEFT_ARROW)
+        if high > x.high:
+            plot.mark((high, -place), colour, _RIGHT_ARROW)
+        if is_summary:
+            plot.mark((value, -place), colour, _DIAMOND)
+        else:
+            plot.dot((value, -place), colour)
     return plot.svg()
 
 

@@ -105,7 +105,9 @@ class Plot:
 
     def __post_init__(self) -> None:
         y_labels = _widest([line for _, label in self.y.ticks for line in label.split("\n")])
-        overhang = _widest([label for _, label in self.x.ticks]) // 2 + 1  # of a label at an end of the axis
+        overhang = (
+            _widest([label for _, label in self.x.ticks]) // 2 + _GAP
+        )  # of a label at an end of the axis
         self.left = max(self.left, overhang, y_labels + _GAP + (_Y_TITLE if self.y.title else _GAP))
         self.right = max(self.right, overhang)
 
@@ -140,18 +142,11 @@ class Plot:
             f'<circle cx="{x}" cy="{y}" r="3.5" fill="{fill}" stroke="{colour}" stroke-width="1.5" />'
         )
 
-    def diamond(self, point: Point, colour: str) -> None:
-        """Mark a point that summarises others."""
+    def mark(self, point: Point, colour: str, corners: Sequence[Point]) -> None:
+        """Mark a point with a polygon, whose corners are pixels from it."""
         x, y = self._to_pixels(point)
-        corners = f"{x - 7:g},{y:g} {x:g},{y - 6:g} {x + 7:g},{y:g} {x:g},{y + 6:g}"
-        self._shapes.append(f'<polygon points="{corners}" fill="{colour}" fill-opacity="1" />')
-
-    def arrowhead(self, point: Point, colour: str) -> None:
-        """Mark that a line goes on beyond the end of the horizontal axis at which this point lies."""
-        x, y = self._to_pixels(point)
-        back = x + 7 if x <= self.left else x - 7
-        corners = f"{back:g},{y - 4:g} {x:g},{y:g} {back:g},{y + 4:g}"
-        self._shapes.append(f'<polygon points="{corners}" fill="{colour}" fill-opacity="1" />')
+        around = " ".join(f"{x + right:g},{y + down:g}" for right, down in corners)
+        self._shapes.append(f'<polygon points="{around}" fill="{colour}" fill-opacity="1" />')
 
     def add_column(self, heading: str, cells: Sequence[str]) -> None:
         """Write a text to the right of each row; the plot grows by their room, and its axes stay."""

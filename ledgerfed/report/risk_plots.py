@@ -41,7 +41,9 @@ MOST_MEMBERS: Final = 40
 def roc_plot(said: PooledValidation) -> Markup:
     """Return the ROC curve beside the diagonal of chance."""
     x = linear_axis("false positive rate (1 − specificity)", 0, 1, ".0%")
-    plot = Plot(f"ROC curve, AUROC {said.auroc:.3f}", x, linear_axis("sensitivity", 0, 1, ".0%"))
+    plot = Plot(
+        f"ROC curve, AUROC {said.auroc:.3f}, self-reported", x, linear_axis("sensitivity", 0, 1, ".0%")
+    )
     plot.line([(0, 0), (1, 1)], INK, dashed=True)
     plot.line([(0, 0), *((point.false_positive_rate, point.sensitivity) for point in said.roc)])
     return plot.svg()
@@ -51,7 +53,7 @@ def calibration_plot(said: PooledValidation) -> Markup:
     """Return observed against predicted risk, with intervals."""
     top = max(max(group.risk, group.upper) for group in said.calibration)
     x, y = (linear_axis(title, 0, top, ".0%") for title in ("predicted risk", "observed share of events"))
-    plot = Plot("Calibration plot", x, y)
+    plot = Plot("Calibration plot, self-reported", x, y)
     plot.line([(0, 0), (x.high, y.high)], INK, dashed=True)
     for group in said.calibration:
         plot.line([(group.risk, group.lower), (group.risk, group.upper)])

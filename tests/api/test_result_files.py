@@ -7,7 +7,7 @@ from types import SimpleNamespace
 from xml.etree import ElementTree
 
 import pytest
-from support.federations.served_studies import HERE, MARKUP, on_paper
+from support.federations.served_studies import HERE, on_paper
 from support.federations.site_with_people import ORIGIN, add_study, client_of, keep_statistics, serving
 from support.federations.site_with_results import site_with_results
 from support.harness.api_server import online
@@ -16,7 +16,7 @@ from support.harness.crawling import Page
 from support.harness.node_processes import called
 from support.harness.ports import reserved_port
 from support.harness.waiting import until
-from support.statistics.shown_studies import ANALYSES, hostile_walk, study_of, trial, walk_of
+from support.statistics.shown_studies import ANALYSES, MARKUP, hostile_walk, study_of, trial, walk_of
 
 from ledgerfed.sdk.outputs import decide_output, site_outputs
 from ledgerfed.store.site_record import entries
@@ -75,7 +75,9 @@ def numbers(page):
     return {*re.findall(r"\d+(?:[.,]\d+)*", Page(page).text)}
 
 
-@pytest.mark.parametrize("study", ["trial", "check", "sepsis"])
+@pytest.mark.parametrize(
+    "study", ["trial", *(pytest.param(name, marks=pytest.mark.slow) for name in ("check", "sepsis"))]
+)
 def test_every_role_gets_the_figures_and_the_document_of_a_readers_pages(site, study):
     pages = [f"/studies/{study}/results", *[f"/studies/{study}/model"] * (study == "sepsis")]
     shown = "".join(site.reader.get(page).text for page in pages)
@@ -87,16 +89,17 @@ def test_every_role_gets_the_figures_and_the_document_of_a_readers_pages(site, s
     assert [plot for plot in plots(text) if plot not in plots(shown)] == []
     assert numbers(text) <= numbers(shown)
     assert "Method and limits" in text
-    assert re.findall("bundle that|Verdicts|not for publication|href=\"/", text) == []
+    assert re.findall('bundle that|Verdicts|not for publication|href="/', text) == []
 
     files = [*files, document, document.replace(".html", ".pdf")]
     wanted = [site.reader.get(file).content for file in files]
     assert wanted[-1].startswith(b"%PDF")
     for role in ("researcher", "service", "exact", "custodian"):
         assert [getattr(site, role).get(file).content for file in files] == wanted, role
+    assert (entries(site.home)[-1]["action"], entries(site.home)[-1]["study"]) == ("download", study)
     if study == "trial":  # the exact curves are others, and so the comparison above can fail
         assert plots(site.custodian.get(pages[0]).text) != plots(shown)
-    assert (entries(site.home)[-1]["action"], entries(site.home)[-1]["study"]) == ("download", study)
+        assert text.index("Life table of survival") > text.index("hazard ratio")
 
 
 def test_a_held_or_refused_result_is_in_no_file_of_any_role(tmp_path):
@@ -112,7 +115,10 @@ def test_a_held_or_refused_result_is_in_no_file_of_any_role(tmp_path):
             for role, client in people.items():
                 assert [client.get(file).status_code for file in files] == statuses, role
                 text = client.get(document).text
-                assert (text.count("<svg"), text.count("No result")) == (statuses.count(200), statuses.count(404))
+                assert (text.count("<svg"), text.count("No result")) == (
+                    statuses.count(200),
+                    statuses.count(404),
+                )
                 assert (figure in text) == (200 in statuses), role
 
         check([404, 404])
@@ -128,9 +134,8 @@ def test_hostile_names_stay_text_in_every_file(tmp_path):
         for output in site_outputs(home):
             decide_output(home, "one", output.result.name, output.digest, releases=True)
         client = people["researcher"]
-        *texts, pdf = links(client, "/studies/one/results", (".svg", "results.html")) + links(
-            client, "/studies/one/results", ".pdf"
-        )
+        texts = links(client, "/studies/one/results", (".svg", "results.html"))
+        (pdf,) = links(client, "/studies/one/results", ".pdf")
         trees = [ElementTree.fromstring(client.get(file).text) for file in texts]
         assert client.get(pdf).content.startswith(b"%PDF")
     assert len(trees) > 1
@@ -167,14 +172,17 @@ def test_a_researcher_and_a_custodian_download_in_a_browser(tmp_path):
     port = reserved_port()
     home, saved = site_with_results(tmp_path, url := f"http://127.0.0.1:{port}"), tmp_path / "saved"
     with online(home, port), visiting(tmp_path / "profile") as browser:
-        browser.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(saved)})
+        browser.execute_cdp_cmd(
+            "Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(saved)}
+        )
         for role, page, label, file in (
             ("researcher", "trial/results", "as PDF", "results.pdf"),
             ("researcher", "check/results", "as HTML", "results.html"),
             ("researcher", "sepsis/model", "Download as SVG", "odds-ratios.svg"),
             ("custodian", "sepsis/model", "Download the model", "model-round-*.json"),
         ):
-            issued = called("key", "reader", label.replace(" ", "-"), "--all-studies", *ROLES[role], "--json", "--dir", str(home))
+            options = "--all-studies", *ROLES[role], "--json", "--dir", str(home)
+            issued = called("key", "reader", label.replace(" ", "-"), *options)
             browser.delete_all_cookies()
             browser.get(f"{url}/sign-in")
             browser.fill({"secret": json.loads(issued.out)["key"] + "\n"})

@@ -1,4 +1,4 @@
-"""Figures are fit for a paper: no label touches another or the plot's area, whatever the labels and numbers."""
+"""Figures are fit for a paper: no label touches another or the plot's area, whatever the figure holds."""
 
 from itertools import combinations
 from math import log
@@ -14,14 +14,14 @@ from ledgerfed.report.pdf.lettering import FONT, usual_letters
 from ledgerfed.report.plot import GRID
 from ledgerfed.results.value import CalibrationPlot, Curve, Estimate, ForestPlot, LineChart
 
-WORDS = "Self-rated health: poor against of (per 4.9 mmol/L) WOMAC 100000 Größe Давление <b>&amp; a".split()
+WORDS = "Self-rated health: poor against of (per 4.9 mmol/L) WOMAC 100000 Größe Давление <b>&amp; a"
 SVG = "{http://www.w3.org/2000/svg}"
 
 
 def label(random, most=14):
     if random.random() < 0.1:
         return random.choice("Wmn0i") * random.randint(1, 200)
-    return " ".join(random.choices(WORDS, k=random.randint(1, most)))
+    return " ".join(random.choices(WORDS.split(), k=random.randint(1, most)))
 
 
 def forest(random):

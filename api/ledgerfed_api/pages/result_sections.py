@@ -67,10 +67,13 @@ class Section:
         )
 
 
-def page_sections(results: Results, reader: PageReader, path: str | None = None) -> Markup:
+def page_sections(
+    results: Results, reader: PageReader, path: str | None = None, *, is_document: bool = False
+) -> Markup:
     """Return the sections as well-formed XML, in which all text is escaped.
 
-    With the `path` of the results in the REST API, tables and figures have links to their files.
+    With the `path` of the results in the REST API, tables and figures have links to their files. What
+    `is_document` has its long tables at the end, since paper cannot fold them away.
     """
     sections = [
         _section(stem, table, _reader_of_table(table, results, reader))
@@ -85,6 +88,7 @@ def page_sections(results: Results, reader: PageReader, path: str | None = None)
             members=results.listed_members,
             csv_link=path and (lambda stem: f"{path}/{quote(stem)}.csv"),
             figure_link=path and (lambda name: f"{path}/{quote(name)}.svg"),
+            is_document=is_document,
             sizes=SIZES,
             exact=NOT_FOR_PUBLICATION,
             not_finished=NOT_FINISHED,

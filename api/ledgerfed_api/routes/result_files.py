@@ -69,7 +69,8 @@ def get_results_document(
     # The rounds belong to the audit, and the model's own sections have its odds ratios.
     left_out = () if study else (ROUNDS_TABLE, ODDS_RATIOS_TABLE)
     tables = [table for table in results.tables if table.name not in left_out]
-    sections = page_sections(replace(results, tables=tables, lists_sizes=False), reader) + of_model
+    kept = replace(results, tables=tables, lists_sizes=False)
+    sections = page_sections(kept, reader, is_document=True) + of_model
     notes = [results.heading, *results.notes, NO_DEVICE if of_model else ""]
     template = templates().get_template("results_document.html")
     page = template.render(
