@@ -120,6 +120,7 @@ def _of_cases(config: FederationConfig) -> Iterator[str]:
             setting_key("min_units"),
         )
         yield "whoever has a patient's record can tell whether it is behind an update, and read its outcome"
+        yield "if two yes/no columns differ in only one patient here, members can read that patient's values"
         return
     if privacy.noise is not None:
         yield f"{nothing} shares of the sum of the patients' clipped features or gradients, with noise"

@@ -81,12 +81,12 @@ def test_a_pair_is_held_on_every_way_out_until_the_custodian_releases_one(home):
         for text in (person.get(way).text for person in people for way in ways):
             assert WAITS in text
             assert not any(
-                secret in text for secret in (*figures, "Forest plot", "more or fewer", "679 rows")
+                secret in text for secret in (*figures, "Forest plot", "more or fewer", "679 patients")
             )
 
         custodian = client_of(app, "--role", "custodian", by_cookie=True, name="office")
         assert "Results of pair wait for your check" in custodian.get("/").text
-        assert "has 679 rows" in custodian.get("/outputs?study=pair&result=all").text
+        assert "has 679 patients" in custodian.get("/outputs?study=pair&result=all").text
         output = custodian.get("/v1/outputs").json()["items"][0]
         release = {key: output[key] for key in ("study", "result", "digest")}
         assert people[0].post("/v1/releases", json=release).status_code == 403

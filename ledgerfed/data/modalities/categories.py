@@ -13,7 +13,7 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Feature, Scale
 from ledgerfed.data.modalities.labels import counted, listed
 from ledgerfed.data.modalities.options import Options
-from ledgerfed.data.modalities.same_ids import plain
+from ledgerfed.data.modalities.patient_counts import number_patients
 from ledgerfed.data.modalities.variables import Variable, Variables
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.notes import Note, weight_of_loss
@@ -92,8 +92,7 @@ def common_levels(variable: Variable, *, asked: bool) -> list[str]:
     codes, names = variable.levels()
     spelling = {name.casefold(): name for name in sorted(names, reverse=True)}
     names = np.array([spelling[name.casefold()] for name in names], dtype=object)
-    of_row, ids = pd.factorize(variable.table.units[variable.rows])
-    patients = np.array([*map(plain, ids)], dtype=object)[of_row]
+    patients = number_patients(variable.table.units[variable.rows])
     pairs = pd.DataFrame({"level": names[codes], "unit": patients}, dtype=object)
     units = pairs.drop_duplicates()["level"].value_counts().drop("", errors="ignore").to_dict()
     ranked = sorted(units, key=lambda level: (-units[level], level))[:MOST_LEVELS]

@@ -37,6 +37,7 @@ from ledgerfed.data.modalities.event_settings import MOST_CODES, Kinds, is_of_li
 from ledgerfed.data.modalities.history import Alignment, Series
 from ledgerfed.data.modalities.labels import coded, counted, listed, positions
 from ledgerfed.data.modalities.options import Options
+from ledgerfed.data.modalities.patient_counts import count_patients
 from ledgerfed.data.modalities.source import find_name, plain
 from ledgerfed.data.modalities.static import cleared_flags
 from ledgerfed.data.modalities.tabular import Plan, encode_variables
@@ -158,7 +159,8 @@ def _span(options: Options) -> tuple[float | None, float]:
 
 def _has_births(events: EventRows) -> bool:
     born = events.of(BIRTH)
-    return events.table.clock is Clock.DATES and int(np.isfinite(events.times[born]).sum()) >= LEAST_UNITS
+    patients = count_patients(events.units[born], np.isfinite(events.times[born]))
+    return events.table.clock is Clock.DATES and patients >= LEAST_UNITS
 
 
 def _occurred(

@@ -40,6 +40,8 @@ if TYPE_CHECKING:
 
 _ARM: Final = re.compile(r"(?P<event>.*?)(?:_arm_(?P<raw>\d+)|_\(arm_(?P<labelled>\d+)\b.*\))?", re.DOTALL)
 _STRAY: Final = 0.1
+_MOST_STRAY_ROWS: Final = 2
+"""An id with more rows is no slip of typing, and they must not pass for so many patients."""
 _COUNT_ROWS: Final = 'id_col = "" to count rows'
 _KEEP_ROWS: Final = f"cluster_col to keep every row, with errors by patient, or {_COUNT_ROWS} as independent"
 
@@ -72,12 +74,14 @@ class PatientRows:
         return len(self) < len(self.patient)
 
     def unless_stray(self, columns: Iterable[pd.Series]) -> PatientRows:
-        """Return each row as a patient, with a note, if a few ids repeat with other values and no visit.
+        """Return each row as a patient, with a note, if a few ids come twice, with other values and no visit.
 
         Such a table is no export of visits, and has no event that a plan could name.
         """
         extra = len(self.patient) - len(self)
         if self.visit_col is not None or not 0 < extra <= _STRAY * len(self.patient):
+            return self
+        if np.bincount(self.patient).max() > _MOST_STRAY_ROWS:
             return self
         everywhere = np.ones(len(self.patient), np.bool_)
         if not any(len(self._differing(value_codes(cells), everywhere)) for cells in columns):

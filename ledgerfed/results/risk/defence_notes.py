@@ -232,7 +232,7 @@ def _note_left_out_cases(defences: Defences) -> Iterator[str]:
         left_out = sum((member.cases or 0) - (member.sent or 0) for member in members)
         yield decisive(
             f"{left_out:,} cases of {_pluralize(len(members), 'member')} are left out, as they have a value "
-            f"that fewer than {defences.basis.min_events} of their member's cases have"
+            f"that fewer than {defences.basis.min_events} of their member's subjects have"
         )
 
 
@@ -373,7 +373,9 @@ def _note_masking(defences: Defences) -> Iterator[str]:
     facts, min_events = defences.columns, defences.basis.min_events
     is_withheld = defences.findings.reasons[MASKED]
     lead: str = compose(
-        "a value that fewer than {} of a member's cases have{} is masked for privacy", min_events, _MIN_EVENTS
+        "a value that fewer than {} of a member's subjects have{} is masked for privacy",
+        min_events,
+        _MIN_EVENTS,
     )
     if is_withheld.any():
         hidden = np.where(is_withheld, facts.hidden, 0)

@@ -9,14 +9,24 @@ from collections.abc import Iterator
 
 from ledgerfed.display.notes import decisive
 from ledgerfed.display.wording import Wording, compose
+from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.results.statistics.words import Table
+
+
+def patients_of(table: Table) -> int:
+    """Return the patients behind a certified table; one that does not count them has a row for each."""
+    return int(table.get("patients", table["rows"]))
 
 
 def repeats_patients(table: Table) -> bool:
     """Return whether a certified table is of more rows than patients."""
-    rows: int = table["rows"]
-    patients: int = table.get("patients", rows)
-    return patients < rows
+    return bool(patients_of(table) < table["rows"])
+
+
+def may_count_rows(table: Table, plan: AnalysisPlan) -> bool:
+    """Return whether a count that is only of rows, such as that of incomplete ones, may be of one patient."""
+    # A filter can leave one row of each patient. The cases of a risk model always have a `cluster_col`.
+    return repeats_patients(table) or (plan.cluster_col is not None and plan.risk_model is None)
 
 
 def note_repeated_patients(table: Table) -> Iterator[str]:

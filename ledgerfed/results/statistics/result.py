@@ -40,7 +40,7 @@ class AnalysisResult:
         unexplained: the largest total of all members' pulls on a coefficient, if all are known. True ones add
             up to 0.
         plan: the plan, without the levels of any empty groups; None where `analysis` is.
-        neighbours: the analyses whose number of rows differs from this one's by 1 to NEAR.
+        neighbours: the analyses whose patients are 1 to NEAR more or fewer; a release names none.
         is_released: whether it is meant for readers outside the study.
         stratified_logrank: the log-rank test that is stratified by member, if there is one.
         parts: further tables, such as the flow of patients or the median survival.

@@ -22,10 +22,10 @@ from ledgerfed.results.statistics.words import Table
 
 
 def rows_in_words(show_count: Counter, count: int) -> str:
-    """Return a number of rows as it may be shown: "12 rows", "about 10 rows" or "a few rows"."""
+    """Return a number of rows as it may be shown: "12 rows", "about 10 rows" or "some rows"."""
     rows = show_count(count)
     if rows is None:
-        return "a few rows"
+        return "some rows"
     if show_count is not exactly:
         return f"about {rows:,} rows"
     return "1 row" if rows == 1 else f"{rows:,} rows"

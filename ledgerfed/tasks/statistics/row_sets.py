@@ -59,7 +59,7 @@ class RowSet:
     """Rows behind some figures of a result.
 
     Attributes:
-        size: how many they are.
+        size: how many patients they are of.
         conditions: what selects them, the `groups` included.
         columns: those of which the figures tell, with their sources; of a model's group, the outcome.
         groups: their group; one for each factor of an interaction, and none if they are of all groups.
@@ -76,13 +76,13 @@ class RowSet:
 
     @property
     def in_words(self) -> str:
-        """Such as "36 rows with sex = male"."""
+        """Such as "36 patients with sex = male"."""
         having = [f"{group.subject.text} = {group.level}" for group in self.groups]
         if self.mean_of is not None and not self.is_whole:
             having.append(f"a value of {self.mean_of.text}")
         if not having:
-            return f"{self.size:,} rows"
-        return f"{self.size:,} rows with {' and '.join(having)}"
+            return f"{self.size:,} patients"
+        return f"{self.size:,} patients with {' and '.join(having)}"
 
     def in_group(self, group: Condition, size: int) -> RowSet:
         """Return those of the rows that are in a group."""

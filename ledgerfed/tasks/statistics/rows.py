@@ -20,6 +20,8 @@ from numpy.typing import NDArray
 
 from ledgerfed.data.modalities.labels import counted, labels, listed
 from ledgerfed.data.modalities.other_names import renaming, similar_name
+from ledgerfed.data.modalities.patient_counts import count_patients, number_patients
+from ledgerfed.data.modalities.same_ids import merged_note
 from ledgerfed.data.modalities.source import find_name
 from ledgerfed.data.modalities.withdrawn import Withdrawn
 from ledgerfed.data.series.arrays import Floats
@@ -65,7 +67,7 @@ class Rows:
     @property
     def patients(self) -> int:
         """How many there are; each row is one, unless the plan has a `cluster_col`."""
-        return len(np.unique(self.values[PATIENT])) if PATIENT in self.values else len(self)
+        return count_patients(self.values[PATIENT].astype(np.intp)) if PATIENT in self.values else len(self)
 
     def of_patients(self, ids: pd.Series, place: str) -> Rows:
         """Return the rows with their patients' numbers; InvalidValueError: one has no id."""
@@ -75,8 +77,13 @@ class Rows:
                 f"{place}: {counted(lacking, 'row')} without a patient in {ids.name!r}, the cluster_col; "
                 "fill it in, or drop them"
             )
-        numbers = np.unique(texts, return_inverse=True)[1].astype(np.float64)
-        return replace(self, values={**self.values, PATIENT: numbers})
+        # All spellings of an id get the number of the first; an approved digest of rows holds these numbers.
+        written, place_of_row = np.unique(texts, return_inverse=True)
+        _, first, patient = np.unique(number_patients(written), return_index=True, return_inverse=True)
+        numbers = first[patient][place_of_row].astype(np.float64)
+        merged = merged_note(written, "patient") if len(first) < len(written) else None
+        notes = self.notes if merged is None else (*self.notes, f"{place}: {merged}")
+        return replace(self, values={**self.values, PATIENT: numbers}, notes=notes)
 
     @property
     def digest(self) -> bytes:

@@ -107,7 +107,7 @@ def disclosure_in_words(plan: AnalysisPlan) -> Iterator[str]:
     if plan.cluster_col is not None:
         yield f"a patient's rows stay apart, and errors are clustered by {plan.cluster_col} (cluster_col)"
     elif plan.id_col == "":
-        yield "every row counts, also where ids repeat (id_col)"
+        yield "every row counts, also where ids repeat (id_col), so a min_cell above 1 releases nothing"
     else:
         joining = {key: getattr(plan, key) for key in _JOINING_KEYS}
         named = [f"{key} = {value}" for key, value in joining.items() if value is not None]

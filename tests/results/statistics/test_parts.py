@@ -68,7 +68,7 @@ def test_a_released_note_does_not_count_the_few_rows_of_a_site_without_events():
     rows = ROWS.assign(site=ROWS.site.where(ROWS.index >= 3, "small"), dead=ROWS.dead * (ROWS.index >= 3))
     fit = study_of(rows).glm("dead ~ age", "binomial", site_effects="fixed")
     assert "3 rows inform no coefficient" in fit.summary()
-    assert "a few rows inform no coefficient" in fit.release().summary()
+    assert "some rows inform no coefficient" in fit.release().summary()
 
 
 @pytest.mark.parametrize("coded", [bool, int, lambda has: 1.25 + has], ids=["truth", "0 and 1", "other"])

@@ -76,7 +76,7 @@ def release_regression(
     if plan.rule_set.has_model_options:
         for part in (*study_methods.parts(fit, source), *study_splines.parts(fit, source, blank)):
             if part.name == study_methods.BALANCE:
-                parts.append(study_methods.release_balance(part, source, rule.count))
+                parts.append(study_methods.release_balance(part, source, rule.row_counter(source)))
             elif is_redacted:
                 parts.append(with_three_digits(part))
             else:
@@ -94,7 +94,7 @@ def release_regression(
 def _note_released_regression(fit: Regression, table: Table, plan: AnalysisPlan, rule: Rule) -> Iterator[str]:
     """Yield a model's notes, with rounded counts; they do not say which blank terms are redacted."""
     if table.get("blank") and rule.min_cell > 1:
-        small_cell = f"a cell of fewer than {rule.min_cell} rows or events"
+        small_cell = f"a cell of fewer than {rule.min_cell} patients or events"
         yield f"terms without figures have {small_cell}, or no estimate"
     elif table.get("blank"):
         yield "terms without figures have no estimate"
@@ -102,7 +102,7 @@ def _note_released_regression(fit: Regression, table: Table, plan: AnalysisPlan,
         yield f"splines are redacted, since {UNGUARDED_SPLINE}"
     yield from study_fits.make_notes(fit, without_left_out(table))
     if plan.rule_set.has_model_options:
-        yield from study_methods.notes(fit, table, plan, rule.count)
+        yield from study_methods.notes(fit, table, plan, rule.row_counter(table))
     yield from study_splines.notes(fit, ())
     if rule.round_to > 1:
         yield routine(f"the numbers of rows and events are rounded to {rule.round_to}")

@@ -1,14 +1,14 @@
 """Decides which terms of a regression a release redacts, and whether it withholds the whole model.
 
 Coefficients can give counts back: a logistic model of one binary term is its two-by-two table. So a fit also
-counts rows, and a count below the plan's `min_cell` is a *small cell*. The certified table has:
+counts patients, and a count below the plan's `min_cell` is a *small cell*. The certified table has:
 - `cells`: the rows of each guard (`statistics.estimable`). The cells of the plan's `cross_table` follow;
 - `cross`, from version 9 of the protocol on: the `rows`, and the `events`, in each pair of the binary
   `terms`, whose positions count among the slopes. Each is the upper triangle of a matrix whose first column
   stands for all rows;
 - `of_one_patient`: the terms that rest on a patient with a leverage near 1.
 
-A model, like any propensity model that weights its rows, needs `min_cell` rows:
+A model, like any propensity model that weights its rows, needs `min_cell` patients:
 1. in each guard and each cell of the cross table that its plan names;
 2. in whatever its binary terms single out together (`small_cells`), and at both values of a binary outcome;
 3. if all terms are binary, among the events of each such cell, and for a binary outcome among the others too;
@@ -42,6 +42,7 @@ from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, MILLION, Analy
 from ledgerfed.protocol.statistics.fit_methods import NONROBUST, RANDOM, Shape
 from ledgerfed.results.statistics.disclosure.small_cells import Numbers, in_short_combinations
 from ledgerfed.results.statistics.estimable import reasons, reference_in
+from ledgerfed.results.statistics.repeated_patients import patients_of, repeats_patients
 from ledgerfed.results.statistics.words import ROUGH, Table, min_cell_words
 
 UNGUARDED_SPLINE: Final = "rules 9 did not count the rows between a spline's knots; run it as a new study"
@@ -63,6 +64,9 @@ def why_withheld(fit: Regression, table: Table, plan: AnalysisPlan) -> str | Non
     if cell is not None:
         return compose("there are fewer {} than {}; merge levels, or drop the term", cell, min_cell)
 
+    # The fit has tested this for its rows.
+    if repeats_patients(table) and patients_of(table) < plan.rows_per_column * len(fit.terms):
+        return f"it has fewer than {plan.rows_per_column} patients for each term; use fewer terms"
     if has_cross_counts and fit.slopes and len(redacted_terms(fit, table, plan)) == len(fit.terms):
         of_cells = compose("each term has a cell with fewer rows or events than {}; merge levels", min_cell)
         return why_curve_is_redacted(fit, table, plan) or of_cells

@@ -120,7 +120,7 @@ def _say_rows_were(rows: int, show_count: Counter) -> str:
     if show_count is exactly:
         return "1 row was" if rows == 1 else f"{rows:,} rows were"
     rounded = show_count(rows)
-    return f"about {rounded:,} rows were" if rounded else "a few rows were"
+    return f"about {rounded:,} rows were" if rounded else "some rows were"
 
 
 def _note_weak_estimates(analysis: Validation, estimated: Sequence[Record]) -> Iterator[str]:

@@ -137,7 +137,7 @@ def release_validation(
         parts.append(with_three_digits(spread_part(exact.table)))
     notes = (
         *_note_few_left_out(exact.table["left_out"], plan),
-        *notes_of(analysis, exact.table, plan, records, rule.count),
+        *notes_of(analysis, exact.table, plan, records, rule.row_counter(exact.table)),
         *_note_rounding(rule, has_redactions=bool(redacted or uncompared)),
     )
     table = {**_release_sizes(groups, records, rule), **censoring_findings(groups, records)}
@@ -182,7 +182,9 @@ def _is_safe_to_release(stratum: Table, score: str, rule: Rule) -> bool:
     commonest, bins = stratum["commonest"][place], stratum[key]
     # `commonest` has the rows of up to five of the fullest cells in a fine histogram of the score. If hardly
     # a row lies outside them, the score has few values. Each must then be a bin, to be checked.
-    has_few_values = stratum["rows"] - sum(commonest) < rule.min_cell
+    # No sum counts the patients outside, so they are taken to have as many rows each as all others.
+    rows_outside = stratum["rows"] - sum(commonest)
+    has_few_values = rows_outside * stratum["patients"] < rule.min_cell * stratum["rows"]
     has_bin_for_each = sorted(cell["rows"] for cell in bins) == sorted(commonest)
     if has_few_values and not (has_bin_for_each and all(_has_both_outcomes(cell, rule) for cell in bins)):
         return False

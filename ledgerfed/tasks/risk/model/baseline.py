@@ -22,6 +22,7 @@ from ledgerfed.data.modalities.labels import Codes
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk.basis import KNOTS_A_HORIZON, RiskBasis
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
+from ledgerfed.tasks.risk.model.minimum import Minimum, least_subjects
 
 KNOTS: Final = (1, 3, 5, 7, 9, 16, 32, 64, 128, 256, 1024)
 """Those of a new federation, in eighths of the horizon. They do not depend on the founder's data."""
@@ -72,13 +73,14 @@ def masked_terms(rows: RiskRows, unit: Codes, basis: RiskBasis) -> Floats | None
     """
     if rows.terms is None:
         return None
+    minimum = Minimum(unit, basis.min_events, least_subjects(basis))
     shown = rows.terms.copy()
     first_ramp = basis.intervals - len(basis.knots)
     for ramp in range(first_ramp, basis.intervals - 1):
         # The few may be those below a ramp's top, 1, or those above its foot, 0.
         for usual in (1.0, 0.0):
             is_apart = ((rows.terms[:, :, ramp] != usual) & (rows.at_risk > 0)).any(1)
-            if is_apart.sum() < basis.min_events or len(np.unique(unit[is_apart])) < basis.min_units:
+            if not minimum.is_met(is_apart):
                 shown[:, :, ramp] = usual
     return shown
 

@@ -12,6 +12,7 @@ from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.defaults import fewest_steps
 from ledgerfed.tasks.risk.model.cohort import FOLDS, Cohort
 from ledgerfed.tasks.risk.model.disclosure import shortage
+from ledgerfed.tasks.risk.model.minimum import least_subjects
 
 
 def require_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> None:
@@ -27,7 +28,7 @@ def require_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> None:
         remedy = f"or, if an update may disclose so few cases, {lower}"
     raise InvalidValueError(
         f"{len(cohorts) - len(short)} of {len(cohorts)} members have {basis.min_events} events and as many "
-        f"non-events from {basis.min_units} subjects each, and a round needs "
+        f"non-events from {least_subjects(basis)} subjects each, and a round needs "
         f"{senders_needed(len(cohorts))}; too few are at {listed(short)}. Use --privacy secure-sum, whose "
         f"members need no events; {remedy}"
     )

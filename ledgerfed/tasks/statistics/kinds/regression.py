@@ -270,11 +270,9 @@ def _read_crossed_cells(fit: Regression, table: Table, plan: AnalysisPlan) -> It
     """Yield the cells in which a number of 0 and 1 interacts with a second factor, from the cross counts."""
     if "cross" not in table:
         return
-    if plan.cluster_col is not None:  # the cross counts of patients are only lower bounds
-        return
 
     # The counts are Σxx′, where x is 1 followed by the binary terms. So if the indicators of two levels are
-    # a · x and b · x, then a′ (Σxx′) b rows have both.
+    # a · x and b · x, then a′ (Σxx′) b patients have both; about so many, if a patient's rows differ in them.
     names = [fit.slopes[position].name for position in table["cross"]["terms"]]
     counts = np.array(symmetric(table["cross"]["rows"], len(names) + 1))
     constant, *unit_vectors = np.eye(len(names) + 1, dtype=int)

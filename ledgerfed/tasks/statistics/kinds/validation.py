@@ -96,7 +96,7 @@ def _row_sets(analysis: Validation, table: Table, plan: AnalysisPlan, whole: Row
         groups = [Condition(define_column(analysis.trained, plan), level) for level in ("0", "1")]
     groups += list_groups(analysis.by, plan)
     for group, stratum in zip(groups, table["strata"][1:], strict=False):  # the first stratum is of all
-        yield whole.in_group(group, stratum["rows"])
+        yield whole.in_group(group, stratum["patients"])
 
 
 KIND: Final[Kind[Validation]] = Kind(

@@ -13,6 +13,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.modalities.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import (
@@ -26,6 +27,7 @@ from ledgerfed.protocol.statistics.analysis_plan import (
 )
 from ledgerfed.protocol.versions import plan_rules
 from ledgerfed.results.statistics.splines import piece_of
+from ledgerfed.tasks.statistics.commonest_values import off_commonest
 from ledgerfed.tasks.statistics.guards import Guard, cross_table_of, guards_of
 from ledgerfed.tasks.statistics.levels import no_and_yes, numbers_of
 from ledgerfed.tasks.statistics.plans.formula import CATEGORY, Factor, Formula, parse
@@ -236,16 +238,18 @@ class _CompleteRows:
         for name, start, end in guard.spans:
             numbers = numbers_of(self.values[name], self.codebook[name])
             selected &= (start <= numbers) & (numbers < end)
+        patients = self.values[PATIENT].astype(np.intp) if PATIENT in self.values else None
         # This comes last, since the commonest values are those among the rows that meet all else.
         if guard.uncommon is not None:
             name, how_many = guard.uncommon
-            distinct, counts = np.unique(self.values[name][selected], return_counts=True)
-            commonest = distinct[np.argsort(counts, kind="stable")[-how_many:]]
-            selected &= ~np.isin(self.values[name], commonest)
+            rows = np.flatnonzero(selected)
+            selected[rows] = off_commonest(
+                self.values[name][rows], rows if patients is None else patients[rows], how_many
+            )
 
         # Where a patient's rows stay apart, many rows of one patient must not pass for many patients.
-        if PATIENT in self.values:
-            return len(np.unique(self.values[PATIENT][selected]))
+        if patients is not None:
+            return count_patients(patients, selected)
         return int(selected.sum())
 
     def _select_levels(self, levels: Sequence[tuple[str, int]]) -> Booleans:

@@ -15,21 +15,25 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ledgerfed.consensus.totals.statistics.cross_counts import numeric_columns
+from ledgerfed.data.modalities.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.protocol.totals import Quantity
+from ledgerfed.tasks.statistics.commonest_values import off_commonest
 from ledgerfed.tasks.statistics.site_sums.counts import Sums, upper_triangle
 from ledgerfed.tasks.statistics.site_sums.likelihoods import products
 from ledgerfed.tasks.statistics.site_sums.site_model import SiteModel
 
 
 def value_sums(model: SiteModel) -> Sums:
-    """Return for each numeric column the rows off its two commonest values, and then its total."""
+    """Return for each numeric column the patients off its two commonest values, and then its total."""
     columns = _list_columns(model)
     numeric = numeric_columns(model.fit)
     response = len(columns) - 1
     factors = (*model.cases.design.factors, (response,))
     main_effects = [position for position in numeric if factors[position] == (position,)]
-    off_two_values = {position: _count_off_two_values(columns[position]) for position in main_effects}
+    off_two_values = {
+        position: _count_off_two_values(columns[position], model.cases.patient) for position in main_effects
+    }
     # An interaction is binary if all its factors are, so it has the largest of their counts. That of an
     # indicator is 0.
     counts = [max(off_two_values.get(factor, 0) for factor in factors[position]) for position in numeric]
@@ -123,7 +127,9 @@ def _list_columns(model: SiteModel) -> list[Floats]:
     return [*model.written_slopes.T, model.cases.design.response]
 
 
-def _count_off_two_values(column: Floats) -> int:
-    """Return how many rows have neither of the column's two commonest values."""
-    _, rows_by_value = np.unique(column, return_counts=True)
-    return int(np.sort(rows_by_value)[:-2].sum())
+def _count_off_two_values(column: Floats, patient_of_row: NDArray[np.intp] | None) -> int:
+    """Return how many patients have a row with neither of the column's two commonest values."""
+    if patient_of_row is None:
+        _, patients_by_value = np.unique(column, return_counts=True)
+        return int(np.sort(patients_by_value)[:-2].sum())
+    return count_patients(patient_of_row, off_commonest(column, patient_of_row, 2))

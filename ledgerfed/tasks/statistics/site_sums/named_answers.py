@@ -18,10 +18,12 @@ import numpy as np
 from ledgerfed.consensus.totals.statistics.cross_counts import numeric_columns
 from ledgerfed.consensus.totals.statistics.linear import triangle_size
 from ledgerfed.consensus.totals.statistics.named_sites import LARGEST_FIGURE
+from ledgerfed.data.modalities.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.statistics.analysis_plan import COX, GAUSSIAN, AnalysisPlan
 from ledgerfed.protocol.totals import COUNT, Quantity
 from ledgerfed.results.statistics.disclosure.regressions import cells_by_arm, redacted_terms
+from ledgerfed.tasks.statistics.commonest_values import off_commonest
 from ledgerfed.tasks.statistics.site_sums.counts import Sums
 from ledgerfed.tasks.statistics.site_sums.cross_answers import patient_sums, value_sums
 from ledgerfed.tasks.statistics.site_sums.leverage import own_terms_of_one_patient
@@ -66,11 +68,9 @@ def validation_estimates(
 ) -> list[OwnEstimate]:
     """Return the site's `estimates` of the asked measures, which all rest on the same cells."""
     cells = [cases.count_patients(outcome) for outcome in (0, 1)]
-    # If nearly all rows have one of a few risks, the outcomes at each risk are cells too.
-    risks, rows_by_risk = np.unique(cases.risk, return_counts=True)
-    rows_off_commonest_risks = np.sort(rows_by_risk)[:-_FEW_RISKS].sum()
-    if rows_off_commonest_risks < min_cell:
-        for risk in risks:
+    # If nearly all patients have one of a few risks, the outcomes at each risk are cells too.
+    if count_patients(cases.patient, off_commonest(cases.risk, cases.patient, _FEW_RISKS)) < min_cell:
+        for risk in np.unique(cases.risk):
             cells += [cases.count_patients(outcome, cases.risk == risk) for outcome in (0, 1)]
     is_small = min_cell > 1 and min(cells) < min_cell
 

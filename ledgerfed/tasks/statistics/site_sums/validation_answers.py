@@ -19,6 +19,7 @@ from ledgerfed.consensus.totals.statistics.validation.heterogeneity import MOMEN
 from ledgerfed.consensus.totals.statistics.validation.questions import Step, unpack
 from ledgerfed.consensus.totals.statistics.validation.ranks import POSITIONS
 from ledgerfed.consensus.totals.statistics.validation.strata import COUNTS, is_robust, strata_of
+from ledgerfed.data.modalities.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan
 from ledgerfed.protocol.statistics.validation import Validation
@@ -125,7 +126,7 @@ def _answer_totals(cases: ValidationCases, _: _Arguments) -> Sums:
     squared_weights = float((cases.sum_by_patient(np.ones(len(cases))) ** 2).sum())
     counts = {
         "rows": len(cases),
-        "patients": len(np.unique(cases.patient)),
+        "patients": count_patients(cases.patient),
         "members": int(len(cases) > 0),
         "events": cases.count_patients(1),
         "non_events": cases.count_patients(0),

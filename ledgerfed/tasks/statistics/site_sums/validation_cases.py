@@ -22,6 +22,7 @@ from numpy.typing import NDArray
 from ledgerfed.consensus.totals.statistics.validation.ranks import POSITIONS
 from ledgerfed.consensus.totals.statistics.validation.strata import LOGIT_BOUND, Stratum
 from ledgerfed.data.metrics import expit
+from ledgerfed.data.modalities.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Variable
 from ledgerfed.protocol.statistics.validation import Validation
@@ -81,7 +82,7 @@ class ValidationCases:
 
     def count_patients(self, outcome: int, among: Booleans | bool = True) -> int:
         """Return how many patients are known to have a case with this outcome."""
-        return len(np.unique(self.patient[among & (self.y == outcome) & (self.weights > 0)]))
+        return count_patients(self.patient, among & (self.y == outcome) & (self.weights > 0))
 
     def sum_by_patient(self, values: Floats) -> Floats:
         """Return each patient's weighted sum of the cases' values."""

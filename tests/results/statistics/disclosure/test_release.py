@@ -327,9 +327,8 @@ def test_analyses_whose_rows_differ_by_a_few_name_each_other():
         str
     )
     assert [one.neighbours for one in tables.values()] == [("seven fewer",), ("all",), ()]
-    assert all(
-        "1 to 7 more or fewer" in one.notes[-1] for one in (tables["all"], release_analysis(tables["all"]))
-    )
+    assert "1 to 7 more or fewer" in tables["all"].notes[-1]
+    assert not any("more or fewer" in note for note in release_analysis(tables["all"]).notes)
     study = lf.simulate_statistics(frame, "hospital")
     study.glm("age ~ days")
     assert any("age ~ days" in note for note in study.glm("age ~ flag").notes)

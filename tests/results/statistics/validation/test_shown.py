@@ -99,7 +99,7 @@ def test_every_row_that_is_left_out_or_changed_is_told():
     assert "until days = 385\n" in exact
     for words in ("1 of 1,500 rows was left out", "300 rows were at sites", "1 row was predicted"):
         assert words in exact
-    for words in ("about 300 rows were at sites", "a few rows were predicted", "censored", "tenfold"):
+    for words in ("about 300 rows were at sites", "some rows were predicted", "censored", "tenfold"):
         assert words in public
 
 

@@ -76,7 +76,7 @@ NO_RESULT = [
     (lambda: logistic(having(months=12), "months"), "collinear", "'months'"),
     (
         lambda: having(rare=(ROWS.index < 2) * 1).glm("pressure ~ rare").release(),
-        "fewer rows than min_cell = 5",
+        "fewer patients than min_cell = 5",
         "the remedy in the exact result",
     ),
     (

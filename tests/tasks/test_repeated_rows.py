@@ -1,0 +1,166 @@
+"""Repeating each patient's rows never lists, unmasks or releases anything more, in any task."""
+
+import numpy as np
+import pandas as pd
+import pytest
+from support.statistics.repeated_visits import patients, repeated
+
+import ledgerfed as lf
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.results.statistics.disclosure.release import release_analysis
+from ledgerfed.results.statistics.result import AnalysisResult
+from ledgerfed.tasks.risk.model.case_hashes import Behind
+from ledgerfed.tasks.risk.model.cohort import read_cohort
+from ledgerfed.tasks.risk.model.data import RiskData
+from ledgerfed.tasks.risk.model.disclosure import sendable, shortage
+from ledgerfed.tasks.risk.model.founding import propose_basis
+from ledgerfed.tasks.risk.model.masking import masked_design
+from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.task import RiskTask
+from ledgerfed.tasks.statistics.output_checks import reasons_to_check
+
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
+SEEDS = range(3)
+VISITS = 10
+
+
+def exact(result):
+    return next(value for value in vars(result).values() if isinstance(value, AnalysisResult))
+
+
+def study(table, **controls):
+    return lf.simulate_statistics(table, "site", privacy="open", **(controls or {"cluster_col": "unique_id"}))
+
+
+def shown(result):
+    """Return the places of all figures that a release has, and its notes with a count."""
+    released = release_analysis(exact(result))
+    tables = {"": released.rows} | {part.name: part.rows for part in released.parts}
+    cells = {
+        (name, row[0] if isinstance(row[0], str) else position, column)
+        for name, rows in tables.items()
+        for position, row in enumerate(rows)
+        for column, cell in enumerate(row)
+        if isinstance(cell, int | float)
+    }
+    return cells | {note.split(" ", 2)[2] for note in released.notes if note.startswith("about ")}
+
+
+ANALYSES = {
+    "a rare level": lambda study: study.glm("egfr ~ ward"),
+    "a number with two values but in a few": lambda study: study.glm("egfr ~ dose"),
+    "a few incomplete": lambda study: study.glm("egfr ~ test"),
+    "a few filtered out": lambda study: study.glm("egfr ~ 1", subset="ward != 'c'"),
+    "table 1": lambda study: study.describe(["ward", "test"]),
+    "a curve": lambda study: study.kaplan_meier("egfr", "y", by="ward"),
+    "a validation": lambda study: study.validate(risk="risk", outcome="y", by="ward"),
+}
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("analysis", ANALYSES)
+def test_a_release_shows_no_more(analysis, seed):
+    once, often = (shown(ANALYSES[analysis](study(repeated(patients(seed), n)))) for n in (1, VISITS))
+    assert once
+    assert often <= once
+
+
+def test_a_model_needs_enough_patients_for_each_term():
+    few = repeated(patients(0, each=2), VISITS).assign(unique_id=lambda rows: rows.unique_id.str.upper())
+    assert not shown(study(few).glm("egfr ~ age + risk"))
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("visits", [1, VISITS])
+def test_neighbours_are_held(seed, visits):
+    visited = study(repeated(patients(seed), visits))
+    whole = exact(visited.glm("egfr ~ 1", name="whole"))
+    for other in (visited.glm("egfr ~ 1", subset="age < 90"), visited.glm("egfr ~ test")):
+        assert reasons_to_check(whole.plan, [whole], {"other": [exact(other)]})["whole"]
+        assert exact(other).neighbours
+
+
+def test_as_many_patients_are_held_if_one_lacks_some_visits():
+    rows = repeated(patients(0).fillna(5), VISITS)
+    rows.loc[:8, "test"] = np.nan
+    visited = study(rows)
+    whole, other = exact(visited.glm("egfr ~ 1", name="whole")), exact(visited.glm("egfr ~ test"))
+    assert "other rows of them" in reasons_to_check(whole.plan, [whole], {"other": [other]})["whole"][0]
+
+
+def test_repeated_ids_without_a_cluster_col_release_no_more():
+    table = patients(0)
+    rows = table.loc[table.index.repeat(VISITS)]
+    once = shown(study(table, id_col="unique_id").describe("ward"))
+    assert shown(study(rows, id_col="unique_id").describe("ward")) == once
+    assert not shown(study(rows, id_col="").describe("ward"))
+
+    visits = table.tail(1).merge(pd.DataFrame({"step": range(VISITS)}), how="cross")
+    of_one = pd.concat([table, visits.assign(egfr=visits.step + 30.0).drop(columns="step")])
+    with pytest.raises(InvalidValueError, match="repeats"):
+        lf.simulate_statistics(of_one, "site").describe("egfr")
+
+
+def test_a_release_reads_the_same_whatever_its_neighbour_found():
+    releases = []
+    for subset in ("age < 90", "age < 99"):
+        single = study(patients(0), id_col="unique_id")
+        single.glm("egfr ~ y", subset=subset, name="probe")
+        main = exact(single.glm("egfr ~ y", name="main"))
+        assert bool(main.neighbours) == (subset == "age < 90")
+        releases.append(release_analysis(main))
+    assert releases[0] == releases[1]
+
+
+PREDICTORS = ["age", "egfr", "rare", "ward"]
+
+
+def risk_data(rows, predictors=PREDICTORS):
+    return RiskData(rows[["unique_id", "ds", "y"]], {"visits": rows[["unique_id", "ds", *predictors]]})
+
+
+def proposed(rows, predictors=PREDICTORS):
+    options = RiskOptions(nonlinear=False, encoders={"visits": {"encoder": "columns"}})
+    return propose_basis(risk_data(rows, predictors), options)[0]
+
+
+def member(seed, visits):
+    table = patients(seed)
+    basis = proposed(repeated(table, 1))
+    return basis, read_cohort(risk_data(repeated(table[table.site == "west"], visits)), basis)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_risk_update_unmasks_and_marks_no_more(seed):
+    basis, _ = member(seed, 1)
+    once, often = (RiskTask(member(seed, visits)[1], basis) for visits in (1, VISITS))
+    varying = [np.ptp(masked_design(task.cohort, basis).X, axis=0) > 0 for task in (once, often)]
+    assert (np.ptp(once.cohort.design.X, axis=0) > 0).sum() > varying[0].sum()
+    assert (varying[1] == varying[0]).all()
+    assert often._marks == once._marks
+
+
+def test_a_patient_with_most_cases_is_masked():
+    basis, cohort = member(0, 1)
+    column = next(j for j, column in enumerate(basis.columns) if column.feature.startswith("rare"))
+    dominated = cohort[np.r_[np.zeros(100, np.intp), np.arange(len(cohort))]]
+    assert np.ptp(dominated.design.X[:, column]) > 0
+    assert np.ptp(masked_design(dominated, basis).X[:, column]) == 0
+
+
+@pytest.mark.parametrize("visits", [1, VISITS])
+@pytest.mark.parametrize("few", [2, 4])
+def test_a_few_patients_make_no_update_and_no_difference_of_updates(few, visits):
+    basis, cohort = member(0, visits)
+    events, others = (sorted({*cohort.patients[cohort.y == outcome]}) for outcome in (1, 0))
+    assert shortage(cohort[np.isin(cohort.patients, [*events[:few], *others])], basis)
+    earlier = cohort[~np.isin(cohort.patients, [*events[:few], *others[:few]])]
+    assert len(sendable(cohort, basis, [Behind.of(earlier)])[0]) == len(earlier)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_risk_proposal_lists_no_more(seed):
+    table = patients(seed).assign(test=lambda rows: rows.egfr.where(rows.test.isna()))
+    table.loc[0, "test"] = 50 if table.test.count() < 2 else np.nan
+    once, often = (proposed(repeated(table, visits), ["age", "ward", "test"]) for visits in (1, VISITS))
+    assert {column.feature for column in often.columns} <= {column.feature for column in once.columns}
