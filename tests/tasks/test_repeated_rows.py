@@ -48,7 +48,7 @@ def shown(result):
 
 ANALYSES = {
     "a rare level": lambda study: study.glm("egfr ~ ward"),
-    "a number with two values but in a few": lambda study: study.glm("egfr ~ dose"),
+    "a number that differs in a few": lambda study: study.glm("egfr ~ age + dose"),
     "a few incomplete": lambda study: study.glm("egfr ~ test"),
     "a few filtered out": lambda study: study.glm("egfr ~ 1", subset="ward != 'c'"),
     "table 1": lambda study: study.describe(["ward", "test"]),

@@ -19,7 +19,7 @@ def patients(seed, each=40):
         y=(random.random(count) < 1 / (1 + np.exp((63 - age) / 15))) * 1,
         rare=np.where(table.site == "west", is_few, place < 15) * 1,
         ward=np.where(is_few, "c", random.choice(["a", "b"], count)),
-        dose=np.where(is_few, random.uniform(3, 9, count), random.integers(0, 2, count)),
+        dose=np.where(is_few, 5 + (-1) ** place * (1 + place / 10), 5),
         test=np.where(is_few, np.nan, random.normal(5, 1, count)),
         risk=(1 / (1 + np.exp((63 - age) / 15))).round(3),
     )
