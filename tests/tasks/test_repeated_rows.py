@@ -9,6 +9,8 @@ import ledgerfed as lf
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.results.statistics.result import AnalysisResult
+from ledgerfed.tasks.linked.model.ids import read_linkable_cases
+from ledgerfed.tasks.linked.model.tables import Headings, open_table
 from ledgerfed.tasks.risk.model.case_hashes import Behind
 from ledgerfed.tasks.risk.model.cohort import read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
@@ -18,6 +20,7 @@ from ledgerfed.tasks.risk.model.masking import masked_design
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.task import RiskTask
 from ledgerfed.tasks.statistics.output_checks import reasons_to_check
+from ledgerfed.tasks.transformer.risk import _split_in_words
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 SEEDS = range(3)
@@ -164,3 +167,21 @@ def test_a_risk_proposal_lists_no_more(seed):
     table.loc[0, "test"] = 50 if table.test.count() < 2 else np.nan
     once, often = (proposed(repeated(table, visits), ["age", "ward", "test"]) for visits in (1, VISITS))
     assert {column.feature for column in often.columns} <= {column.feature for column in once.columns}
+
+
+@pytest.mark.parametrize("visits", [1, VISITS])
+def test_the_transformer_warns_of_the_events_of_a_few_patients(visits):
+    _, cohort = member(0, visits)
+    few = sorted({*cohort.patients[cohort.y == 1]})[:4]
+    lines = _split_in_words(cohort[(cohort.y == 0) | np.isin(cohort.patients, few)], 5)
+    assert any("your updates rest on" in line for line in lines)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_linked_study_takes_no_repeated_patient(seed):
+    rows = repeated(patients(seed), VISITS)[["unique_id", "ds", "y"]]
+    assert (
+        len(read_linkable_cases(open_table("users", rows[rows.ds == 0], Headings()))[0]) == len(rows) / VISITS
+    )
+    with pytest.raises(InvalidValueError, match="keep one row for each person"):
+        read_linkable_cases(open_table("users", rows, Headings()))
