@@ -120,7 +120,6 @@ def _of_cases(config: FederationConfig) -> Iterator[str]:
             setting_key("min_units"),
         )
         yield "whoever has a patient's record can tell whether it is behind an update, and read its outcome"
-        yield "if two yes/no columns differ in only one patient here, members can read that patient's values"
         return
     if privacy.noise is not None:
         yield f"{nothing} shares of the sum of the patients' clipped features or gradients, with noise"
@@ -217,7 +216,10 @@ def _worst_of_series(config: FederationConfig) -> str:
 
 def _worst_of_cases(config: FederationConfig) -> str:
     if config.privacy is None:
-        return "a member that has a patient's record can read that patient's outcome"
+        return (
+            "a member that has a patient's record can read that patient's outcome. If two yes/no columns "
+            "differ in only one patient, members can read that patient's values"
+        )
     return "a member that sends false sums can read single patients"
 
 

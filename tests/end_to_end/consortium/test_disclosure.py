@@ -74,8 +74,8 @@ def test_a_risk_model_is_told_by_its_privacy_mode(sites, table, keywords, privac
     assert [read.columns for read in found.reads] == [("dead", "age", "pulse")]
     assert said in words(found)
     assert unsaid not in words(found)
-    assert ("columns differ in only one patient" in words(found)) == (privacy == "open")
     *_, sees, risk = found.brief().values()
+    assert ("columns differ in only one patient" in risk) == (privacy == "open")
     who, what = {
         "open": ("audit bundle", "that patient's outcome"),
         "secure-sum": ("any member", "can read single patients"),

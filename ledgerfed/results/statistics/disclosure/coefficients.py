@@ -29,8 +29,8 @@ from ledgerfed.results.statistics.words import Table, min_cell_words, without_le
 _FAILURES_OF_A_TERM: Final = ("too-few", "collinear", "separation", "no-convergence")
 """The statuses of a model that a rare level can cause (rule 5)."""
 _WHY_MODEL_IS_WITHHELD: Final = (
-    "it has no estimate, or a cell may have fewer rows than {}; members find the cause and the remedy in the "
-    "exact result"
+    "it has no estimate, or a cell may have fewer patients than {}; members find the cause and the remedy in "
+    "the exact result"
 )
 
 
