@@ -1,5 +1,7 @@
 """Repeating each patient's rows never lists, unmasks or releases anything more, in any task."""
 
+from dataclasses import replace
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -141,6 +143,16 @@ def test_a_risk_update_unmasks_and_marks_no_more(seed):
     assert (np.ptp(once.cohort.design.X, axis=0) > 0).sum() > varying[0].sum()
     assert (varying[1] == varying[0]).all()
     assert often._marks == once._marks
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_with_readings_over_time_only_a_small_fleet_is_masked_less(seed):
+    basis, cohort = member(seed, VISITS)
+    of_readings = replace(basis, encodings=tuple(replace(one, encoder="window") for one in basis.encodings))
+    assert (masked_design(cohort, of_readings).X == masked_design(cohort, basis).X).all()
+    fleet = cohort[cohort.subject < 4]
+    assert not np.ptp(masked_design(fleet, basis).X, axis=0).any()
+    assert np.ptp(masked_design(fleet, of_readings).X, axis=0).any()
 
 
 def test_a_patient_with_most_cases_is_masked():

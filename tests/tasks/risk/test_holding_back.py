@@ -130,7 +130,9 @@ def test_small_corrections_of_others_do_not_hide_a_removed_patient():
 
 def test_a_machine_of_an_event_log_is_hidden_by_whole_machines():
     rows = {(f"m{m}", t): (100 * m + t, int(t >= 14)) for m in range(8) for t in range(20)}
-    member = Member(replace(basis(), horizon="6", every="1"))
+    member = Member(
+        replace(basis(), encodings=tuple(replace(one, encoder="window") for one in basis().encodings))
+    )
     member.send(rows)
     sent = member.send(less(rows, "m0"))
     assert (len(sent), len({unit for unit, _ in sent})) == (120, 6)

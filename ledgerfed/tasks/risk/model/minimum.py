@@ -1,7 +1,9 @@
 """How many subjects must stand behind anything that an open update shows.
 
-`min_events` counts subjects, however many cases each has. The exception is an event log with readings over
-time, in which a few machines can fail again and again: there it counts cases, of `min_units` subjects.
+`min_events` counts subjects, however many cases each has. But a model of readings over time may be of a few
+machines that fail again and again. There it counts cases, which must be of `min_units` subjects:
+- for an update's events and non-events, at every member;
+- for masks, marks and bins, only at a member with few subjects, which would otherwise send no column.
 
 Internal: it may change in any release.
 """
@@ -9,6 +11,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Final
 
 import numpy as np
 import numpy.typing as npt
@@ -16,19 +19,20 @@ import numpy.typing as npt
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.modalities.patient_counts import count_patients
 from ledgerfed.protocol.risk.basis import RiskBasis
-from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 
 Subjects = npt.NDArray[np.integer]
+_SMALL_FLEET: Final = 4
+"""With fewer than so many times `min_events` subjects, a mask would hide what a quarter of them have."""
 
 
-def has_recurring_events(basis: RiskBasis) -> bool:
-    """Return whether the cases are those of the exception."""
-    return bool(basis.horizon) and not is_validated_at_entry(basis)
+def _has_readings(basis: RiskBasis) -> bool:
+    """Return whether a modality holds more than attributes, or the columns of each case's own row."""
+    return any(encoding.encoder not in ("columns", "static") for encoding in basis.encodings)
 
 
 def least_subjects(basis: RiskBasis) -> int:
     """Return the least number of subjects behind an update's events, and behind its non-events."""
-    return basis.min_units if has_recurring_events(basis) else max(basis.min_units, basis.min_events)
+    return basis.min_units if _has_readings(basis) else max(basis.min_units, basis.min_events)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -42,7 +46,8 @@ class Minimum:
     @classmethod
     def of(cls, basis: RiskBasis, subject: Subjects, least: int) -> Minimum:
         """Return the minimum for a `least` number, such as `min_events`."""
-        return cls(subject, least, min(least, basis.min_units) if has_recurring_events(basis) else least)
+        is_small_fleet = _has_readings(basis) and count_patients(subject) < _SMALL_FLEET * basis.min_events
+        return cls(subject, least, min(least, basis.min_units) if is_small_fleet else least)
 
     def is_met(self, chosen: Flags) -> bool:
         """Return whether the chosen cases [n] are enough."""

@@ -84,12 +84,12 @@ def test_a_cell_needs_five_patients_whichever_of_their_rows_are_in_it(rare, rows
 
 
 def test_patients_count_at_each_of_their_visits():
-    patient, visit = np.divmod(np.arange(36 * 12), 12)
+    patient, visit = np.divmod(np.arange(20 * 12), 12)
     rows = pd.DataFrame(
         {"id": patient, "site": patient % 3, "visit": visit, "y": np.sin(patient * 12 + visit)}
     )
     assert (
-        lf.simulate_statistics(rows, "site", cluster_col="id")
+        lf.simulate_statistics(rows, "site", cluster_col="id", rows_per_column=1)
         .glm("y ~ C(visit)")
         .release()
         .params.notna()
