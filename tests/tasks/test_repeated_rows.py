@@ -197,3 +197,18 @@ def test_a_linked_study_takes_no_repeated_patient(seed):
     )
     with pytest.raises(InvalidValueError, match="keep one row for each person"):
         read_linkable_cases(open_table("users", rows, Headings()))
+
+
+def test_with_readings_over_time_the_events_of_two_of_many_patients_make_no_update():
+    basis, cohort = member(0, VISITS)
+    of_readings = replace(basis, encodings=tuple(replace(one, encoder="window") for one in basis.encodings))
+    events = np.unique(cohort.subject[cohort.y == 1])
+    few = cohort[~np.isin(cohort.subject, events[2:])]
+    few = replace(few, cases=replace(few.cases, times=np.arange(len(few), dtype=float)))
+    assert "from 2 units" in shortage(few, of_readings)
+    assert (
+        shortage(
+            few[np.isin(few.subject, [*few.subject[few.y == 1], *few.subject[few.y == 0][:30]])], of_readings
+        )
+        is None
+    )

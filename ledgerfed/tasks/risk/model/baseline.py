@@ -73,7 +73,7 @@ def masked_terms(rows: RiskRows, unit: Codes, basis: RiskBasis) -> Floats | None
     """
     if rows.terms is None:
         return None
-    minimum = Minimum(unit, basis.min_events, least_subjects(basis))
+    minimum = Minimum(unit, basis.min_events, least_subjects(basis, unit))
     shown = rows.terms.copy()
     first_ramp = basis.intervals - len(basis.knots)
     for ramp in range(first_ramp, basis.intervals - 1):

@@ -1,9 +1,8 @@
 """How many subjects must stand behind anything that an open update shows.
 
 `min_events` counts subjects, however many cases each has. But a model of readings over time may be of a few
-machines that fail again and again. There it counts cases, which must be of `min_units` subjects:
-- for an update's events and non-events, at every member;
-- for masks, marks and bins, only at a member with few subjects, which would otherwise send no column.
+machines that fail again and again. A member with such a *small fleet* would never send. So there `min_events`
+counts cases, which must be of `min_units` subjects.
 
 Internal: it may change in any release.
 """
@@ -25,14 +24,14 @@ _SMALL_FLEET: Final = 4
 """With fewer than so many times `min_events` subjects, a mask would hide what a quarter of them have."""
 
 
-def _has_readings(basis: RiskBasis) -> bool:
-    """Return whether a modality holds more than attributes, or the columns of each case's own row."""
-    return any(encoding.encoder not in ("columns", "static") for encoding in basis.encodings)
+def _is_small_fleet(basis: RiskBasis, subject: Subjects) -> bool:
+    has_readings = any(encoding.encoder not in ("columns", "static") for encoding in basis.encodings)
+    return has_readings and count_patients(subject) < _SMALL_FLEET * basis.min_events
 
 
-def least_subjects(basis: RiskBasis) -> int:
-    """Return the least number of subjects behind an update's events, and behind its non-events."""
-    return basis.min_units if _has_readings(basis) else max(basis.min_units, basis.min_events)
+def least_subjects(basis: RiskBasis, subject: Subjects) -> int:
+    """Return the least number of a member's subjects behind an update's events, and behind its non-events."""
+    return basis.min_units if _is_small_fleet(basis, subject) else max(basis.min_units, basis.min_events)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -46,8 +45,7 @@ class Minimum:
     @classmethod
     def of(cls, basis: RiskBasis, subject: Subjects, least: int) -> Minimum:
         """Return the minimum for a `least` number, such as `min_events`."""
-        is_small_fleet = _has_readings(basis) and count_patients(subject) < _SMALL_FLEET * basis.min_events
-        return cls(subject, least, min(least, basis.min_units) if is_small_fleet else least)
+        return cls(subject, least, min(least, basis.min_units) if _is_small_fleet(basis, subject) else least)
 
     def is_met(self, chosen: Flags) -> bool:
         """Return whether the chosen cases [n] are enough."""

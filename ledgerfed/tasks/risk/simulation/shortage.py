@@ -20,6 +20,7 @@ def require_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> None:
     if _are_enough(basis, cohorts):
         return
     short = [name for name, cohort in cohorts.items() if shortage(cohort, basis)]
+    least = max(least_subjects(basis, cohort.subject) for cohort in cohorts.values())
     remedy = "give more outcomes"
     if laxer := next((one for one in _laxer(basis, 1, 1) if _are_enough(one, cohorts)), None):
         lower = f"--min-events {laxer.min_events} (min_events={laxer.min_events})"
@@ -28,7 +29,7 @@ def require_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> None:
         remedy = f"or, if an update may disclose so few cases, {lower}"
     raise InvalidValueError(
         f"{len(cohorts) - len(short)} of {len(cohorts)} members have {basis.min_events} events and as many "
-        f"non-events from {least_subjects(basis)} subjects each, and a round needs "
+        f"non-events from {least} subjects each, and a round needs "
         f"{senders_needed(len(cohorts))}; too few are at {listed(short)}. Use --privacy secure-sum, whose "
         f"members need no events; {remedy}"
     )
