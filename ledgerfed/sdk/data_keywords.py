@@ -30,8 +30,8 @@ from ledgerfed.node.runtime.studies.table_check import wanted_by
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.options import Scope
 from ledgerfed.protocol.document import field_names
-from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS, TRANSFORMER
-from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, Entry, require_listed
+from ledgerfed.protocol.task import FORECAST, LINKED, RISK, STATISTICS, TRANSFORMER
+from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, Entry, refuse_ids, require_listed
 from ledgerfed.sdk.codebook.events import name_event
 from ledgerfed.sdk.codebook.matching import with_missing_codes
 from ledgerfed.sdk.column_keywords import listed_names, named_entries, with_names
@@ -98,7 +98,7 @@ def keywords_for_study(
         given = with_names(given, headings | {heading: heading for heading in headings.values()})
     mapping = data.mapper().map_columns(wanted, mapped)
     if all(column.table == STATISTICS for column in wanted):
-        return _merge(data, data.keywords(mapping, modalities), given)
+        return _merge(data, data.keywords(data.mapper().name_ids(mapping), modalities), given)
     return _merge(data, _with_ids(data, mapping, modalities, given), given)
 
 
@@ -122,7 +122,12 @@ def with_data_set(
             data, codebook, given, mapped, modalities, () if earlier is None else wanted_by(earlier)
         )
     wanted = _planned_columns(earlier, given) if product == STATISTICS else ()
-    return _merge(data, data.keywords(data.mapper().map_columns(wanted, mapped), modalities), given)
+    mapping = data.mapper().map_columns(wanted, mapped)
+    if product == STATISTICS:
+        mapping = data.mapper().name_ids(mapping)
+    elif product == LINKED:
+        given = {**given, "series": given.get("series") or data.mapper().id_name(mapping) or None}
+    return _merge(data, data.keywords(mapping, modalities), given)
 
 
 def _risk_keywords(
@@ -142,6 +147,9 @@ def _risk_keywords(
 
     # `ignore` may name a variable of a further table, as TABLE.NAME.
     ignored = listed_names(given.get("ignore") or ())
+    if ids := {entry.name for entry in codebook.entries if entry.kind is ColumnKind.ID} & {*ignored}:
+        ignored = [name for name in ignored if name not in ids]  # the study never gets them as predictors
+        given = {**given, "ignore": tuple(ignored)}
     further = {
         unit_key(table, entry.name): entry for table in modalities for entry in codebook.variables(table)
     }
@@ -176,6 +184,7 @@ def _require_roles_listed(data: SiteData, codebook: Codebook, given: Mapping[str
     entries = codebook.of_table(OUTCOMES)
     joining = named_entries(entries, {"series": given.get("series")})
     needed = named_entries(entries, {**given, "series": None})
+    refuse_ids(needed)
     require_listed(data.name, [*needed, *(entry for entry in joining if entry is not codebook.id_entry())])
 
 

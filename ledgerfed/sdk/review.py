@@ -16,6 +16,7 @@ from ledgerfed.data.tables.consistent_read import consistent_read, require_uncha
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import LedgerFedError
+from ledgerfed.membership.data_use import KnownBy
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
@@ -79,6 +80,7 @@ def review_approval(
     assert view.site is not None
     assert view.disclosure is not None
     notes = [*view.unlisted, *_about_event(record), *(view.table.notes if view.table else ())]
+    notes += _about_ids(record, view.site)
     notes += _as_decisive(view.site.brief_lines())
     notes += _as_decisive(
         f"your approval shows all members this rule from your cases: {rule}" for rule in view.rules
@@ -132,6 +134,7 @@ def review_proposal(
         columns=columns,
         notes=(
             *_about_event(record),
+            *_about_ids(record, view),
             *_as_decisive(view.brief_lines()),
             *prepared.describe(settings_of(record.proposal)).lines(),
         ),
@@ -179,6 +182,15 @@ def _about_event(record: StudyRecord) -> list[str]:
     return [
         decisive("the study does not name its event; agree with the other sites on what its 1 stands for")
     ]
+
+
+def _about_ids(record: StudyRecord, site: SiteView) -> list[str]:
+    """Return a note if the study gets no ids from this site."""
+    known_by = site.overlap.patients.known_by
+    is_one_series = known_by is KnownBy.NOTHING and product_of_study(record) == FORECAST
+    if known_by is not KnownBy.ROWS and not is_one_series:
+        return []
+    return [decisive("without ids, nobody can be withdrawn; if there are any, name them in the codebook")]
 
 
 def _as_decisive(lines: Iterable[str]) -> list[str]:

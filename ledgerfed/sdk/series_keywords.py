@@ -5,23 +5,27 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from ledgerfed.data.modalities.column_settings import ColumnSetting
 from ledgerfed.data.tables.headings import plain
+from ledgerfed.data.tables.schema import time_column
+from ledgerfed.data.tables.series_keys import find_keys
+from ledgerfed.data.tables.source import Source
 from ledgerfed.data.tables.time_names import PARTS, role_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.node.runtime.task import task_for
-from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, Entry, require_listed
+from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, Entry, refuse_ids, require_listed
 from ledgerfed.sdk.codebook.series import in_unit, map_series
 from ledgerfed.sdk.codebook.units import find_conversion
 from ledgerfed.sdk.column_keywords import named_entries, with_names
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.mappings import merge_setting, setting_document
+from ledgerfed.sdk.values import source_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +49,7 @@ def series_keywords(
     data: SiteData,
     codebook: Codebook,
     given: Mapping[str, Any],
-    modalities: Iterable[str] | None,
+    modalities: Collection[str] | None,
     known: KnownSeries,
 ) -> tuple[dict[str, Any], Mapping[str, Any]]:
     """Return the data set's keywords, and the `given` ones in the study's names of columns.
@@ -57,6 +61,7 @@ def series_keywords(
     require_listed(
         data.name, named_entries(entries, {**given, "target": given.get("target") or known.target})
     )
+    refuse_ids(named_entries(entries, {**given, "series": None}))
     dates = [entry for entry in entries if entry.kind is ColumnKind.DATE]
     if not given.get("time") and not any(entry.is_listed for entry in dates):
         require_listed(data.name, dates[:1] or [entry for entry in entries if role_of(entry.column) in PARTS])
@@ -85,7 +90,31 @@ def series_keywords(
         document[mapped.table][mapped.column] = setting_document(setting)
     listed = [(entry, mapping[OUTCOMES, entry.column].name) for entry in codebook.listed()]
     names = {entry.column: name for entry, name in listed} | {entry.name: name for entry, name in listed}
-    return keywords | {"mapping": data.write_settings(document)}, with_names(given, names)
+    keywords["mapping"], renamed = data.write_settings(document), with_names(given, names)
+
+    # Series that nobody names are found now, so that they too keep their codes and ids are no covariates.
+    may_be_keys = {name for entry, name in listed if entry.kind in (ColumnKind.CATEGORY, ColumnKind.ID)}
+    if given.get("series") or not may_be_keys:
+        return keywords, renamed
+    chosen = {key: value for key, value in renamed.items() if value}
+    keys = _find_series(source_of(keywords["data"], {**renamed, **keywords, **chosen}), known)
+    if may_be_keys & {*keys}:
+        return series_keywords(data, codebook, {**given, "series": ",".join(keys)}, modalities, known)
+    for entry in codebook.entries:
+        if entry.kind is ColumnKind.ID:
+            document.get(entry.table, {}).pop(entry.column, None)
+    return keywords | {"mapping": data.write_settings(document)}, renamed
+
+
+def _find_series(source: Source, known: KnownSeries) -> tuple[str, ...]:
+    """Return the columns that name a table's series, as `lay_out` finds them."""
+    table = source.read()
+    time, target = time_column(table, source.time), table.find(source.target or known.target)
+    taken = {time, target, *map(table.find, known.names)}
+    free = [name for name in table.columns if name not in taken]
+    if "unique_id" in free:
+        return ("unique_id",)
+    return find_keys(table, time, free, valued=target is not None) or ()
 
 
 def _targets(codebook: Codebook, given: Mapping[str, Any], known: KnownSeries) -> list[Entry]:

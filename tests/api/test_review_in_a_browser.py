@@ -5,6 +5,7 @@ import re
 import pytest
 from ledgerfed_api import readers
 from ledgerfed_api.readers import Role
+from selenium.webdriver.support.select import Select
 from support.federations import paper_study
 from support.federations import planted_sites as planted
 from support.federations.served_studies import on_paper
@@ -12,7 +13,7 @@ from support.harness.api_server import online
 from support.harness.chromium import visiting
 from support.harness.draft_form import DraftForm
 from support.harness.ports import reserved_port
-from support.harness.review_forms import check, look, map_column
+from support.harness.review_forms import check, confirm_codebook, describe, look, map_column
 
 import ledgerfed as lf
 from ledgerfed.sdk.drafts import Drafts, SavedDraft
@@ -156,3 +157,28 @@ def test_a_partner_signs_a_validation_within_1600_pixels(office, monkeypatch):
     browser.get(f"{url}/studies/check?data=survey")
     assert read_review(browser, "validation-partner") <= MOST_PIXELS - SPARE_PIXELS
     assert "0x" not in browser.find("#five-lines").get_property("textContent")
+
+
+def test_a_codebook_is_not_confirmed_until_it_names_its_id_or_none(office):
+    sites, browser, url = office
+    home = sites.home("north")
+    planted.registry(0).rename(columns={"patient_id": "nhc"}).to_csv(home / "data/registry.csv", index=False)
+    for name in "registry", "ward":
+        (home / "codebooks" / f"{name}.json").unlink()
+    data = lf.consortium(home).datasets
+    browser.get(f"{url}/data/ward/codebook")
+    look(browser, "codebook-without-ids")
+    browser.press("Confirm the codebook")
+    assert browser.find("#ids select").get_property("validationMessage")
+    assert data["ward"].codebook() is None
+    confirm_codebook(browser)
+    assert data["ward"].codebook().id_column == ""
+
+    browser.get(f"{url}/data/registry/codebook")
+    assert browser.find("#ids select").get_property("value") == '"nhc"'
+    look(browser, "codebook-with-ids")
+    describe(browser, "nhc", kind="Free text")
+    assert browser.find("#ids select").get_property("validationMessage")
+    Select(browser.find("#ids select")).select_by_visible_text("nhc")
+    confirm_codebook(browser)
+    assert data["registry"].codebook().id_entry().column == "nhc"

@@ -75,7 +75,7 @@ def codebook_form(data: SiteData) -> dict[str, Any]:
     except LedgerFedError as error:
         return context | {"trouble": str(error), "forms": [], "notes": ()}
     forms = [*map(_entry_form, suggestion.entries, suggestion.surveys, suggestion.declared)]
-    return context | {"trouble": "", "forms": forms, "notes": suggestion.notes}
+    return context | {"trouble": "", "forms": forms, "notes": suggestion.notes, "ids": suggestion.id_column}
 
 
 def declared_in_words(setting: ColumnSetting) -> str:

@@ -44,7 +44,7 @@ def get_codebook(request: Request, site: Site, name: Name) -> OwnCodebook:
     except LedgerFedError as error:
         raise InvalidValueError(f"the data set {name!r} cannot be read: {error}") from error
     page = f"{top_of(request.scope)}/data/{name}/codebook"
-    return _present(suggestion.entries, data.codebook(), suggestion.notes, page)
+    return _present(suggestion.entries, suggestion.id_column, data.codebook(), suggestion.notes, page)
 
 
 @router.post("/datasets/{name}/codebook", summary="Confirm a data set's codebook")
@@ -58,11 +58,15 @@ def confirm_codebook(
     data = site.data(name)
     with about_field("entries"):
         try:
-            codebook = data.confirm(map(_read_entry, given.entries), person_of(request).in_record)
+            entries = map(_read_entry, given.entries)
+            codebook = data.confirm(entries, person_of(request).in_record, id_column=given.id_column)
         except EntryError as error:
             raise FieldError(str(error), "entries", str(error.position), error.field) from error
     page = f"{then}?data={name}#review" if then else f"/data?data={name}"
-    return _present(codebook.entries, codebook, (), top_of(request.scope) + page)
+    ids = codebook.id_entry()
+    return _present(
+        codebook.entries, ids.column if ids else "", codebook, codebook.notes, top_of(request.scope) + page
+    )
 
 
 def _read_entry(entry: OwnEntry) -> Entry:
@@ -83,7 +87,7 @@ def _read_entry(entry: OwnEntry) -> Entry:
 
 
 def _present(
-    entries: Sequence[Entry], stored: Codebook | None, notes: Sequence[str], page: str
+    entries: Sequence[Entry], id_column: str | None, stored: Codebook | None, notes: Sequence[str], page: str
 ) -> OwnCodebook:
     shown = [
         OwnEntry.model_construct(  # a suggestion may have longer codes than a request
@@ -102,6 +106,7 @@ def _present(
     ]
     return OwnCodebook(
         entries=shown,
+        id_column=id_column,
         confirmed_by=stored.confirmed_by if stored else None,
         time=stored.time if stored else None,
         notes=[*notes],

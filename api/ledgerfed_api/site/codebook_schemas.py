@@ -65,12 +65,19 @@ class NewCodebook(BaseModel):
 
     model_config = ConfigDict(extra="forbid", json_schema_extra={"examples": [{"entries": [_OWN]}]})
     entries: list[OwnEntry] = Field(min_length=1, max_length=4000)
+    id_column: str | None = Field(
+        None,
+        max_length=2000,
+        description="The heading of the patients' ids, or empty if there is none. Default: that of the entry "
+        "of the kind `id`; without one there is none, and a note says so",
+    )
 
 
 class OwnCodebook(Schema):
     """A codebook, as `confirmed_by` a custodian at a Unix `time`; without these it is only suggested."""
 
     entries: list[OwnEntry]
+    id_column: str | None = Field(description="The heading of the ids; empty: there is none; null: not known")
     confirmed_by: str | None
     time: int | None
     notes: list[str] = Field(description="What has changed in the rows since, and doubts about a table")
@@ -80,6 +87,7 @@ class OwnCodebook(Schema):
 EXAMPLES: Final[dict[str, dict[str, Any]]] = {
     "OwnCodebook": {
         "entries": [_OWN],
+        "id_column": "",
         "confirmed_by": "data-office",
         "time": 1_798_000_000,
         "notes": [],

@@ -41,6 +41,7 @@ class ColumnSetting:
     treats values outside the plan's range as missing.
 
     A node marks the columns that a codebook has `listed`. A table with any such mark has no other column.
+    A listed category has no other values than those that are `known`.
     """
 
     name: str = ""
@@ -52,6 +53,7 @@ class ColumnSetting:
     unit_confirmed: bool = False
     listed: bool = False
     outside_missing: bool = False
+    known: tuple[str, ...] = ()
 
     @property
     def converts(self) -> bool:
@@ -79,7 +81,8 @@ def with_settings(data: Data, settings: ColumnSettings, whose: str, rows: Rows |
         # IT may choose the rows by a column, such as a consent, that no study is to read.
         unlisted = {own: setting.keep for own, setting in settings.items() if not setting.listed}
         choosing = {own: ColumnSetting(keep=keep) for own, keep in unlisted.items() if keep}
-        data = Changed(with_settings(data, choosing, whose), partial(only_listed, tuple(marked)), {})
+        known = {own: setting.known for own, setting in marked.items()}
+        data = Changed(with_settings(data, choosing, whose), partial(only_listed, known), {})
         settings = without_listing(marked)
     names = {own: one.name for own, one in settings.items() if one.name}
     return Changed(data, partial(_changed, settings, whose, rows), names) if settings else data
@@ -87,10 +90,8 @@ def with_settings(data: Data, settings: ColumnSettings, whose: str, rows: Rows |
 
 def without_listing(settings: ColumnSettings) -> dict[str, ColumnSetting]:
     """Return the settings for a table that may have any columns."""
-    only_marked = ColumnSetting(listed=True)
-    return {
-        own: replace(setting, listed=False) for own, setting in settings.items() if setting != only_marked
-    }
+    unmarked = {own: replace(setting, listed=False, known=()) for own, setting in settings.items()}
+    return {own: one for own, one in unmarked.items() if one != ColumnSetting() or not settings[own].listed}
 
 
 def _setting(given: object, where: str) -> ColumnSetting:
@@ -99,10 +100,12 @@ def _setting(given: object, where: str) -> ColumnSetting:
         [f.name for f in fields(ColumnSetting)],
     )
     if not isinstance(given, Mapping) or given.keys() - {*known}:
-        offered = ", ".join(key for key in known if key != "listed")
+        offered = ", ".join(key for key in known if key not in ("listed", "known"))
         raise InvalidValueError(f"{where} takes {offered}; got {given!r}")
     lists = {
-        k: [*v] if isinstance(v, list | tuple) else [v] for k, v in given.items() if k in ("missing", "keep")
+        k: [*v] if isinstance(v, list | tuple) else [v]
+        for k, v in given.items()
+        if k in ("missing", "keep", "known")
     }
     name, factor, offset = given.get("name", ""), given.get("factor", 1), given.get("offset", 0)
     numbers = (factor, offset, *lists.get("missing", ()))
@@ -131,6 +134,7 @@ def _setting(given: object, where: str) -> ColumnSetting:
         is_confirmed,
         bool(given.get("listed")),
         outside_missing,
+        tuple(map(label, lists.get("known", ()))),
     )
 
 

@@ -3,28 +3,31 @@
 Rules:
 - unlisted columns, and a long table's rows of unlisted variables, are gone before the times are looked for;
 - the clock times beside a date have no entry of their own, and stay;
-- names and levels change before the cells get a type, and numbers afterwards. Each change has a note.
+- names and levels change before the cells get a type, and numbers afterwards. Each change has a note;
+- a value that a category has gained since the signature is missing. If it names a series, its rows are gone.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 import numpy as np
+import numpy.typing as npt
 
 from ledgerfed.data.tables.headers import Body
 from ledgerfed.data.tables.headings import plain
 from ledgerfed.data.tables.long_headings import unnamed_pair
 from ledgerfed.data.tables.missing_codes import is_code
+from ledgerfed.data.tables.numbers import DOTS, MISSING
 from ledgerfed.data.tables.plain_numbers import examples_of
 from ledgerfed.data.tables.sheets import Sheet
-from ledgerfed.data.tables.table import UNNAMED, Kind, Table, find_name
+from ledgerfed.data.tables.table import UNNAMED, Kind, Table, find_name, names_among
 from ledgerfed.data.tables.times import is_clock
 from ledgerfed.display.notes import Note, decisive, on_column, weight_of_loss
 from ledgerfed.errors import InvalidValueError
@@ -33,7 +36,7 @@ from ledgerfed.files import read_toml
 
 @dataclass(frozen=True, slots=True)
 class ListedColumn:
-    """The column or variable with a `heading`; the other fields are those of a `ColumnSetting`."""
+    """The column or variable with a `heading`, which may be a key of the series; see `ColumnSetting`."""
 
     heading: str
     name: str
@@ -41,9 +44,11 @@ class ListedColumn:
     missing: tuple[float, ...]
     factor: float
     offset: float
+    known: tuple[str, ...] = ()
+    is_key: bool = False
 
 
-def read_listing(path: str) -> tuple[ListedColumn, ...]:
+def read_listing(path: str, series: str | None = None) -> tuple[ListedColumn, ...]:
     """Return the main table's listed columns; none if only a further table has a codebook.
 
     InvalidValueError: these are no settings that a node has written.
@@ -52,14 +57,18 @@ def read_listing(path: str) -> tuple[ListedColumn, ...]:
     marked = {name: _marked(table) for name, table in document.items()}
     if not any(marked.values()):
         raise InvalidValueError("series take no --mapping; name columns with --target, --time and --series")
+    names = {heading: one.get("name") or heading for heading, one in marked.get("outcomes", {}).items()}
+    keys = names_among(names.values(), [series] if series else [])
     return tuple(
         ListedColumn(
             heading=heading,
-            name=setting.get("name") or heading,
+            name=names[heading],
             values=tuple(setting.get("values", {}).items()),
             missing=tuple(setting.get("missing", ())),
             factor=setting.get("factor", 1.0),
             offset=setting.get("offset", 0.0),
+            known=tuple(setting.get("known", ())),
+            is_key=names[heading] in keys,
         )
         for heading, setting in marked.get("outcomes", {}).items()
     )
@@ -90,6 +99,7 @@ def listed_body(body: Body, listing: Sequence[ListedColumn], across: Collection[
 
     # 2. The columns.
     places, names, columns = [], [], []
+    is_of_new_series = np.zeros(len(rows), np.bool_)
     own = {find_name(headings, column.heading): column for column in listing}
     if later := [headings[at] for at in across if headings[at] not in own]:
         text = f"{rows.place}: left out {len(later):,} columns of times that the codebook does not list"
@@ -97,13 +107,20 @@ def listed_body(body: Body, listing: Sequence[ListedColumn], across: Collection[
     for at, heading in enumerate(headings):
         cells, column = rows.column(at), own.get(heading)
         if column is not None:
-            read = _recode(cells, [column] * len(cells)) if column.values else cells
+            of_cells = [column] * len(cells) if column.values or column.known else []
         elif pair is not None and heading == pair[1]:
-            read = _recode(cells, [*filter(None, variables)])
+            of_cells = [*filter(None, variables)]
         elif heading in (pair or ()) or all(map(is_clock, examples_of(cells))):
-            read = cells
+            of_cells = []
         else:
             continue
+        for category in (one for one in listing if one.known and one in of_cells):
+            is_new = are_new(cells, category.known) & np.array([one is category for one in of_cells])
+            if is_new.any():
+                notes.append(note_new_values(rows.place, category.name, int(is_new.sum())))
+                cells = ["" if new else cell for cell, new in zip(cells, is_new, strict=True)]
+                is_of_new_series |= is_new & category.is_key
+        read = _recode(cells, of_cells) if of_cells else cells
         name = body.names[at] if column is None or at in across or column.name == heading else column.name
         if changed := sum(cell != new for cell, new in zip(cells, read, strict=True)):
             notes.append(on_column(rows.place, name, f"{changed:,} cells are read by the codebook's codes"))
@@ -112,6 +129,7 @@ def listed_body(body: Body, listing: Sequence[ListedColumn], across: Collection[
         columns.append(read)
     table = np.array(columns, dtype=object).reshape(len(places), len(rows)).T
     sheet = Sheet(rows.place, table, rows.lines, np.searchsorted(places, rows.widths))
+    sheet = sheet.rows(~is_of_new_series)
     time = places.index(body.time) if body.time in places else None
     return replace(body, names=names, rows=sheet, time=time, on_names=(*body.on_names, *notes))
 
@@ -152,6 +170,25 @@ def listed_numbers(table: Table, listing: Sequence[ListedColumn], *, is_turned: 
             notes.append(on_column(table.place, listed.name, Note(text, "converted unit")))
         columns[name] = replace(columns[name], values=values, cells=cells)
     return replace(table, columns=columns, notes=tuple(notes))
+
+
+def are_new(cells: Iterable[str], known: Collection[str]) -> npt.NDArray[np.bool_]:
+    """Return which cells have a value that is neither missing nor one of a category's `known` codes."""
+    texts, codes = [*cells], {*map(_code, known)}
+    codes |= {
+        word for word, number in (("true", "1.0"), ("false", "0.0")) if number in codes
+    }  # as in Parquet
+    new = {text for text in {*texts} if _code(text) not in codes and text.lower() not in MISSING | DOTS}
+    return np.fromiter(map(new.__contains__, texts), np.bool_, len(texts))
+
+
+def note_new_values(place: str, column: str, rows: int) -> Note:
+    """Return the note on the values that `are_new`; it names none of them."""
+    text = (
+        f"left out {rows:,} value{'' if rows == 1 else 's'} that the codebook lacked at the signature; a "
+        "custodian can confirm the codebook again, and approve anew"
+    )
+    return on_column(place, column, decisive(text, "new values"))
 
 
 def _recode(cells: Sequence[str], columns: Sequence[ListedColumn]) -> list[str]:

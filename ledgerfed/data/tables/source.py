@@ -61,7 +61,8 @@ class Source:
         from ledgerfed.data.tables.named_format import times_in
         from ledgerfed.data.tables.read import read_dated
 
-        named, listing = (self.target, self.series), read_listing(self.mapping) if self.mapping else ()
+        named = self.target, self.series
+        listing = read_listing(self.mapping, self.series) if self.mapping else ()
         with times_in(self.time_format):
             return read_dated(
                 self.place, self.query, sheet=self.sheet, time=self.time, named=named, listing=listing

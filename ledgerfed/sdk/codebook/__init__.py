@@ -1,7 +1,8 @@
 """A data set's codebook: the names, labels, units, levels and missing codes that its custodian has confirmed.
 
 The route of a codebook:
-1. `survey.py` reads the rows once, and `suggestion.py` suggests an entry for each column.
+1. `survey.py` reads the rows once, and `suggestion.py` suggests an entry for each column. It counts
+   `patients.py`, and not rows.
 2. A custodian corrects and confirms the `entries.py`; `confirmation.py` checks them, `storage.py` keeps them.
 3. Researchers draft from its listed entries, and see nothing else of the data set.
 4. `matching.py` maps a study's columns by it, and converts the `units.py` that it knows.

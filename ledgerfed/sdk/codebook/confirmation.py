@@ -2,6 +2,7 @@
 
 Rules:
 - a table's entries have different names, and each describes another of its columns;
+- the column that is named as the id gets that kind; "there is none" goes with no entry of that kind;
 - a code stands for one level, or for a missing value;
 - an alias stays unless the new entry reads one of the earlier codes otherwise, or names another unit: so a
   corrected codebook also corrects the next study's mapping. Missing codes are then the entry's alone.
@@ -19,7 +20,7 @@ from ledgerfed.data.tables.timing import AGGREGATES
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.wanted_columns import TIMES
 from ledgerfed.sdk.codebook.aliases import Alias
-from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry
+from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, Entry
 from ledgerfed.sdk.codebook.suggestion import as_name, is_name
 from ledgerfed.sdk.codebook.units import find_conversion, unit_in_name
 
@@ -39,7 +40,23 @@ def require_valid_entries(entries: Sequence[Entry], columns: Collection[tuple[st
             raise EntryError(message, position, field)
 
 
-def confirm_entries(before: Codebook, entries: Sequence[Entry], person: str, time: int) -> Codebook:
+def with_id_column(entries: Sequence[Entry], heading: str | None) -> list[Entry]:
+    """Return the entries with this heading as each table's ids; InvalidValueError: they contradict it."""
+    if heading and all((entry.table, entry.column) != (OUTCOMES, heading) for entry in entries):
+        raise InvalidValueError(f"the id {heading!r:.80} is no column of {OUTCOMES}; name one, or none")
+    for position, entry in enumerate(entries):
+        if heading == "" and entry.table == OUTCOMES and entry.kind is ColumnKind.ID:
+            message = f"you say that there is no id, and {entry.column!r} is one; name it, or change its kind"
+            raise EntryError(message, position, "kind")
+    return [
+        replace(entry, kind=ColumnKind.ID, codes={}, unit="", agg="") if entry.column == heading else entry
+        for entry in entries
+    ]
+
+
+def confirm_entries(
+    before: Codebook, entries: Sequence[Entry], person: str, time: int, id_column: str | None = None
+) -> Codebook:
     """Return the codebook of these entries, with the aliases that they do not overrule."""
     earlier = {(entry.table, entry.column): entry for entry in before.entries}
     kept_names = {(entry.table, entry.column, plain(entry.name)) for entry in before.entries}
@@ -51,7 +68,10 @@ def confirm_entries(before: Codebook, entries: Sequence[Entry], person: str, tim
         aliases = old.aliases if old is not None and _agrees(old, entry) else ()
         kept = [_beside(alias, entry) for alias in aliases if plain(alias.mapped.name) not in taken]
         confirmed.append(replace(entry, aliases=tuple(kept)))
-    return Codebook(entries=tuple(confirmed), confirmed_by=person, time=time)
+    codebook = Codebook(entries=tuple(confirmed), confirmed_by=person, time=time)
+    by_kinds = codebook.id_entry()
+    is_implied = by_kinds is not None and by_kinds.column == id_column  # so format 1 can hold it
+    return codebook if is_implied else replace(codebook, id_column=id_column)
 
 
 def _mistakes(

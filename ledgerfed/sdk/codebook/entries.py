@@ -74,26 +74,39 @@ class Entry:
 class Codebook:
     """A data set's `entries`, as a custodian has confirmed them at a Unix `time`.
 
-    Until then, it has only the columns that the site has signed with a mapping.
+    Until then, it has only the columns that the site has signed with a mapping. `id_column` is the heading of
+    the main table's ids, or empty for "there is none"; it is None where the entries' kinds alone tell.
     """
 
     entries: tuple[Entry, ...] = ()
     confirmed_by: str = ""
     time: int = 0
+    id_column: str | None = None
 
     @property
     def is_confirmed(self) -> bool:
         """Whether a custodian has confirmed it."""
         return bool(self.time)
 
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """A note if it was confirmed without an id, and without the answer that there is none."""
+        if not self.is_confirmed or self.id_column is not None or self.id_entry() is not None:
+            return ()
+        return ("the codebook names no id, so it says that there is none; name one to withdraw patients",)
+
     def of_table(self, table: str) -> tuple[Entry, ...]:
         """Return all entries of the table that a study calls so."""
         return tuple(entry for entry in self.entries if entry.table == own_table(table))
 
     def id_entry(self, table: str = OUTCOMES) -> Entry | None:
-        """Return the entry of a table's ids, if it has exactly one."""
-        ids = [entry for entry in self.of_table(table) if entry.kind is ColumnKind.ID]
-        return ids[0] if len(ids) == 1 else None
+        """Return the entry of a table's ids; of several, the `id_column`, a usual heading, or the first."""
+        ids = {entry.column: entry for entry in self.of_table(table) if entry.kind is ColumnKind.ID}
+        if len(ids) < 2:
+            return next(iter(ids.values()), None)
+        from ledgerfed.data.modalities.id_columns import usual_id
+
+        return next(ids[heading] for heading in (self.id_column, usual_id(ids), *ids) if heading in ids)
 
     def listed(self, table: str | None = OUTCOMES) -> tuple[Entry, ...]:
         """Return the entries of a table that researchers see; with None, those of all tables."""
@@ -118,6 +131,13 @@ def require_listed(data_set: str, needed: Iterable[Entry]) -> None:
             f"the study needs {', '.join(unlisted)}, which the codebook of {data_set!r} does not list; a "
             "custodian can list that in the codebook"
         )
+
+
+def refuse_ids(variables: Iterable[Entry]) -> None:
+    """Raise InvalidValueError if a study would take ids for one of its variables."""
+    for entry in variables:
+        if entry.kind is ColumnKind.ID:
+            raise InvalidValueError(f"{entry.name!r} holds ids, which only join rows; choose another column")
 
 
 def place_of(entry: Entry) -> str:

@@ -11,10 +11,12 @@ from functools import cache, cached_property
 from pathlib import Path
 
 from ledgerfed.data.modalities.column_settings import ColumnSettings
+from ledgerfed.data.modalities.id_columns import USUAL_ID, usual_id
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.wanted_columns import WantedColumn
+from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.aliases import Alias
-from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, require_listed
+from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, refuse_ids, require_listed
 from ledgerfed.sdk.codebook.matching import Match, match_column, with_missing_codes
 from ledgerfed.sdk.codebook.migration import signed_columns
 from ledgerfed.sdk.codebook.signatures import add_alias
@@ -62,6 +64,8 @@ class Mapper:
         for column in columns:
             own = given.get((column.table, column.name))
             match = self.match(column, own)
+            if match and match.entry and column.table == STATISTICS and (column.bounds or column.levels):
+                refuse_ids([match.entry])
             if match is None:
                 questions.append(self._other_unit_as_written(column))
             elif match.entry is not None and not match.entry.is_listed:
@@ -97,15 +101,32 @@ class Mapper:
         return *mapping, *others
 
     def join_ids(self, mapping: Sequence[MappedColumn], name: str) -> tuple[MappedColumn, ...]:
-        """Return a risk study's mapping, with the modalities' ids under the `name` of the outcomes' ids."""
-        joined = list(mapping)
+        """Return a risk study's mapping, with the modalities' ids under the `name` of the outcomes' ids.
+
+        The column of that name keeps its own codes, by which patients are withdrawn.
+        """
+        joined = [replace(mapped, codes={}) if self._is_key(mapped, name) else mapped for mapped in mapping]
         for table in dict.fromkeys(entry.table for entry in self.codebook.entries):
-            if table != OUTCOMES and (entry := self.codebook.id_entry(table)) is not None:
+            has_own_key = any(mapped.table == table and self._is_key(mapped, name) for mapped in mapping)
+            if table != OUTCOMES and not has_own_key and (entry := self.codebook.id_entry(table)):
                 joined = [
                     mapped for mapped in joined if (mapped.table, mapped.column) != (table, entry.column)
                 ]
                 joined.append(MappedColumn(table=table, name=name, column=entry.column))
         return tuple(joined)
+
+    def _is_key(self, mapped: MappedColumn, name: str) -> bool:
+        """Return whether a column that holds no ids has the `name` by which rows are joined."""
+        ids = self.codebook.id_entry(mapped.table)
+        return mapped.name == name and (ids is None or ids.column != mapped.column)
+
+    def name_ids(self, mapping: Sequence[MappedColumn]) -> tuple[MappedColumn, ...]:
+        """Return a plan's mapping, with ids that the plan does not name under a heading that it finds."""
+        ids, names = self.codebook.id_entry(), {mapped.column: mapped.name for mapped in mapping}
+        headings = [entry.column for entry in self.codebook.of_table(OUTCOMES)]
+        if ids is None or ids.column in (*names, usual_id(headings)) or USUAL_ID in names.values():
+            return tuple(mapping)
+        return *mapping, MappedColumn(table=STATISTICS, name=USUAL_ID, column=ids.column)
 
     def id_name(self, mapping: Sequence[MappedColumn]) -> str:
         """Return the name that the outcomes' ids have with a mapping; nothing if the codebook has none."""

@@ -39,7 +39,8 @@ def map_series(
         name = entry.column if is_known or role_of(entry.column) in PARTS else entry.name
         if ids is not None and entry is codebook.id_entry(entry.table):
             name = ids.name  # further tables are joined by it
-        is_covariate = plain(name) in names if known else all(key.name != entry.name for key in keys)
+        is_key = any(key.name == entry.name for key in keys)
+        is_covariate = not is_key and (not known or plain(name) in names)
         codes = _codes_of(entry, is_read_as_number=plain(name) in numbers) if is_covariate else {}
         mapping[entry.table, entry.column] = MappedColumn(
             table=entry.table, name=name, column=entry.column, codes=codes

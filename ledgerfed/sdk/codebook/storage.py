@@ -22,7 +22,7 @@ from ledgerfed.store.lock import locked
 
 CODEBOOKS: Final = "codebooks"
 FORMAT: Final = 2
-"""Format 1 has no `agg`. A codebook without any is still written so, and earlier releases read it."""
+"""Format 1 has no `agg` and no `id_column`. Earlier releases read it, so it is written where it suffices."""
 
 
 def load_codebook(home: Path, name: str) -> Codebook:
@@ -39,7 +39,8 @@ def load_codebook(home: Path, name: str) -> Codebook:
         if document["format"] > FORMAT:
             raise NewerVersionError(f"a later release has written {shown}; upgrade ledgerfed")
         entries = tuple(map(_read_entry, document["entries"]))
-        return Codebook(entries=entries, confirmed_by=document["confirmed_by"], time=int(document["time"]))
+        person, time = document["confirmed_by"], int(document["time"])
+        return Codebook(entries=entries, confirmed_by=person, time=time, id_column=document.get("id_column"))
     except (OSError, ValueError, TypeError, KeyError) as error:
         raise StoreError(
             f"the codebook of {name!r} cannot be read; IT can restore or delete {shown}"
@@ -61,8 +62,9 @@ def _document(codebook: Codebook) -> dict[str, Any]:
     document = asdict(codebook)
     for alias in (alias for entry in document["entries"] for alias in entry["aliases"]):
         del alias["mapped"]["outside_missing"]  # it is never kept, and 0.4.0 would refuse the key
-    if any(entry.agg for entry in codebook.entries):
+    if codebook.id_column is not None or any(entry.agg for entry in codebook.entries):
         return {"format": FORMAT, **document}
+    del document["id_column"]
     for entry in document["entries"]:
         del entry["agg"]
     return {"format": 1, **document}

@@ -195,6 +195,7 @@ def test_new_codes_and_columns_are_named_when_the_codebook_is_opened(office):
         "'GRP' has new values: ",
         "the column 'NAME' is n",
         "the column 'LOS' is go",
+        "the codebook names no ",
     ]
     assert [entry["listed"] for entry in suggested["entries"]] == [True, False]
 
@@ -385,3 +386,18 @@ def test_a_risk_study_reads_a_query(office):
     office.be_asked(task="risk")
     assert office.check(data="database")["columns"][0]["rows"] == len(cases())
     assert office.approve(data="database").status_code == 200
+
+
+def test_a_request_names_the_id_or_none_and_gets_a_note_without_either(office):
+    suggested = office.suggested()
+
+    def send(**answer):
+        return office.client.post(
+            "/v1/datasets/file/codebook", json={"entries": suggested["entries"], **answer}
+        )
+
+    assert suggested["id_column"] is None
+    assert "says that there is none" in send().json()["notes"][0]
+    assert (send(id_column="").json()["notes"], office.suggested()["id_column"]) == ([], "")
+    assert send(id_column="LOS").json()["entries"][0]["kind"] == "id"
+    assert (send(id_column="gone").status_code, office.suggested()["id_column"]) == (422, "LOS")

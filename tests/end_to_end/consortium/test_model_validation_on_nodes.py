@@ -62,8 +62,8 @@ def approve_and_wait(sites, study, files):
     return lf.consortium(sites.home("south")).studies[study].shown()[-1]
 
 
-def test_one_table_without_ids_under_secure_aggregation(sites):
-    frames = [patients(seed).drop(columns=["unique_id", "TD"]) for seed in range(5)]
+def test_one_table_under_secure_aggregation(sites):
+    frames = [patients(seed).drop(columns="TD") for seed in range(5)]
     files = {name: [write(sites, name, frame)] for name, frame in zip(TRAINERS, frames, strict=False)}
     write(sites, "south", frames[1].rename(columns={"AGE": "YEARS"}))
     (sites.root / "south.columns.toml").write_text('[outcomes]\nYEARS = {name = "AGE"}\n')

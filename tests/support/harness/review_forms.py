@@ -39,6 +39,9 @@ def describe(browser, column, *, kind=None, codes=None, missing=(), **texts):
 
 
 def confirm_codebook(browser):
+    """Confirm the form; if it suggests no id, say that there is none."""
+    if not (ids := browser.find("#ids select")).get_property("value"):
+        Select(ids).select_by_visible_text("There is none")
     browser.press("Confirm the codebook")
     until(lambda: "/codebook" not in browser.current_url or browser.text("output .bad"))
     assert "/codebook" not in browser.current_url, browser.text("output")

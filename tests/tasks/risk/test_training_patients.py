@@ -56,11 +56,13 @@ def count_kinds():
 
 CASES = {
     "extended": (OLD, ALL[::-1], {HELD_OUT: 300, NEW: 300}),
-    "extended rows": (rows(coarse(OLD)), rows(coarse(ALL))[::-1], {HELD_OUT: 300, NEW: 300}),
+    "extended rows": (rows(coarse(OLD)), rows(coarse(ALL))[::-1], {UNCERTAIN: 300, NEW: 300}),
     "later": (OLD, LATER, {NEW: 300}),
     "later and alike": (coarse(OLD), coarse(LATER), {NEW: 300}),
     "later rows": (rows(OLD), rows(LATER), {NEW: 300}),
     "later rows that match by chance": (rows(coarse(OLD)), rows(coarse(LATER)), {UNCERTAIN: 300}),
+    "one later row that matches": (rows(OLD), rows(ALL[299:]), {UNCERTAIN: 1, NEW: 300}),
+    "later rows that match and do not repeat": (rows(OLD), rows(ALL[250:]), {UNCERTAIN: 350}),
     "pseudonyms": (OLD, renamed(ALL[200:]), {UNCERTAIN: 100, NEW: 300}),
     "pseudonyms of alike patients": (coarse(OLD), renamed(coarse(OLD)), {UNCERTAIN: 300}),
     "ids dropped": (OLD, rows(ALL), {UNCERTAIN: 300, NEW: 300}),
@@ -70,7 +72,7 @@ CASES = {
     "cells corrected": (
         rows(OLD),
         rows(pd.concat([ALL[:3].assign(WEIGHT=80.0), ALL[3:]])),
-        {HELD_OUT: 297, UNCERTAIN: 3, NEW: 300},
+        {UNCERTAIN: 300, NEW: 300},
     ),
 }
 
@@ -83,7 +85,7 @@ def test_training_patients_are_recognised(count_kinds, case):
 
 def test_what_cannot_be_compared_is_not_external(count_kinds):
     assert count_kinds(OLD, rows(ALL), has_files=False) == {UNCERTAIN: 600}
-    assert count_kinds(rows(OLD), rows(ALL), has_files=False) == {HELD_OUT: 300, NEW: 300}
+    assert count_kinds(rows(OLD), rows(ALL), has_files=False) == {UNCERTAIN: 300, NEW: 300}
     assert count_kinds(OLD, ALL, has_journal=False) == {UNCERTAIN: 300, NEW: 300}
     assert count_kinds(rows(OLD), rows(ALL), has_journal=False) == {UNCERTAIN: 600}
 

@@ -21,11 +21,29 @@ function offerAnotherCode(field) {
   field.after(another);
 }
 
+// The column that is named as the id gets that kind in every table.
+const ids = document.querySelector("#ids select");
+function markIds() {
+  for (const entry of document.querySelectorAll("[data-entry]")) {
+    if (ids.value && entry.dataset.entry === JSON.parse(ids.value)) entry.querySelector("[data-entry-kind]").value = "id";
+    showFieldsOf(entry);
+  }
+}
+
+// An entry's kind answers the question for the id, or opens it again.
+function followKind(entry, kind) {
+  const option = [...ids.options].find(({ value }) => value && JSON.parse(value) === entry.dataset.entry);
+  if (option && kind === "id" && ids.selectedIndex < 2) option.selected = true;
+  else if (kind !== "id" && option?.selected) ids.value = "";
+}
+
 document.addEventListener("change", ({ target }) => {
   const entry = target.closest("[data-entry]");
+  if (target === ids) markIds();
+  if (entry?.dataset.table === "outcomes" && target.matches("[data-entry-kind]")) followKind(entry, target.value);
   if (entry) showFieldsOf(entry);
 });
 document.addEventListener("input", ({ target }) => {
   if (target.matches("[data-another]")) offerAnotherCode(target);
 });
-for (const entry of document.querySelectorAll("[data-entry]")) showFieldsOf(entry);
+markIds();

@@ -78,8 +78,10 @@ def _note_model(plan: AnalysisPlan) -> Iterator[str]:
 
 def input_warnings(inputs: Mapping[str, int | None]) -> Iterator[str]:
     """Yield the sentence for a validation's headline, if some risks are of patients in the training."""
-    if RiskKind.APPARENT in inputs or RiskKind.UNCERTAIN in inputs:
+    if RiskKind.APPARENT in inputs:
         yield "There are training patients without held-out risks, whose figures are optimistic."
+    if RiskKind.UNCERTAIN in inputs:
+        yield "Patients who were perhaps in the training count as in it, and their figures may be optimistic."
 
 
 def note_case_definition(basis: RiskBasis) -> Iterator[str]:

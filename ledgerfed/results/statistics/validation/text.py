@@ -11,17 +11,18 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from functools import partial
 from math import ceil
 from typing import Final
 
 from ledgerfed.display.numbers import share_decimals
+from ledgerfed.protocol.statistics.certified_model import RiskKind
 from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.results.statistics.methods import HETEROGENEITY
 from ledgerfed.results.statistics.parts import Part
 from ledgerfed.results.statistics.validation.cells import CALIBRATION, NET_BENEFIT
-from ledgerfed.results.statistics.validation.groups import Record, is_subgroup
+from ledgerfed.results.statistics.validation.groups import TRAINED, Record, is_subgroup
 from ledgerfed.results.statistics.validation.spread import MEASURE_NAMES
 from ledgerfed.results.statistics.words import p_value
 from ledgerfed.results.value import NO_FIGURE, Grid
@@ -63,7 +64,7 @@ def estimate_text(measure: str, record: Record) -> str:
     )
 
 
-def performance_grid(analysis: Validation, records: Sequence[Record]) -> Grid:
+def performance_grid(analysis: Validation, records: Sequence[Record], inputs: Collection[str] = ()) -> Grid:
     """Return a line for each measure: of all patients, and of those outside and inside the training."""
     groups = [record for record in records if not is_subgroup(record)]
     lines: _Formatters = {
@@ -82,7 +83,8 @@ def performance_grid(analysis: Validation, records: Sequence[Record]) -> Grid:
         "calibration slope": partial(estimate_text, "slope"),
         "Brier score": partial(estimate_text, "brier"),
     }
-    header = ("measure (95 % CI)", *(record["group"] for record in groups))
+    renamed = {TRAINED: f"perhaps {TRAINED}"} if RiskKind.UNCERTAIN in inputs else {}
+    header = ("measure (95 % CI)", *(renamed.get(record["group"], record["group"]) for record in groups))
     rows = tuple((heading, *map(format_cell, groups)) for heading, format_cell in lines.items())
     return Grid(header, rows, "Performance")
 

@@ -82,7 +82,7 @@ def _find_training(
     )
     if uncertain := counts[RiskKind.UNCERTAIN]:
         why = (
-            "add new patients to a copy of that study's table, with its ids and columns"
+            "only the ids of that study's table tell them apart, so name them in the codebook"
             if sent.is_complete
             else "its journal is not all here"
         )

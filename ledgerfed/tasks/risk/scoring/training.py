@@ -9,8 +9,9 @@ Rules:
    assumed if names cannot be compared, if each absent one has a twin of its own, or if there are more twins
    than chance explains;
 5. where neither names nor values can be compared, anybody may have been in the training;
-6. so it is in a table without ids whose rows repeat, unless it has nearly all training rows. Chance matches
-   would leave only the unusual outcomes as external.
+6. without ids, a match is only perhaps the same patient. Unless the table has nearly all training rows, its
+   matches may be chance. If they are many, all its patients are in doubt: taking the matches out would leave
+   only the unusual outcomes as external.
 
 Internal: it may change in any release.
 """
@@ -35,7 +36,7 @@ from ledgerfed.tasks.risk.scoring.sent_patients import SentPatients, patient_has
 CHANCE_ERRORS: Final = 3.0
 """Twins are taken for chance up to so many standard errors above their share within the training."""
 NEGLIGIBLE: Final = 0.05
-"""The share of repeated rows, or of absent training rows, up to which rule 6 does not apply."""
+"""The share of matches, or of absent training rows, up to which rule 6 leaves the other patients external."""
 
 
 def risk_kinds(
@@ -43,22 +44,22 @@ def risk_kinds(
 ) -> list[RiskKind]:
     """Return how each case stands to the training; `training` is what the risk study's files have now."""
     used = _among(cohort, sent.used)
-    if used.any() and not used.all() and _matches_by_chance(cohort, used, sent):  # rule 6
+    has_ids = not is_row_name(cohort.patients[0])
+    if not has_ids and _matches_by_chance(cohort, used, sent):  # rule 6
         return [RiskKind.UNCERTAIN] * len(cohort)
     kinds = np.array([RiskKind.NEW] * len(cohort), object)
     if not used.all():
         kinds[_uncertain(cohort, used, sent, record, training)] = RiskKind.UNCERTAIN
-    kinds[used] = RiskKind.APPARENT
-    if sent.weight:
+    kinds[used] = RiskKind.APPARENT if has_ids else RiskKind.UNCERTAIN
+    if sent.weight and has_ids:
         kinds[_among(cohort, sent.fitted)] = RiskKind.HELD_OUT
     return [RiskKind(kind) for kind in kinds]
 
 
 def _matches_by_chance(cohort: Cohort, used: Flags, sent: SentPatients) -> bool:
-    names = {*cohort.patients}
-    repeated = sum(is_row_name(name) and not name.endswith("-1") for name in names)
-    absent = len(sent.used) - len({*cohort.patients[used]})
-    return repeated > NEGLIGIBLE * len(names) and absent > NEGLIGIBLE * len(sent.used)
+    matches = len({*cohort.patients[used]})
+    absent = len(sent.used) - matches
+    return matches > NEGLIGIBLE * len({*cohort.patients}) and absent > NEGLIGIBLE * len(sent.used)
 
 
 def _uncertain(
