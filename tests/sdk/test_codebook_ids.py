@@ -211,7 +211,10 @@ def test_both_readers_leave_out_a_new_value_in_any_spelling_of_the_others(tmp_pa
 def test_ids_are_in_no_settings(sites, north, way):
     random = np.random.default_rng(0)
     rows, keywords = study_of(north, "forecast" if way == "forecast" else "risk")
-    rows["nhc"] = 7_654_000 + (rows.beds * 9 if way == "forecast" else random.permutation(len(rows)))
+    numbers = random.choice(90_000, len(rows), replace=False)
+    if way in ("series", "listed"):  # a patient has several stays
+        numbers = random.choice(numbers[:100], len(rows))
+    rows["nhc"] = 7_600_000 + numbers
     changes = {"nhc": {"kind": ColumnKind.ID, "is_listed": way not in ("series", "mapping")}}
     if way in ("series", "listed"):
         rows["stay"], keywords = range(len(rows)), keywords | {"series": "stay"}
@@ -222,7 +225,10 @@ def test_ids_are_in_no_settings(sites, north, way):
         keywords = {"task": "risk", "target": "status", "mapping": str(own)}
     confirm(data_set(north.directory, rows), **changes)
     north.propose("study", "table", purpose="Why", **keywords)
-    assert "nhc" not in sites.record("north", "study").proposal.settings
+    record = sites.record("north", "study")
+    # A forecast takes only the covariates that help, so look at what it may choose from.
+    used = own_files(record.folder).source.read().columns if way == "forecast" else record.proposal.settings
+    assert ("sex" in used, "nhc" in used) == (True, False)
 
 
 @pytest.mark.slow
