@@ -15,10 +15,14 @@ from ledgerfed.data.modalities.column_settings import ColumnSetting, with_settin
 from ledgerfed.data.modalities.source import open_source
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.studies.genesis import planned_configuration
+from ledgerfed.node.runtime.progress import CallbackReporter
+from ledgerfed.protocol.risk.basis import read_risk_basis
 from ledgerfed.sdk.codebook.entries import ColumnKind
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.own_files import own_files
 from ledgerfed.sdk.toml_text import toml_text
+from ledgerfed.tasks.risk import cohort_files
 
 PLAN = (
     '[columns]\n{0} = {{range = [0, 1e7]}}\n[[analysis]]\nname = "t"\nkind = "describe"\ncolumns = ["{0}"]\n'
@@ -178,10 +182,19 @@ def test_a_new_value_waits_for_the_custodian(sites, north, task):
 
 
 @pytest.mark.slow
-def test_a_signed_study_and_its_successor_read_a_new_value_as_missing_and_say_so(sites, north):
+def test_a_signed_study_and_its_successor_read_a_new_value_as_missing_and_say_so(sites, north, monkeypatch):
     confirm(data_set(north.directory, rows := registry()))
     north.propose("study", "table", purpose="Why", **DEATH)
+    record, said = sites.record("north", "study"), []
+    basis, source = (
+        read_risk_basis(planned_configuration(record.proposal).basis),
+        own_files(record.folder).source,
+    )
+    monkeypatch.setattr(cohort_files, "SETTLED_SECONDS", 0)
+    running = cohort_files.told_files(record.folder, source, {}, basis, CallbackReporter(said.append))
     data_set(north.directory, rows.assign(sex=rows.sex.mask(rows.index < 60, "seropositive")))
+    assert (len(running()), len(running())) == (300, 300)  # it reads a file that it has seen twice
+    assert "'sex': left out 60 values" in said[-1].detail
     review = north.studies["study"].review()
     assert review.problem is None
     assert "'sex': left out 60 values that the codebook lacked" in " ".join(review.notes)

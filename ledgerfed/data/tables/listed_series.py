@@ -15,7 +15,7 @@ from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import numpy as np
 import numpy.typing as npt
@@ -32,6 +32,9 @@ from ledgerfed.data.tables.times import is_clock
 from ledgerfed.display.notes import Note, decisive, on_column, weight_of_loss
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.files import read_toml
+
+NEW_VALUES: Final = "new values"
+"""The kind of `note_new_values`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,7 +191,7 @@ def note_new_values(place: str, column: str, rows: int) -> Note:
         f"left out {rows:,} value{'' if rows == 1 else 's'} that the codebook lacked at the signature; a "
         "custodian can confirm the codebook again, and approve anew"
     )
-    return on_column(place, column, decisive(text, "new values"))
+    return on_column(place, column, decisive(text, NEW_VALUES))
 
 
 def _recode(cells: Sequence[str], columns: Sequence[ListedColumn]) -> list[str]:

@@ -11,8 +11,10 @@ from typing import Final
 
 from ledgerfed.data.modalities.encoder import Work
 from ledgerfed.data.modalities.source_tables import main_table
+from ledgerfed.data.tables.listed_series import NEW_VALUES
 from ledgerfed.data.tables.read import files_of
 from ledgerfed.data.tables.source import Source
+from ledgerfed.display.notes import kind_of
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.files import read_toml
 from ledgerfed.membership.modality_tables import Places
@@ -116,7 +118,9 @@ class CohortFiles:
         work: Work,
         clock: Callable[[], float] = time.monotonic,
         rules: Rules = RULES_10,
+        tell: Reporter | None = None,
     ) -> None:
+        self._tell = tell
         self._read_cohort = partial(own_cohort, source, places, basis, work, rules)
         self._withdrawn = work.withdrawn
         self._left_out = work.withdrawn()
@@ -147,6 +151,9 @@ class CohortFiles:
                 self._cohort = self._read_cohort()
             except LedgerFedError as error:
                 self._error = error
+            for note in self._cohort.notes:
+                if self._tell is not None and kind_of(note) == NEW_VALUES:
+                    self._tell.once("table", note)
         if self._error is not None:
             raise self._error.with_traceback(None)
         return self._cohort
@@ -168,7 +175,7 @@ def told_files(
     rules: Rules = RULES_10,
 ) -> CohortFiles:
     """Read a member's files for its node, and say once what they hold; `hidden` is for secure sums."""
-    files = CohortFiles(source, places, basis, work_in(home, tell), rules=rules)
+    files = CohortFiles(source, places, basis, work_in(home, tell), rules=rules, tell=tell)
     for line in cohort_in_words(files(), places, basis, hidden=hidden):
         tell.once("table", line)
     return files

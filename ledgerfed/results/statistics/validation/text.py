@@ -84,7 +84,8 @@ def performance_grid(analysis: Validation, records: Sequence[Record], inputs: Co
         "Brier score": partial(estimate_text, "brier"),
     }
     renamed = {TRAINED: f"perhaps {TRAINED}"} if RiskKind.UNCERTAIN in inputs else {}
-    header = ("measure (95 % CI)", *(renamed.get(record["group"], record["group"]) for record in groups))
+    names: list[str] = [record["group"] for record in groups]
+    header = ("measure (95 % CI)", *(renamed.get(name, name) for name in names))
     rows = tuple((heading, *map(format_cell, groups)) for heading, format_cell in lines.items())
     return Grid(header, rows, "Performance")
 
