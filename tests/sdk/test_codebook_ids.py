@@ -13,6 +13,9 @@ from support.federations.served_studies import on_paper
 import ledgerfed as lf
 from ledgerfed.data.modalities.column_settings import ColumnSetting, with_settings
 from ledgerfed.data.modalities.source import open_source
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.series.frequency import DAY
+from ledgerfed.data.tables.member import read_member
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.studies.genesis import planned_configuration
@@ -259,6 +262,6 @@ def test_a_series_that_nobody_names_is_withdrawn_by_its_code_and_a_new_one_waits
     north.propose("study", "table", purpose="Why", target="beds")
     assert [answer.reach for answer in north.withdraw("2", wait=0).studies] == ["reached"]
     data_set(north.directory, pd.concat([rooms(), rooms().head(200).assign(room=4)]))
-    table = own_files(sites.record("north", "study").folder).source.read()
-    assert {*table.columns["room"].cells} == {"1", "2", "3"}
-    assert "'room': left out 200 values" in " ".join(table.notes)
+    rows = read_member(own_files(sites.record("north", "study").folder).source, Basis("beds", "", DAY, (1,)))
+    assert {*rows.table} == {"1", "2", "3"}
+    assert "'room': left out 200 values" in " ".join(rows.doubts)  # which a running node logs
