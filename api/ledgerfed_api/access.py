@@ -227,3 +227,8 @@ def _is_cross_origin(request: Request) -> bool:
     host, setup = request.headers.get("host"), request.app.state.setup
     own = (f"http://{host}", f"https://{host}") if setup is None else (setup.origin,)
     return request.headers.get("origin") not in (None, *own)
+
+
+def gets_whole_models(request: Request, directory: Path) -> bool:
+    """Return whether a request may have a directory's models with all that they hold of patients' rows."""
+    return person_of(request).may(Content.UPDATES) or not is_guarded(directory)

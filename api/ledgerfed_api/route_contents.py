@@ -52,12 +52,12 @@ ROUTES: Final[Mapping[Content, tuple[str, ...]]] = {
     Content.MODELS: (
         "GET /model",
         *_get("/models", "/convergence", "/network", below=_FEDERATION),
-        *_get("/coefficients", "/validation", "/modalities", "/figures/{name}.svg", below=_ROUND),
+        *_get("/coefficients", "/validation", "/modalities", "/export", "/figures/{name}.svg", below=_ROUND),
     ),
     Content.REPORTS: ("GET /report.{ending}",),
     Content.UPDATES: (
         *_get("/bundle", "/models/{model_hash}", below=_FEDERATION),
-        *_get("/model", "/export", "/weights", "/manifest", "/evidence", below=_ROUND),
+        *_get("/model", "/weights", "/manifest", "/evidence", below=_ROUND),
     ),
     Content.PREDICTIONS: (
         *_get("/v1/risks", "/v1/forecasts", "/v1/forecasts/models", "/v1/history"),

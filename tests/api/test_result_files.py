@@ -143,16 +143,17 @@ def test_hostile_names_stay_text_in_every_file(tmp_path):
     assert [part for tree in trees for part in tree.iter() if part.tag.endswith("script")] == []
 
 
-def test_the_model_is_the_command_lines_file_and_others_read_who_gets_it(site, tmp_path):
+def test_the_model_is_the_command_lines_file_and_a_researchers_lacks_only_the_precision(site, tmp_path):
     called("models", "--export", str(tmp_path / "model.json"), "--dir", str(site.home), "--study", "sepsis")
     for page in ("/studies/sepsis/model", "/studies/sepsis/results"):
         (file,) = links(site.custodian, page, "/export")
         for client in (site.custodian, site.exact, site.service):
             assert client.get(file).content == (tmp_path / "model.json").read_bytes()
         for client in (site.reader, site.researcher):
-            assert (client.get(file).status_code, links(client, page, "/export")) == (403, [])
-            assert "A custodian of this site can download the whole model" in client.get(page).text
-            assert "coefficient" in client.get(links(client, page, "odds-ratios.csv")[0]).text
+            whole, own = json.loads((tmp_path / "model.json").read_bytes()), client.get(file).json()
+            assert links(client, page, "/export") == [file]
+            assert {key for key in whole if own[key] != whole[key]} == {"precision", "has_precision", "notes"}
+            assert {value for row in own["precision"] for value in row} == {0, 1}
     assert links(site.researcher, "/studies/images/model", "/weights") == []
     assert "A custodian of this site can download" in site.researcher.get("/studies/images/model").text
     assert len(links(site.custodian, "/studies/images/model", "/weights")) == 1
@@ -168,7 +169,7 @@ def test_the_audit_report_says_where_to_get_a_bundle(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_researcher_and_a_custodian_download_in_a_browser(tmp_path):
+def test_a_researcher_downloads_in_a_browser(tmp_path):
     port = reserved_port()
     home, saved = site_with_results(tmp_path, url := f"http://127.0.0.1:{port}"), tmp_path / "saved"
     with online(home, port), visiting(tmp_path / "profile") as browser:
@@ -179,7 +180,7 @@ def test_a_researcher_and_a_custodian_download_in_a_browser(tmp_path):
             ("researcher", "trial/results", "as PDF", "results.pdf"),
             ("researcher", "check/results", "as HTML", "results.html"),
             ("researcher", "sepsis/model", "Download as SVG", "odds-ratios.svg"),
-            ("custodian", "sepsis/model", "Download the model", "model-round-*.json"),
+            ("researcher", "sepsis/model", "Download the model", "model-round-*.json"),
         ):
             options = "--all-studies", *ROLES[role], "--json", "--dir", str(home)
             issued = called("key", "reader", label.replace(" ", "-"), *options)

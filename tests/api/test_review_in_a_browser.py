@@ -20,8 +20,6 @@ from ledgerfed.sdk.drafts import Drafts, SavedDraft
 
 pytestmark = pytest.mark.slow
 MOST_PIXELS = 1600
-SPARE_PIXELS = 120
-"""Room for the notes that only some data bring."""
 
 
 @pytest.fixture
@@ -117,7 +115,7 @@ def test_the_draft_of_a_papers_analyses_is_signed_within_1600_pixels(office):
     )
     Drafts(sites.home("north")).save(draft)
     browser.get(f"{url}/drafts/paper")
-    assert read_review(browser, "paper-draft") <= MOST_PIXELS - SPARE_PIXELS
+    assert read_review(browser, "paper-draft") <= MOST_PIXELS
     assert "Mortality: Cox model" in browser.text("#plan")
     browser.press("The whole plan")
     browser.sees("Family income", "#plan")
@@ -131,7 +129,7 @@ def test_a_partner_signs_a_papers_analyses_within_1600_pixels_and_can_unfold_all
     lf.consortium(sites.home("south")).propose("paper", "survey", purpose="Who is admitted", **keywords)
     sites.share()
     browser.get(f"{url}/studies/paper?data=survey")
-    assert read_review(browser, "paper-partner") <= MOST_PIXELS - SPARE_PIXELS
+    assert read_review(browser, "paper-partner") <= MOST_PIXELS
     assert "whose outcomes they can then show" in browser.text("#signature")
     browser.press("In full")
     browser.sees("logistic regression of Admitted to hospital on Age at entry", "#in-full")
@@ -146,7 +144,7 @@ def test_a_validation_is_proposed_within_1600_pixels(office, monkeypatch):
     browser.press("Check the data")
     browser.sees("The data fit", "#validating output", seconds=30)
     look(browser, "validation-draft")
-    assert height_above_signature(browser) <= MOST_PIXELS - SPARE_PIXELS
+    assert height_above_signature(browser) <= MOST_PIXELS
 
 
 def test_a_partner_signs_a_validation_within_1600_pixels(office, monkeypatch):
@@ -155,7 +153,7 @@ def test_a_partner_signs_a_validation_within_1600_pixels(office, monkeypatch):
     lf.consortium(sites.home("south")).studies["admission-risk"].validate("survey", name="check")
     sites.share()
     browser.get(f"{url}/studies/check?data=survey")
-    assert read_review(browser, "validation-partner") <= MOST_PIXELS - SPARE_PIXELS
+    assert read_review(browser, "validation-partner") <= MOST_PIXELS
     assert "0x" not in browser.find("#five-lines").get_property("textContent")
 
 

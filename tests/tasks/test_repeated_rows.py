@@ -203,12 +203,8 @@ def test_with_readings_over_time_the_events_of_two_of_many_patients_make_no_upda
     basis, cohort = member(0, VISITS)
     of_readings = replace(basis, encodings=tuple(replace(one, encoder="window") for one in basis.encodings))
     events = np.unique(cohort.subject[cohort.y == 1])
-    few = cohort[~np.isin(cohort.subject, events[2:])]
-    few = replace(few, cases=replace(few.cases, times=np.arange(len(few), dtype=float)))
-    assert "from 2 units" in shortage(few, of_readings)
-    assert (
-        shortage(
-            few[np.isin(few.subject, [*few.subject[few.y == 1], *few.subject[few.y == 0][:30]])], of_readings
-        )
-        is None
-    )
+    everybody = np.r_[events[:2], np.setdiff1d(np.unique(cohort.subject), events[:2])]
+    cohort = replace(cohort, y=np.isin(cohort.subject, events[:2]).astype(float))
+    assert len(everybody) >= 20
+    assert "from 2 units" in shortage(cohort, of_readings)
+    assert shortage(cohort[np.isin(cohort.subject, everybody[:6])], of_readings) is None  # a small fleet

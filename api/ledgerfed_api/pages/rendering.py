@@ -21,7 +21,7 @@ from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescap
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError, StoreError
 from ledgerfed.node.runtime.health.concerns import Concern
 from ledgerfed.store.study_folders import is_study, study_name
-from ledgerfed_api.access import STUDY_PREFIX, base_of, is_guarded, may_read, person_of, route_path
+from ledgerfed_api.access import STUDY_PREFIX, base_of, gets_whole_models, may_read, person_of, route_path
 from ledgerfed_api.backlog_notice import backlog_concern
 from ledgerfed_api.below_path import top_of
 from ledgerfed_api.condition import OF_THE_NODE, concerns_of
@@ -33,7 +33,6 @@ from ledgerfed_api.pages.showcase import demo_bar, showcase_of
 from ledgerfed_api.pages.site_wording import add_wording, problem_title, problem_wording
 from ledgerfed_api.person import Credential
 from ledgerfed_api.problems import CATALOGUE, KeyRequiredError, problem
-from ledgerfed_api.rights import Content
 from ledgerfed_api.site.study_directory import page_of
 from ledgerfed_api.studies import held_in_words
 from ledgerfed_api.view import Desk
@@ -88,7 +87,7 @@ def rendered(
         "base": base,
         "top": top_of(request.scope),
         "has_people": request.app.state.setup is not None,
-        "gets_models": person.may(Content.UPDATES) or not is_guarded(directory),
+        "gets_models": gets_whole_models(request, directory),
         "path": route_path(request.scope),
         "overview": base + ("/overview" if is_listed or TOP in request.scope else "/"),
         "demo": demo_bar(request.scope, directory),

@@ -31,9 +31,12 @@ from ledgerfed.report.scheme_results import ODDS_RATIOS_TABLE, ROUNDS_TABLE
 from ledgerfed.results.risk.figures import NO_DEVICE
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api import risk_figures
+from ledgerfed_api.access import gets_whole_models
+from ledgerfed_api.downloads import mark_shown
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.rendering import HEADERS, PageRoute
 from ledgerfed_api.pages.result_sections import page_sections
+from ledgerfed_api.rights import Content
 from ledgerfed_api.routes.parameters import DeskOf, FederationId, RoundId
 from ledgerfed_api.routes.results import ResultId
 from ledgerfed_api.studies import results_of
@@ -110,8 +113,8 @@ def get_model_figure(
 
 
 @router.get("/rounds/{round_id}/export", summary="The risk model as a file", **_describe("risk", "json"))
-def get_model_export(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Response:
-    """The JSON file that `ledgerfed models --export` writes, for those who get whole models."""
+def get_model_export(desk: DeskOf, federation: FederationId, round_id: RoundId, request: Request) -> Response:
+    """The JSON file of `ledgerfed models --export`; its precision only for those who get whole models."""
     from ledgerfed.tasks.risk.model.export import export_bytes, export_model
 
     with desk.look(federation) as view:
@@ -119,7 +122,10 @@ def get_model_export(desk: DeskOf, federation: FederationId, round_id: RoundId) 
         record = risk_figures.fitting_round(view, view.round(round_id))
         model, fit = risk_figures.fitted(view, record)
         basis = risk_figures.basis_of(view, record).cut_at(fit.limit or founding.limit)
-    exported = export_bytes(export_model(basis, model, fit, record.number))
+        is_whole = gets_whole_models(request, view.store.directory)
+    if is_whole:
+        mark_shown(request.scope, Content.UPDATES)
+    exported = export_bytes(export_model(basis, model, fit, record.number, with_precision=is_whole))
     return _attach(exported, f"model-round-{record.number}", "json")
 
 

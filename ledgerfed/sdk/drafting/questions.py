@@ -285,7 +285,7 @@ ROWS: Final = Question(
         "": "Are joined, by the ids that each site finds",
         JOINED: "Are joined, by the patient's id",
         CLUSTERED: "Stay apart, with errors clustered by the patient's id",
-        COUNTED: "Each count as a patient",
+        COUNTED: "Each count as a patient (nothing is then released)",
     },
 )
 ID_COLUMN: Final = Question("id_col", "Patient's id", Ask.COLUMN, kinds=(ColumnKind.ID,))

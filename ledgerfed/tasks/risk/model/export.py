@@ -46,14 +46,19 @@ _OWN_BASE_RATES: Final = (
     "intercepts for your site."
 )
 _NO_PRECISION: Final = (
-    "This fit publishes no information matrix. `precision` is the identity, so that a missing modality "
+    "This {} no information matrix. `precision` is the identity, so that a missing modality "
     "counts as being at its centre; compute no confidence interval from it."
 )
 _UNFINISHED: Final = "The fit had not converged in this round."
 
 
-def export_model(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dict[str, Any]:
-    """Return the document of the model of the round `number`; `basis` has the units of that round."""
+def export_model(
+    basis: RiskBasis, model: GlobalModel, fit: Fit, number: int, *, with_precision: bool = True
+) -> dict[str, Any]:
+    """Return the document of the model of the round `number`; `basis` has the units of that round.
+
+    The precision holds cross-products of patients' rows, so only `with_precision` is it included.
+    """
     shared = in_floats(model)
     features = len(basis.columns)
 
@@ -65,12 +70,12 @@ def export_model(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) ->
 
     # The document has the precision of the features and the common intercept alone.
     kept = [*range(features), basis.width - 1]
-    has_precision = fit.information is None
+    has_precision = with_precision and fit.information is None
     precision = shared.precision[np.ix_(kept, kept)] if has_precision else np.eye(len(kept))
 
     notes = [*NOTES]
     if not has_precision:
-        notes.append(_NO_PRECISION)
+        notes.append(_NO_PRECISION.format("fit publishes" if with_precision else "file has"))
     if basis.site_intercepts:
         notes.append(_OWN_BASE_RATES)
     if not fit.converged:
