@@ -318,7 +318,7 @@ def test_payloads_are_not_served(served) -> None:
     values |= {"update_id": "0", "model_hash": digest, "code": "store", "ending": "csv"}
     values |= {"number": "1", "name": "page.css", "result_id": "table1"}
     paths = served.client.get("/openapi.json").json()["paths"]
-    assert len(paths) == 113
+    assert len(paths) == 115
     for path in paths:
         if path.endswith("/events"):
             continue  # it never ends; what it tells is the audit trail

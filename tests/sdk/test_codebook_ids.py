@@ -265,3 +265,14 @@ def test_a_series_that_nobody_names_is_withdrawn_by_its_code_and_a_new_one_waits
     rows = read_member(own_files(sites.record("north", "study").folder).source, Basis("beds", "", DAY, (1,)))
     assert {*rows.table} == {"1", "2", "3"}
     assert "'room': left out 200 values" in " ".join(rows.doubts)  # which a running node logs
+
+
+@pytest.mark.parametrize("task", ["risk", "statistics"])
+def test_an_unlisted_column_under_a_heading_of_ids_withdraws_nobody(sites, task):
+    home = sites.home("north")
+    planted.declare(home, 0)
+    planted.confirm(home, "registry", patient_id={"kind": ColumnKind.TEXT, "is_listed": False})
+    (plan := sites.root / "plan.toml").write_text(PLAN.format("age"))
+    keywords = DEATH if task == "risk" else {"task": task, "options": {"plan": str(plan)}}
+    review = lf.consortium(home).review("study", "registry", purpose="Why", **keywords)
+    assert any(NOBODY in note for note in review.notes)
