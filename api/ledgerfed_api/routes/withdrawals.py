@@ -33,7 +33,7 @@ def withdraw_patient(request: Request, site: Site, given: NewWithdrawal) -> Pati
         raise FieldError(site.for_people(str(error)), "id") from error
     studies = []
     for answer in outcome.studies:
-        remains, notes = [*answer.remains], []
+        remains, notes = [*answer.remains], list[str]()
         if answer.withdrawal is not None:
             remains += answer.withdrawal.remains
             notes += answer.withdrawal.notes

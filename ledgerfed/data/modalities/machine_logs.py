@@ -86,7 +86,7 @@ def find_log(source: Source, outcome: str, member: str | None, time_col: str | N
     sensors = others.loc[:, counts > _FEW_VALUES].select_dtypes("number")
     names = [*others.columns[(counts > 1) & (counts <= _FEW_VALUES)]][:_MOST_TRIED]
     sites = np.zeros(len(y), np.intp) if member is None else value_codes(frame[member])
-    shares = np.bincount(y[y >= 0], minlength=1) / max(1, np.sum(y >= 0))
+    shares = np.bincount(y[y >= 0], minlength=1) / max(1, int(np.sum(y >= 0)))
     by_chance, usual = 1 - np.sum(shares**2), shares.argmax()
 
     for (clock, times), name in product(clocks.items(), [None, *names]):

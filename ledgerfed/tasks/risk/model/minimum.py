@@ -49,7 +49,7 @@ class Minimum:
 
     def is_met(self, chosen: Flags) -> bool:
         """Return whether the chosen cases [n] are enough."""
-        return (
+        return bool(
             np.count_nonzero(chosen) >= self.cases and count_patients(self.subject, chosen) >= self.subjects
         )
 
