@@ -197,6 +197,7 @@ def _require_known(home: Path, units: Sequence[str], studies: Sequence[_Study], 
         if is_withdrawn or any(unit in study.known for study in studies):
             continue
         message = f"no study of {home} is known to have {unit!r}, so nobody was withdrawn; check the id"
+        message += ", or delete the rows of a patient who is in no study yet"
         for study in studies:
             if unit in study.alike:
                 message += f". Of {study.name}: {study.about_alike(unit)}"

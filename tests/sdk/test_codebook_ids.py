@@ -276,3 +276,11 @@ def test_an_unlisted_column_under_a_heading_of_ids_withdraws_nobody(sites, task)
     keywords = DEATH if task == "risk" else {"task": task, "options": {"plan": str(plan)}}
     review = lf.consortium(home).review("study", "registry", purpose="Why", **keywords)
     assert any(NOBODY in note for note in review.notes)
+
+
+@pytest.mark.parametrize("visits", [1, 4, 12, 40])
+def test_the_surnames_of_a_few_patients_under_short_ids_start_unlisted(tmp_path, visits):
+    people = pd.DataFrame({"Fallnr.": range(7030, 7039), "surname": [f"Name{c}" for c in "abcdefghi"]})
+    rows = people.loc[people.index.repeat(visits)]
+    rows = rows.assign(score=np.random.default_rng(0).normal(size=len(rows)).round(3))
+    assert "surname" not in listed(tmp_path / "site", rows)

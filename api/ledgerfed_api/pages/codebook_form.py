@@ -50,6 +50,7 @@ class EntryForm:
         maybe_missing: the values that may be ticked as missing if it is not.
         quartiles: in words, its least number, quartiles and largest number, without the missing codes.
         declared: IT's settings in words.
+        gained: the values that a listed category has gained since; they get no level until somebody types it.
     """
 
     entry: Entry
@@ -58,6 +59,7 @@ class EntryForm:
     maybe_missing: tuple[str, ...]
     quartiles: tuple[str, ...]
     declared: str
+    gained: frozenset[str] = frozenset()
 
 
 def codebook_form(data: SiteData) -> dict[str, Any]:
@@ -75,6 +77,11 @@ def codebook_form(data: SiteData) -> dict[str, Any]:
     except LedgerFedError as error:
         return context | {"trouble": str(error), "forms": [], "notes": ()}
     forms = [*map(_entry_form, suggestion.entries, suggestion.surveys, suggestion.declared)]
+    if (codebook := data.codebook()) is not None:
+        known = {(entry.table, entry.column): entry.codes for entry in codebook.listed(None) if entry.codes}
+        for place, form in enumerate(forms):
+            if before := known.get((form.entry.table, form.entry.column)):
+                forms[place] = replace(form, gained=frozenset(form.entry.codes.keys() - before.keys()))
     return context | {"trouble": "", "forms": forms, "notes": suggestion.notes, "ids": suggestion.id_column}
 
 

@@ -25,6 +25,7 @@ pages = APIRouter(route_class=PageRoute, tags=["dashboard"], default_response_cl
 def withdraw_patient(request: Request, site: Site, given: NewWithdrawal) -> PatientWithdrawal:
     """For custodians. It does what `ledgerfed withdraw ID --wait 0` does; sent again, it gives the state."""
     from ledgerfed.sdk.drafts import FieldError
+    from ledgerfed.tasks.withdrawal import State
 
     try:
         with acting(person=person_of(request).in_record):
@@ -41,6 +42,7 @@ def withdraw_patient(request: Request, site: Site, given: NewWithdrawal) -> Pati
             WithdrawalInStudy(
                 study=answer.study,
                 reach=answer.reach.value,
+                is_waiting=answer.withdrawal is not None and answer.withdrawal.state is State.WAITING,
                 why=site.for_people(answer.why),
                 remains=[*map(site.for_people, remains)],
                 notes=[*map(site.for_people, notes)],

@@ -25,6 +25,7 @@ class WithdrawalInStudy(Schema):
 
     study: str
     reach: str = Field(description="reached, not-in, not-reached, cannot-tell or failed")
+    is_waiting: bool = Field(default=False, description="No model without the patient is certified yet")
     why: str
     remains: list[str] = Field(description="What it cannot undo")
     notes: list[str] = Field(description="What was erased, and what is left to do")

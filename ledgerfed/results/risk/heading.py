@@ -37,6 +37,7 @@ def risk_heading(
     units: int | None = None,
     time_unit: str = "",
     noun: str = "subjects",
+    may_have_noise: bool = False,
 ) -> Wording:
     """Return such as "Predicting died = 1 (312 events) in 2,450 subjects from 1 predictor: age."
 
@@ -48,13 +49,16 @@ def risk_heading(
         units: the patients or machines that they are of; None where members only declare their cases.
         time_unit: that of a horizon which is a bare number, if the study names it.
         noun: what the units are.
+        may_have_noise: whether declared events may have noise, as in the refit of a descent.
     """
+    about = "about " if may_have_noise else ""
     if events is None or cases is None:
         counts = ""
     elif units is None and is_validated_at_entry(basis):  # members declare periods at risk, not patients
-        counts = f" ({_pluralize(events, 'event')} over all follow-up, as the members declare)"
+        counts = f" ({about}{_pluralize(events, 'event')} over all follow-up, as the members declare)"
     elif units is None:
-        counts = f" ({_pluralize(events, 'event')}) in {_pluralize(cases, 'case')}, as the members declare,"
+        counts = f" ({about}{_pluralize(events, 'event')}) in {_pluralize(cases, 'case')}"
+        counts += ", as the members declare,"
     elif units == cases:
         counts = f" ({_pluralize(events, 'event')}) in {units:,} {noun}"
     elif basis.horizon and not is_validated_at_entry(basis):
@@ -77,7 +81,11 @@ def certified_heading(
         return risk_heading(basis, event, time_unit=times)
     declared = [dict(verdict.measures) for verdict in newest.verdicts if verdict.weight]
     if not (declared and all(PATIENTS in measures for measures in declared)):
-        return risk_heading(basis, event, events=newest.fit.events, cases=newest.fit.cases, time_unit=times)
+        fit = newest.fit
+        is_hidden = fit.information is not None
+        return risk_heading(
+            basis, event, events=fit.events, cases=fit.cases, time_unit=times, may_have_noise=is_hidden
+        )
     events = _pluralize(sum(measures.get(EARLY_EVENTS, 0) for measures in declared), "event")
     if not all(EARLY_EVENTS in measures for measures in declared):  # a member does not declare a few
         events = f"at least {events}"

@@ -23,6 +23,7 @@ def data_use(plan: AnalysisPlan) -> DataUse:
     """Return the codebook's columns, and the analyses."""
     joins = ", and with its visits to join a patient's rows" if plan.rule_set.joins_visits else ""
     table = f"one table, in all its rows (and its ids, only for this site's own record of patients{joins})"
+    table = Wording(table, "one table, in all its rows; any ids stay at this site")
     labels = {variable.name: Label(title=variable.label or "") for variable in plan.variables}
     results = [Wording(words, plain_of(words, labels)) for words in map(analysis_in_words, plan.analyses)]
     shorts = chain([_kinds_in_words(plan)], repeat(""))  # the first short form speaks for all

@@ -198,6 +198,10 @@ def test_new_codes_and_columns_are_named_when_the_codebook_is_opened(office):
         "the codebook names no ",
     ]
     assert [entry["listed"] for entry in suggested["entries"]] == [True, False]
+    assert (
+        'codes/3" value="" placeholder="new: name its level" required'
+        in office.client.get("/data/file/codebook").text
+    )
 
 
 def test_the_review_page_asks_for_the_codebook_and_then_offers_lists(office):

@@ -166,7 +166,10 @@ class StudyDisclosure:
             leaves = "updates that are computed from its rows"
             sees = f"each of the study's {sizes} members, and whoever gets an audit bundle or a key from one"
         else:
-            leaves = f"its figures, in scrambled pieces; the {sizes} members learn sums over all sites"
+            leaves = Wording(
+                f"secret shares of its figures; the study's {sizes} members learn sums over all sites",
+                f"its figures, in scrambled pieces; the {sizes} members learn sums over all sites",
+            )
             colluding = min(self.sizes, key=lambda size: size.colluders or 0).colluding
             if self.epsilon is None:
                 some = abridged("some of this site's figures", "some")
@@ -470,7 +473,9 @@ def _colluders(count: int, members: int) -> str:
     if count == members - 1:
         return "the one other member" if count == 1 else f"all {count} other members together"
     which = abridged(" (of those that add up the sums)", "")
-    return compose("{} members working together{}", count, which)
+    return Wording(
+        f"{count} committee members who collude", compose("{} members working together{}", count, which)
+    )
 
 
 def _outsiders(*, has_sizes: bool, bounds_cases: bool = False, of_messages: bool = False) -> Iterator[Reader]:

@@ -22,11 +22,16 @@ from ledgerfed.protocol.risk.basis import RiskBasis
 Subjects = npt.NDArray[np.integer]
 _SMALL_FLEET: Final = 4
 """With fewer than so many times `min_events` subjects, a mask would hide what a quarter of them have."""
+_MOST_VISITS: Final = 50
+"""With more cases for each subject, the rows of a plain table are readings over time too."""
 
 
 def _is_small_fleet(basis: RiskBasis, subject: Subjects) -> bool:
     has_readings = any(encoding.encoder not in ("columns", "static") for encoding in basis.encodings)
-    return has_readings and count_patients(subject) < _SMALL_FLEET * basis.min_events
+    subjects = count_patients(subject)
+    return subjects < _SMALL_FLEET * basis.min_events and (
+        has_readings or len(subject) > _MOST_VISITS * subjects
+    )
 
 
 def least_subjects(basis: RiskBasis, subject: Subjects) -> int:
