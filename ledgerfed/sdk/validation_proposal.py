@@ -90,12 +90,11 @@ def _written_plan(model: CertifiedModel, given: Mapping[str, Any]) -> WrittenPla
     for name in uses_in(analysis, subset):
         if name not in columns:
             remedies = {
-                keys["by"]: ("list its groups", "--by", "A,B"),
-                keys["against"]: ("give its least and its largest score", "--against", "0..100"),
+                keys["by"]: f"list its groups, such as {name}=A,B",
+                keys["against"]: f"give its least and its largest score, such as {name}=0..100",
             }
-            remedy, flag, example = remedies.get(name, ("give its levels or its range", "--column", "0..100"))
-            said = f"all sites must read {name!r} alike, so {remedy}, such as"
-            raise InvalidValueError(f"{said} {flag} {name}={example}", plain=f"{said} {name}={example}")
+            remedy = remedies.get(name, f"give its levels or its range, such as --column {name}=0..100")
+            raise InvalidValueError(f"all sites must read {name!r} alike, so {remedy}")
     return WrittenPlan(
         risk_model=model, columns=columns, analysis=[INPUTS, analysis], subset=subset, cluster_col=CLUSTER
     )

@@ -70,7 +70,7 @@ def test_one_table_under_secure_aggregation(sites):
     train(sites, "death", files, "--target", "DIED", "--ignore", "WARD")
 
     home = str(sites.home("north"))
-    assert "--by WARD=A,B" in called("study", "validate", "death", "--by", "WARD", "--dir", home).err
+    assert "such as WARD=A,B" in called("study", "validate", "death", "--by", "WARD", "--dir", home).err
     assert "no certified model" in called("study", "validate", "death", "--model", "0x12", "--dir", home).err
     assert "add --yes" in called("study", "validate", "death", "--dir", home).err
     said = sites.done(
