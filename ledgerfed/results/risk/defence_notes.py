@@ -49,7 +49,8 @@ from ledgerfed.results.risk.estimable import (
     levels_of,
 )
 from ledgerfed.results.risk.feature_words import column_words, flag_words
-from ledgerfed.results.risk.odds_ratios import NO_INTERVALS, OWN_INTERVALS
+from ledgerfed.results.risk.odds_ratios import NO_INTERVALS, OWN_INTERVALS, exponentiate
+from ledgerfed.results.site_confounding import CONFOUNDED, Z_95
 
 Name = Callable[[int], str]
 """Returns what a sentence calls the member with a registry index."""
@@ -62,6 +63,7 @@ SLIGHT: Final = 0.005
 _FEW_EXPECTED: Final = 3
 """By the rule of three, chance gives no event in one of twenty groups in which so many are expected."""
 _RIDGE: Final = Wording("`ridge`", "ridge penalty")
+_SITE_INTERCEPTS: Final = Wording("`site_intercepts`", "a base rate for each site")
 _MIN_EVENTS: Final = setting_key("min_events")
 """Reads " (min_events)" in a terminal, and is left out elsewhere."""
 _CAUSES: Final = {
@@ -105,6 +107,7 @@ def notes_on(defences: Defences, name: Name = by_index) -> list[str]:
     else:
         notes += _note_one_pass_weights(defences, name)
     notes += _note_site_intercepts(defences, name)
+    notes += _note_confounding_by_site(defences)
 
     # The columns, and why some have no odds ratio.
     notes += _note_disjoint_modalities(defences)
@@ -351,6 +354,29 @@ def _note_site_intercepts(defences: Defences, name: Name) -> Iterator[str]:
         f"log odds are moved by {offset:+.2f}, so that its mean risk fits all members' event rate; "
         "check that these rates are plausible"
     )
+
+
+def _note_confounding_by_site(defences: Defences) -> Iterator[str]:
+    """Yield the odds ratios that differ within sites, and where nodes cannot test that, that any may."""
+    if defences.basis.site_intercepts:
+        return
+    remedy = compose("to adjust for site, fit with {}", _SITE_INTERCEPTS)
+    if defences.is_noisy:
+        remedy = compose("{} and without differential privacy", remedy)
+    terms = []
+    for column in defences.confounded:
+        ratio, lower, upper = exponentiate(column.within, Z_95 * column.error)
+        name = _name_column(defences, column.position)
+        terms.append(compose("{} (about {:.3g}, from {:.3g} to {:.3g})", name, ratio, lower, upper))
+    if terms:
+        template = "within sites, the odds ratio differs for {}: the model credits differences between "
+        yield decisive(compose(template + "sites to predictors; {}", _list_some(terms), remedy), CONFOUNDED)
+    elif defences.steps is None:
+        template = "the odds ratios are not adjusted for site: differences between sites may explain them; {}"
+        yield decisive(compose(template, remedy), CONFOUNDED)
+    elif defences.is_hidden:
+        template = "the odds ratios are not adjusted for site. None differs within sites here, which nodes "
+        yield compose(template + "cannot test under secure aggregation; {}", remedy)
 
 
 def _note_disjoint_modalities(defences: Defences) -> Iterator[str]:

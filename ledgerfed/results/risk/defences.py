@@ -19,7 +19,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
@@ -33,13 +33,14 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.risk.column_mark import Values, mark_of, read_mark
 from ledgerfed.protocol.risk.descent import WEIGHT_BITS
-from ledgerfed.protocol.risk.newton import Fit, decode_newton, read_summary
+from ledgerfed.protocol.risk.newton import Fit, Summary, decode_newton, read_summary
 from ledgerfed.protocol.score import ONE
 from ledgerfed.results.risk.counted_cases import MemberCases, published_cases
 from ledgerfed.results.risk.descent_progress import FitProgress
 from ledgerfed.results.risk.estimable import ColumnFacts, Findings, centred, findings, penalties
 from ledgerfed.results.risk.newton_steps import JITTER, Floats, Step
 from ledgerfed.results.risk.odds_ratios import OddsRatio, OwnCovariance, odds_ratios, precision_of
+from ledgerfed.results.risk.within_sites import ConfoundedColumn, find_confounded_columns
 
 Blobs = Callable[[bytes], bytes]
 """Returns a document or a payload by its hash."""
@@ -60,6 +61,7 @@ class Defences:
         unread: whether the round's updates are not at hand, so that their marks of the columns are missing.
         own: a member's estimate of the covariance, from its own cases. It stands in for the precision of a
             model that was fitted by gradient descent under secure aggregation, which publishes none.
+        steps: the members' last Newton steps, each times its weight; None if they are hidden or unread.
     """
 
     config: FederationConfig
@@ -71,6 +73,7 @@ class Defences:
     columns: ColumnFacts
     unread: bool = False
     own: OwnCovariance | None = None
+    steps: Sequence[Step] | None = None
 
     @classmethod
     def published(
@@ -100,10 +103,12 @@ class Defences:
         # The model's precision shows which columns vary together, and the updates' marks show the rest.
         defences = replace(defences, columns=replace(no_facts, products=centred(defences.information, p)))
         try:
-            marks = [*_read_marks(basis, manifest, blobs)]
+            updates = [*_read_updates(manifest, blobs)]
         except (NotFoundError, StoreError):
             return replace(defences, unread=True)
-        return replace(defences, columns=_add_marks_to_facts(defences, np.array(marks)))
+        marks = np.array([_read_marks(basis, summary, step) for summary, step, _ in updates])
+        steps = [Step(weight * step.information, weight * step.moment) for _, step, weight in updates]
+        return replace(defences, columns=_add_marks_to_facts(defences, marks), steps=steps)
 
     @property
     def is_hidden(self) -> bool:
@@ -157,6 +162,18 @@ class Defences:
         effective_cases = cases * ONE // self.fit.design_effect
         return findings(self.basis, self.model, self.fit, self.columns, effective_cases)
 
+    @cached_property
+    def confounded(self) -> list[ConfoundedColumn]:
+        """The columns with an odds ratio that differs within sites, as far as the `steps` show it."""
+        if self.basis.site_intercepts or self.steps is None or len(self.steps) < 2:
+            return []
+        withheld = self.findings.withheld()
+        return [
+            column
+            for column in find_confounded_columns(self.basis, self.fit, self.steps)
+            if self.findings.used[column.position] and column.position not in withheld
+        ]
+
     def terms(self, level: float = 95) -> list[OddsRatio]:
         """Return the model's terms with intervals at `level` per cent; misleading ones have no odds ratio."""
         terms = odds_ratios(self.basis, self.model, self.fit, level, self.findings.withheld(), self.own)
@@ -165,27 +182,30 @@ class Defences:
         return terms
 
 
-def _read_marks(basis: RiskBasis, manifest: Manifest, blobs: Blobs) -> Iterator[list[tuple[int, int, int]]]:
-    """Yield the marks of each update with weight: for each column its `Values`, upper side and lower side."""
+def _read_updates(manifest: Manifest, blobs: Blobs) -> Iterator[tuple[Summary, Step, float]]:
+    """Yield the summary, the step and the weight of each update with weight, as the evidence names them."""
+    for opening in RoundEvidence.from_bytes(blobs(manifest.evidence)).openings:
+        if weight := manifest.verdicts[opening.index].weight:
+            payload = blobs(opening.update_hash)
+            summary, _ = read_summary(payload)
+            yield summary, Step.of(decode_newton(payload, opening)), weight / ONE
+
+
+def _read_marks(basis: RiskBasis, summary: Summary, step: Step) -> list[tuple[int, int, int]]:
+    """Return the marks of an update: for each column its `Values`, upper side and lower side."""
     p = len(basis.columns)
     blank, constant = mark_of(Values.AS_THEY_ARE, 0, 0), mark_of(Values.UNIFORM, 0, 0)
-    # The marks are in the updates, which the openings in the round's evidence name.
-    for opening in RoundEvidence.from_bytes(blobs(manifest.evidence)).openings:
-        if not manifest.verdicts[opening.index].weight:
-            continue
-        payload = blobs(opening.update_hash)
-        summary, _ = read_summary(payload)
-        marks = summary.marks
-        if marks is None or len(marks) != p:
-            # Before version 7 of the protocol's rules there are none; the matrix shows what is constant.
-            information = Step.of(decode_newton(payload, opening)).information - JITTER * np.eye(basis.width)
-            marks = tuple(blank if variance else constant for variance in np.diag(centred(information, p)))
-        # A member says nothing of the columns of a modality (a kind of data) that it lacks.
-        absent_modalities = {basis.modalities[position] for position in summary.absent}
-        yield [
-            read_mark(blank if column.modality in absent_modalities else mark)
-            for column, mark in zip(basis.columns, marks, strict=True)
-        ]
+    marks = summary.marks
+    if marks is None or len(marks) != p:
+        # Before version 7 of the protocol's rules there are none; the matrix shows what is constant.
+        information = step.information - JITTER * np.eye(basis.width)
+        marks = tuple(blank if variance else constant for variance in np.diag(centred(information, p)))
+    # A member says nothing of the columns of a modality (a kind of data) that it lacks.
+    absent_modalities = {basis.modalities[position] for position in summary.absent}
+    return [
+        read_mark(blank if column.modality in absent_modalities else mark)
+        for column, mark in zip(basis.columns, marks, strict=True)
+    ]
 
 
 def _add_marks_to_facts(

@@ -145,7 +145,7 @@ def odds_ratios(
     covariance, is_known = _find_covariance(model, fit, own)
 
     # The model is fitted on standardised columns, and shown in the units that members record.
-    to_natural = _to_natural_units(basis)
+    to_natural = to_natural_units(basis)
     coefficients = to_natural @ np.ldexp(model.theta.values, -model.theta.scale)
     coefficients[-1] += (fit.offset or 0) / ONE
     variances = np.einsum("ij,ij->i", to_natural @ covariance, to_natural)  # the diagonal of T C T'
@@ -153,7 +153,7 @@ def odds_ratios(
     errors[~is_known] = nan
 
     columns = [
-        (column.modality, column.label, _choose_change(column), fit.ridge[column.group] / ONE)
+        (column.modality, column.label, choose_change(column), fit.ridge[column.group] / ONE)
         for column in basis.columns
     ]
     columns += [("", name, 1.0, 0.0) for name in basis.intercept_names]
@@ -165,7 +165,7 @@ def odds_ratios(
         error = ratio = lower = upper = nan
         if not why_withheld:
             error = float(errors[position])
-            ratio, lower, upper = _exponentiate(per * coefficient, per * errors_per_half_width * error)
+            ratio, lower, upper = exponentiate(per * coefficient, per * errors_per_half_width * error)
         shrinkage = nan
         if is_known[position]:
             shrinkage = min(1.0, ridge * abs(float(covariance[position, position])))
@@ -204,19 +204,19 @@ def _find_covariance(
     return own.matrix, own.known
 
 
-def _choose_change(column: Column) -> float:
+def choose_change(column: Column) -> float:
     """Return by how many recorded units a column changes for its odds ratio."""
     return 1.0 if column.flag or column.shape is Shape.POINT else float(column.scale)
 
 
-def _exponentiate(log_odds: float, half_width: float) -> tuple[float, float, float]:
+def exponentiate(log_odds: float, half_width: float) -> tuple[float, float, float]:
     """Return the odds ratio and the ends of its interval."""
     exponents = (log_odds, log_odds - half_width, log_odds + half_width)
     ratio, lower, upper = (exp(min(exponent, _LARGEST_EXPONENT)) for exponent in exponents)
     return ratio, lower, upper
 
 
-def _to_natural_units(basis: RiskBasis) -> npt.NDArray[np.float64]:
+def to_natural_units(basis: RiskBasis) -> npt.NDArray[np.float64]:
     """Return the matrix T [d, d] that turns standardised coefficients into those of recorded values."""
     linear_columns = {}
     point_intercepts: dict[Point | None, int] = {}

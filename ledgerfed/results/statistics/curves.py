@@ -21,11 +21,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby, zip_longest
 from math import erfc, exp, lgamma, log, sqrt
+from statistics import NormalDist
+from sys import float_info
 from typing import Any, Final
 
 from ledgerfed.display.notes import decisive
 from ledgerfed.display.numbers import readable
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Curves
+from ledgerfed.results.site_confounding import CONFOUNDED, holds_only_across_sites
 from ledgerfed.results.statistics.parts import Counter, exactly
 from ledgerfed.results.statistics.weights import note_capped_weights, note_propensity
 from ledgerfed.results.statistics.words import Z_95, Row, Table, figure, group_names, rows_left_out
@@ -239,6 +242,23 @@ def log_rank(table: Table) -> LogRank | None:
         return None
     df = table["df"] if "df" in table else len(table["at_risk"]) - 1
     return LogRank(statistic, df, chi_square_tail(statistic, df))
+
+
+def note_confounding_by_site(pooled: LogRank | None, stratified: LogRank | None) -> Iterator[str]:
+    """Yield that the groups' curves differ only across sites, if the two log-rank tests say so."""
+    if pooled is None:
+        return
+    if holds_only_across_sites(_as_z(pooled), 0.0 if stratified is None else _as_z(stratified)):
+        yield decisive(
+            "differences between sites may explain why the curves differ: the log-rank test within sites "
+            "does not confirm the pooled one",
+            CONFOUNDED,
+        )
+
+
+def _as_z(test: LogRank) -> float:
+    """Return the z statistic with the same two-sided p-value."""
+    return -NormalDist().inv_cdf(min(0.5, max(float_info.min, test.pvalue / 2)))
 
 
 def chi_square_tail(statistic: float, df: int) -> float:

@@ -21,13 +21,15 @@ from dataclasses import replace
 from math import exp, sqrt
 from typing import Final
 
-from ledgerfed.display.notes import decisive
+from ledgerfed.display.notes import Note, decisive
 from ledgerfed.display.numbers import readable
 from ledgerfed.display.wording import Wording, column_name, compose, join
-from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, AnalysisPlan, Regression
+from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, COX, AnalysisPlan, Regression
 from ledgerfed.protocol.statistics.fit_methods import CLUSTER, NONROBUST
+from ledgerfed.results.site_confounding import CONFOUNDED, differs_within_sites
 from ledgerfed.results.statistics.curves import chi_square_tail
 from ledgerfed.results.statistics.disclosure.regressions import cells_by_arm
+from ledgerfed.results.statistics.estimable import reasons
 from ledgerfed.results.statistics.fits import RATIOS, covariance_of
 from ledgerfed.results.statistics.parts import Counter, Part, exactly
 from ledgerfed.results.statistics.weights import note_capped_weights, note_propensity, rows_in_words
@@ -38,8 +40,7 @@ PH_TEST: Final = "ph_test"
 BALANCE: Final = "balance"
 WITHIN_SITES: Final = "within_sites"
 VARIANCES: Final = "variances"
-_MATERIAL: Final = 0.1
-"""A change of a coefficient by this share is the usual sign of confounding."""
+_RANDOM_SITES: Final = Wording('site_effects="random"', "a random intercept for each site")
 _IMBALANCE: Final = 0.1
 """A standardised difference above this is the usual sign that two arms are not balanced."""
 _FEW_CLUSTERS: Final = 10
@@ -101,6 +102,7 @@ def notes(fit: Regression, table: Table, plan: AnalysisPlan, show_count: Counter
     yield from _note_overdispersion(fit, table)
 
     yield from _note_confounding_by_site(fit, table)
+    yield from _note_uncompared_terms(fit, table, plan)
     yield from _note_heterogeneity(fit, table, plan)
     if "variances" in table and not float(table["variances"][-1]) > 1e-12:
         yield "the variance between members is estimated as 0, so the fit is that with one intercept"
@@ -142,24 +144,20 @@ def _note_overdispersion(fit: Regression, table: Table) -> Iterator[str]:
 def _find_confounded_terms(
     fit: Regression, table: Table
 ) -> Iterator[tuple[str, float, float | None, float | None]]:
-    """Yield name, pooled coefficient, and coefficient within sites with its error, where these two differ.
-
-    They differ if the shift is above the pooled standard error, above a tenth of the coefficient, and above
-    what chance explains (Hausman's test).
-    """
+    """Yield name, pooled coefficient, and coefficient within sites with its error, where these two differ."""
     for entry in table.get("within", ()):
         name, pooled = fit.terms[entry["term"]].name, float(table["params"][entry["term"]])
-        shift, within_variance = float(entry["shift"]), figure(entry["variance"])
-        pooled_error = sqrt(max(0, float(entry["pooled"])))
-        widening = _find_widening(fit, table, entry["term"], pooled_error)
-        by_chance = 0.0
-        if within_variance is not None:
-            by_chance = Z_95 * sqrt(max(0, within_variance - pooled_error * pooled_error))
-        if abs(shift) > max(widening * max(pooled_error, by_chance), _MATERIAL * abs(pooled)):
-            if within_variance is None:
+        within, within_variance = pooled + float(entry["shift"]), figure(entry["variance"])
+        model_error = sqrt(max(0, float(entry["pooled"])))
+        widening = _find_widening(fit, table, entry["term"], model_error)
+        pooled_error = widening * model_error
+        if within_variance is None:
+            if differs_within_sites(pooled, pooled_error, within, pooled_error):
                 yield name, pooled, None, None
-            else:
-                yield name, pooled, pooled + shift, widening * sqrt(max(0, within_variance))
+            continue
+        within_error = widening * sqrt(max(0, within_variance))
+        if differs_within_sites(pooled, pooled_error, within, within_error):
+            yield name, pooled, within, within_error
 
 
 def _find_widening(fit: Regression, table: Table, position: int, model_error: float) -> float:
@@ -195,7 +193,27 @@ def _note_confounding_by_site(fit: Regression, table: Table) -> Iterator[str]:
             "within sites, the {} differs materially for {}: the formula has one intercept for all sites; "
             "use {} to adjust for site"
         )
-        yield decisive(compose(template, ratio or "coefficient", join(", ", terms), FIXED_SITES))
+        yield decisive(compose(template, ratio or "coefficient", join(", ", terms), FIXED_SITES), CONFOUNDED)
+
+
+def _note_uncompared_terms(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[str]:
+    """Yield where the comparison within sites cannot speak for a pooled coefficient."""
+    if fit.family == COX or fit.methods.site_effects is not None or table["members"] < 2:
+        return
+    if "within" not in table or not fit.slopes:
+        return
+    if table["members"] < plan.min_sites:
+        template = (
+            "the estimates are not adjusted for site, and so few sites can hide confounding by site; use {}"
+        )
+        yield Note(compose(template, FIXED_SITES), CONFOUNDED)
+        return
+    accounted_for = {entry["term"] for entry in table["within"]} | {*table.get("blank", ()), *reasons(table)}
+    positions = range(1, len(fit.terms))
+    constant = [column_name(fit.terms[at].name) for at in positions if at not in accounted_for]
+    if constant and fit.methods.cov_type != CLUSTER:
+        template = "no site's rows tell of {}: the estimate compares sites, and its error counts rows; use {}"
+        yield decisive(compose(template, join(", ", constant), _RANDOM_SITES), CONFOUNDED)
 
 
 def _make_heterogeneity_row(fit: Regression, entry: Table) -> Row:

@@ -30,7 +30,12 @@ from ledgerfed.display.notes import routine
 from ledgerfed.display.numbers import decimals_for_size, share_decimals
 from ledgerfed.display.wording import Wording
 from ledgerfed.protocol.statistics.analysis_plan import Curves
-from ledgerfed.results.statistics.curves import LogRank, estimate_of, note_adjustment
+from ledgerfed.results.statistics.curves import (
+    LogRank,
+    estimate_of,
+    note_adjustment,
+    note_confounding_by_site,
+)
 from ledgerfed.results.statistics.disclosure.counts import Count, Rule
 from ledgerfed.results.statistics.disclosure.risk_sets import risk_sets_of
 from ledgerfed.results.statistics.disclosure.rounded_estimates import RoundedEstimate, estimate_bins
@@ -102,6 +107,7 @@ def release_curves(
         notes.append("a group has too few rows for a curve, and so for a log-rank test")
     elif not _test_shows_redacted_count(list(records_by_group.values()), rule):
         logrank, stratified = _round_test(exact.logrank, rule), _round_test(exact.stratified_logrank, rule)
+        notes += note_confounding_by_site(logrank, stratified)
     elif len(records_by_group) > 1 and not analysis.is_adjusted:  # else there was no test to redact
         notes.append("the log-rank test is redacted, because it would give a redacted count back")
     return replace(

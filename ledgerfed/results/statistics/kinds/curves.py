@@ -88,6 +88,8 @@ def _fill(
     if empty_levels and not analysis.subset:  # a filter may leave a group empty on purpose
         notes.append(f"no row has {analysis.by} = {', '.join(empty_levels)}")
     notes += note_repeated_patients(empty.table)
+    logrank, stratified = study_curves.log_rank(table), study_curves.log_rank(table["stratified"])
+    notes += study_curves.note_confounding_by_site(logrank, stratified)
 
     parts: tuple[Part, ...] = ()
     if rows:
@@ -104,8 +106,8 @@ def _fill(
         all_bins=all_bins,
         notes=tuple(notes),
         parts=parts,
-        logrank=study_curves.log_rank(table),
-        stratified_logrank=study_curves.log_rank(table["stratified"]),
+        logrank=logrank,
+        stratified_logrank=stratified,
     )
 
 

@@ -18,13 +18,16 @@ from ledgerfed.results.risk import counted_cases as why
 from ledgerfed.results.risk.counted_cases import MemberCases, published_cases
 from ledgerfed.results.risk.defences import Defences
 from ledgerfed.results.risk.estimable import CASES_PER_COLUMN, ColumnFacts, centred
+from ledgerfed.results.risk.newton_steps import Step
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.column_marks import at_limit, column_marks
 from ledgerfed.tasks.risk.model.disclosure import shortage
+from ledgerfed.tasks.risk.model.imputation import completed
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.masking import masked_design
 from ledgerfed.tasks.risk.model.measuring import measured_cases
+from ledgerfed.tasks.risk.model.newton import newton_step, open_gap
 from ledgerfed.tasks.risk.model.shared_model import in_floats
 from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
@@ -70,7 +73,22 @@ def defences_of(federation: RiskFederation, alike: Collection[str] = ()) -> Defe
         members=members,
         columns=facts,
         own=federation.covariance(),
+        steps=[] if alike else [*_steps(federation, members, fitted)],
     )
+
+
+def _steps(
+    federation: RiskFederation, members: Sequence[MemberCases], fitted: Sequence[Cohort]
+) -> Iterator[Step]:
+    """Yield each counting member's Newton step about the last model, also if updates were hidden."""
+    basis, model = federation.basis, in_floats(federation.rounds.model)
+    for member, cohort in zip(members, fitted, strict=True):
+        if member.counted == 0 or not len(cohort):
+            continue
+        weight = 1.0 if member.counted is None else member.counted / len(cohort)
+        rows = cohort.rows(basis, completed(cohort.design, basis, model.precision))
+        step = newton_step(rows, basis, model.theta, cohort.units, gap=open_gap(cohort.rules))
+        yield Step(weight * step.information, weight * step.moment)
 
 
 def in_patients(defences: Defences, federation: RiskFederation) -> Defences:
