@@ -19,12 +19,14 @@ from functools import partial
 
 from threadpoolctl import threadpool_limits
 
-from benchmarks.controls import alike, intervals, logs, noise, other_models
+from benchmarks.controls import alike, claims, intervals, logs, noise, other_models
 from benchmarks.controls.draws import Mapper
 from benchmarks.limits import Check, exit_status
 
 PARTS: dict[str, Callable[[int, Mapper], Iterator[Check]]] = {
-    "noise": noise.checks,
+    "noise": partial(noise.checks, "open"),
+    "secure": partial(noise.checks, "secure-sum"),
+    "claims": claims.checks,
     **{way: partial(other_models.checks, way) for way in other_models.WAYS},
     "logs": logs.checks,
     "alike": alike.checks,

@@ -1,12 +1,14 @@
-"""A 95 % interval covers the truth, exact or released, or does so as often as on pooled rows."""
+"""Among unlike sites, a 95 % interval covers the truth, exact or released, or as often as on pooled rows."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
 import numpy as np
+import numpy.typing as npt
 import pandas as pd
 from numpy.random import Generator
 from scipy.special import expit
@@ -15,6 +17,7 @@ from statsmodels.duration.survfunc import SurvfuncRight
 
 import ledgerfed as lf
 from benchmarks.controls.draws import Mapper, share_at_least
+from benchmarks.controls.sites import Sites
 from benchmarks.limits import Check, head, say
 from ledgerfed.data.series.arrays import Floats
 
@@ -28,83 +31,96 @@ Covered = dict[str, bool]
 """By estimate, whether its interval covers the truth; one that is not shown is left out."""
 
 
-def regressions(rng: Generator) -> dict[str, Covered]:
-    rows = 400
-    x = rng.normal(size=rows).round(2)
-    death, end = rng.exponential(np.exp(-EFFECT * x)), rng.uniform(0, 3, rows)
+def regressions(rng: Generator, sites: Sites) -> dict[str, Covered]:
+    """Models with an intercept or a baseline for each site, on the complete rows."""
+    table = sites.patients(rng, (100,) * 4)
+    linear = EFFECT * table.a.to_numpy() + sites.risk[table.index]
+    death, end = rng.exponential(np.exp(-linear)), rng.uniform(0, 3, len(table))
     study = _study(
-        x=x,
-        value=(EFFECT * x + rng.normal(size=rows)).round(2),
-        ill=rng.binomial(1, expit(EFFECT * x - 2)),
-        visits=rng.poisson(np.exp(EFFECT * x)),
+        table,
+        value=(linear + rng.normal(size=len(table))).round(2),
+        ill=rng.binomial(1, expit(linear - 1.5)),
+        visits=rng.poisson(np.exp(linear)),
         time=np.minimum(death, end).round(4) + 0.0001,
         dead=1 * (death < end),
     )
     exact = {
-        "linear slope": study.glm("value ~ x"),
-        "log odds ratio": study.glm("ill ~ x", family="binomial"),
-        "log rate ratio": study.glm("visits ~ x", family="poisson"),
-        "log hazard ratio": study.cox("time ~ x", event="dead"),
+        "linear slope": study.glm("value ~ a + b", site_effects="fixed"),
+        "log odds ratio": study.glm("ill ~ a + b", family="binomial", site_effects="fixed"),
+        "log rate ratio": study.glm("visits ~ a + b", family="poisson", site_effects="fixed"),
+        "log hazard ratio": study.cox("time ~ a + b", event="dead"),
     }
     released = {name: fit.release() for name, fit in exact.items()}
     return {
-        kind: _covers({name: (*fit.conf_int().loc["x"], EFFECT) for name, fit in fits.items()})
+        kind: _covers({name: (*fit.conf_int().loc["a"], EFFECT) for name, fit in fits.items()})
         for kind, fits in ((EXACT, exact), (RELEASED, released))
     }
 
 
-def thin_tail(rng: Generator) -> dict[str, Covered]:
+def thin_tail(rng: Generator, sites: Sites) -> dict[str, Covered]:
     """Follow-up ends soon after the time 2 for all but a few patients."""
-    rows = 800
-    death = rng.exponential(MEAN_LIFE, rows)
+    table = sites.patients(rng, (200,) * 4)
+    rows, mean_life = len(table), MEAN_LIFE * np.exp(-sites.risk[table.index])
+    death = rng.exponential(mean_life)
     end = np.where(rng.random(rows) < 0.95, rng.uniform(2, 2.5, rows), rng.uniform(2.5, 9, rows))
     time, dead = np.minimum(death, end).round(3), 1 * (death < end)
-    curves = _study(time=time, dead=dead).kaplan_meier("time", "dead", times=TIMES)
+    curves = _study(table, time=time, dead=dead).kaplan_meier("time", "dead", times=TIMES)
     ends = {
         EXACT: curves.at_times[["time", "lower", "upper"]].to_numpy(),
         RELEASED: curves.release().at_times[["time", "lower", "upper"]].to_numpy(),
         POOLED: _pooled_intervals(time, dead),
     }
+    truths = {at: float(np.exp(-at / mean_life).mean()) for at in TIMES}
     return {
-        kind: _covers({f"survival at {at:g}": (low, high, np.exp(-at / MEAN_LIFE)) for at, low, high in own})
+        kind: _covers({f"survival at {at:g}": (low, high, truths[at]) for at, low, high in own})
         for kind, own in ends.items()
     }
 
 
-def validation(rng: Generator, longest: Sequence[float] = (2, 3, 4, 5)) -> dict[str, Covered]:
+def validation(rng: Generator, sites: Sites, longest: Sequence[float] = (2, 3, 4, 5)) -> dict[str, Covered]:
     """Right risks of an event by the time 1; the sites follow their patients up to their `longest` times."""
-    rows = 600
-    risk = _risks(rng, rows)
+    table = sites.patients(rng, (150,) * 4)
+    site = table.index.to_numpy()
+    risk = _risks(rng, sites.risk[site])
     death = rng.exponential(-1 / np.log1p(-risk))
-    end = rng.uniform(0, 1, rows) * np.resize(longest, rows)
-    study = _study(risk=risk, time=np.minimum(death, end).round(4), dead=1 * (death < end))
-    result, truths = study.validate("dead", "risk", time="time", horizon=1), _true_performance()
+    end = rng.uniform(0, 1, len(table)) * np.array(longest)[site]
+    study = _study(table, risk=risk, time=np.minimum(death, end).round(4), dead=1 * (death < end))
+    result, truths = study.validate("dead", "risk", time="time", horizon=1), _true_performance(sites, site)
     return {
-        kind: _covers({name: (row[f"{name}_lower"], row[f"{name}_upper"], truths[name]) for name in truths})
+        kind: _covers(
+            {name: (row.get(f"{name}_lower"), row.get(f"{name}_upper"), truths[name]) for name in truths}
+        )
         for kind, row in ((EXACT, result.table.iloc[0]), (RELEASED, result.release().table.iloc[0]))
     }
 
 
-def risk_model(rng: Generator, privacy: str = "open") -> dict[str, Covered]:
-    """A default fit, with its ridge; nothing of a risk model is rounded for a release."""
-    table = pd.DataFrame(rng.normal(size=(400, 2)).round(2), columns=["x", "noise"])
-    table = table.assign(y=rng.binomial(1, expit(EFFECT * table.x - 1)), member=table.index % 4)
-    fed = lf.simulate_risk(table, privacy=privacy)
+def short_follow_up(rng: Generator, sites: Sites) -> dict[str, Covered]:
+    """Two sites follow nobody to the horizon. Others stand for them, which needs alike event rates."""
+    return validation(rng, replace(sites, risk=0 * sites.risk), longest=(0.5, 0.9, 2, 3))
+
+
+def risk_model(rng: Generator, sites: Sites, privacy: str = "open") -> dict[str, Covered]:
+    """A fit with its ridge and `site_intercepts`; nothing of a risk model is rounded for a release."""
+    table = sites.patients(rng, (100,) * 4)
+    table = table.assign(y=rng.binomial(1, expit(EFFECT * table.a + sites.risk[table.index] - 0.5)))
+    fed = lf.simulate_risk(table.reset_index(drop=True), privacy=privacy, site_intercepts=True)
     ratios = fed.coefficients().set_index("feature")
-    patient = fed.predict(pd.DataFrame({"unique_id": ["new"], "x": [1.0], "noise": [0.0]})).iloc[0]
+    a, b = sites.offsets[0] + (1, 0)
+    new = pd.DataFrame({"unique_id": ["new"], "member": ["site-0"], "a": [a], "b": [b]})
+    patient, true_risk = fed.predict(new).iloc[0], expit(EFFECT * a + sites.risk[0] - 0.5)
     intervals = {
-        "odds ratio": (*ratios.loc["x", ["lower", "upper"]], np.exp(EFFECT * ratios.per["x"])),
-        "odds ratio of noise": (*ratios.loc["noise", ["lower", "upper"]], 1.0),
-        "a patient's risk": (patient["risk-lo-95"], patient["risk-hi-95"], expit(EFFECT - 1)),
+        "odds ratio": (*ratios.loc["a", ["lower", "upper"]], np.exp(EFFECT * ratios.per["a"])),
+        "odds ratio of noise": (*ratios.loc["b", ["lower", "upper"]], 1.0),
+        "a patient's risk": (patient["risk-lo-95"], patient["risk-hi-95"], true_risk),
     }
     return {EXACT: _covers(intervals)}
 
 
-DESIGNS: Final[dict[str, Callable[[Generator], dict[str, Covered]]]] = {
+DESIGNS: Final[dict[str, Callable[[Generator, Sites], dict[str, Covered]]]] = {
     "regressions": regressions,
     "thin tail": thin_tail,
     "validation": validation,
-    "validation, short follow-up": partial(validation, longest=(0.5, 0.9, 2, 3)),
+    "validation, short follow-up": short_follow_up,
     "risk model": risk_model,
     "risk model, secure": partial(risk_model, privacy="secure-sum"),
 }
@@ -112,7 +128,8 @@ DESIGNS: Final[dict[str, Callable[[Generator], dict[str, Covered]]]] = {
 
 def draw(design: str, seed: int) -> dict[str, Covered]:
     """Return which intervals of one generated study cover the truth, by their kind."""
-    return DESIGNS[design](np.random.default_rng([seed, [*DESIGNS].index(design)]))
+    rng = np.random.default_rng([seed, [*DESIGNS].index(design)])
+    return DESIGNS[design](rng, Sites.draw(rng))
 
 
 def checks(draws: int, mapper: Mapper) -> Iterator[Check]:
@@ -121,7 +138,7 @@ def checks(draws: int, mapper: Mapper) -> Iterator[Check]:
     head("design", "estimate", *kinds)
     for design in DESIGNS:
         studies = [*mapper(partial(draw, design), range(DRAWS_EACH * draws))]
-        for estimate in studies[0][EXACT]:
+        for estimate in dict.fromkeys(name for study in studies for name in study[EXACT]):
             hits = {
                 kind: [study[kind][estimate] for study in studies if estimate in study.get(kind, ())]
                 for kind in kinds
@@ -143,9 +160,8 @@ def _pooled_intervals(time: Floats, dead: Floats) -> list[tuple[float, float, fl
     return intervals
 
 
-def _study(**columns: Any) -> lf.Study:
-    table = pd.DataFrame(columns)
-    return lf.simulate_statistics(table.assign(site=table.index % 4), "site")
+def _study(patients: pd.DataFrame, **columns: Any) -> lf.Study:
+    return lf.simulate_statistics(patients.assign(**columns).reset_index(drop=True), "member")
 
 
 def _covers(intervals: dict[str, tuple[Any, Any, float]]) -> Covered:
@@ -156,13 +172,27 @@ def _covers(intervals: dict[str, tuple[Any, Any, float]]) -> Covered:
     }
 
 
-def _risks(rng: Generator, rows: int) -> Floats:
-    return np.asarray(expit(rng.normal(-1, 1, rows)).clip(0.001, 0.999).round(4))
+def _risks(rng: Generator, shifts: Floats) -> Floats:
+    return np.asarray(expit(rng.normal(shifts - 1, 1)).clip(0.001, 0.999).round(4))
 
 
-def _true_performance() -> dict[str, float]:
-    """Return the measures of right risks in a large population."""
-    risk = np.sort(_risks(np.random.default_rng(0), 200_000))
+def _true_performance(sites: Sites, site: npt.NDArray[np.int64]) -> dict[str, float]:
+    """Return the measures of right risks in a large population, whose sites have the shares of `site`."""
+    site = np.repeat(site, 200)
+    risk = _risks(np.random.default_rng(0), sites.risk[site])
+    concordant, pairs = _count_pairs(risk)
+    within = np.sum([_count_pairs(risk[site == number]) for number in np.unique(site)], axis=0)
+    return {
+        "observed": float(risk.mean()),
+        "auroc": concordant / pairs,
+        "auroc_within": float(within[0] / within[1]),
+        "intercept": 0.0,
+        "slope": 1.0,
+    }
+
+
+def _count_pairs(risk: Floats) -> tuple[float, float]:
+    """Return the expected concordant pairs of an event and a non-event under right risks, and all pairs."""
+    risk = np.sort(risk)
     lower_without_event = np.cumsum(1 - risk) - (1 - risk) / 2
-    auroc = risk @ lower_without_event / (risk.sum() * (1 - risk).sum())
-    return {"observed": float(risk.mean()), "auroc": float(auroc), "intercept": 0.0, "slope": 1.0}
+    return float(risk @ lower_without_event), float(risk.sum() * (1 - risk).sum())

@@ -1,4 +1,4 @@
-"""Generated outcomes in each layout that a risk model reads, with predictors that are pure noise."""
+"""Generated outcomes in each layout that a risk model reads, with predictors that are inert within sites."""
 
 from __future__ import annotations
 
@@ -9,8 +9,13 @@ from typing import Final
 import numpy as np
 import pandas as pd
 from numpy.random import Generator
+from scipy.special import expit, logit
 
-PATIENTS: Final = 240
+from benchmarks.controls.sites import ALIKE, Sites
+
+USUAL_SIZES: Final = (60,) * 4
+_EARLY_SHAPE, _WEAR_SHAPE = 0.3, 4
+"""Of the Weibull times of patients and of machines."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,52 +27,78 @@ class Study:
     horizon: str | None = None
 
 
-def one_row(rng: Generator, sizes: Sequence[int] = (PATIENTS // 4,) * 4, rate: float = 0.35) -> Study:
-    table = _patients(rng, sizes)
-    return Study(table.assign(y=rng.binomial(1, rate, len(table))))
+def one_row(
+    rng: Generator, sites: Sites = ALIKE, sizes: Sequence[int] = USUAL_SIZES, rate: float = 0.35
+) -> Study:
+    table = sites.patients(rng, sizes)
+    y = rng.binomial(1, expit(logit(rate) + sites.risk[table.index]))
+    return Study(table.assign(y=y).reset_index(drop=True))
 
 
-def tiny_sites(rng: Generator) -> Study:
-    return one_row(rng, sizes=(40,) * 5 + (6,) * 4)
+def tiny_sites(rng: Generator, sites: Sites = ALIKE) -> Study:
+    return one_row(rng, sites, sizes=(40,) * 5 + (6,) * 4)
 
 
-def rare_events(rng: Generator) -> Study:
-    return one_row(rng, sizes=(400,) * 4, rate=0.03)
+def rare_events(rng: Generator, sites: Sites = ALIKE) -> Study:
+    return one_row(rng, sites, sizes=(400,) * 4, rate=0.03)
 
 
-def repeated_rows(rng: Generator) -> Study:
+def repeated_rows(rng: Generator, sites: Sites = ALIKE) -> Study:
     """Each patient has three visits with nearly the same values, and one outcome for all."""
-    patients = one_row(rng).outcomes
+    patients = one_row(rng, sites).outcomes
     visits = patients.loc[patients.index.repeat(3)].reset_index(drop=True)
     return Study(visits.assign(ds=visits.index % 3, a=(visits.a + rng.normal(0, 0.1, len(visits))).round(2)))
 
 
-def early_deaths(rng: Generator, longest: Sequence[float] = (1500,) * 4) -> Study:
+def patients_at_two_sites(rng: Generator, sites: Sites = ALIKE) -> Study:
+    """Each patient is also at another site, under another id; forty predictors can learn them by heart."""
+    patients = one_row(rng, sites).outcomes
+    further = pd.DataFrame(rng.normal(size=(len(patients), 38)).round(2)).add_prefix("x")
+    patients = patients.join(further)
+    other = (patients.member.str[-1].astype(int) + rng.integers(1, 4, len(patients))) % 4
+    again = patients.assign(member="site-" + other.astype(str), unique_id=patients.unique_id + "-b")
+    return Study(pd.concat([patients, again.sample(frac=1, random_state=rng)], ignore_index=True))
+
+
+def early_deaths(rng: Generator, sites: Sites = ALIKE, longest: Sequence[float] = (1500,) * 4) -> Study:
     """A survival time whose hazard falls steeply; each site follows up to its `longest` time."""
-    table = _patients(rng, (PATIENTS // 4,) * 4)
-    death = 800 * rng.weibull(0.3, len(table))
-    end = rng.uniform(0.2, 1, len(table)) * np.repeat(longest, PATIENTS // 4)
-    return Study(table.assign(ds=np.minimum(death, end).round(1) + 0.1, y=1 * (death < end)), horizon="190")
+    table = sites.patients(rng, USUAL_SIZES)
+    death = 800 * rng.weibull(_EARLY_SHAPE, len(table)) * np.exp(-sites.risk[table.index] / _EARLY_SHAPE)
+    end = rng.uniform(0.2, 1, len(table)) * np.array(longest)[table.index]
+    table = table.assign(ds=np.minimum(death, end).round(1) + 0.1, y=1 * (death < end))
+    return Study(table.reset_index(drop=True), horizon="190")
 
 
-def unequal_follow_up(rng: Generator) -> Study:
-    return early_deaths(rng, longest=(250, 400, 1500, 3000))
+def unequal_follow_up(rng: Generator, sites: Sites = ALIKE) -> Study:
+    return early_deaths(rng, sites, longest=(250, 400, 1500, 3000))
 
 
-def event_log(rng: Generator) -> Study:
+def event_log(rng: Generator, sites: Sites = ALIKE) -> Study:
     """Patients with early deaths have a laboratory value every 150 days."""
-    log = early_deaths(rng, longest=(900,) * 4).outcomes[["unique_id", "member", "ds", "y"]]
-    return Study(log, {"labs": _readings(rng, log, every=150)}, horizon="190")
+    log = early_deaths(rng, sites, longest=(900,) * 4).outcomes[["unique_id", "member", "ds", "y"]]
+    return Study(log, {"labs": _readings(rng, sites, log, every=150)}, horizon="190")
 
 
-def machine_runs(rng: Generator) -> Study:
+def machine_runs(rng: Generator, sites: Sites = ALIKE) -> Study:
     """Machines wear out after about 100 cycles, of which their sensor knows nothing."""
-    log = _patients(rng, (12,) * 4)[["unique_id", "member"]]
-    log = log.assign(ds=np.ceil(100 * rng.weibull(4, len(log))), y=1)
-    return Study(log, {"sensors": _readings(rng, log, every=10)}, horizon="20")
+    log = sites.patients(rng, (12,) * 4)[["unique_id", "member"]]
+    life = 100 * rng.weibull(_WEAR_SHAPE, len(log)) * np.exp(-sites.risk[log.index] / _WEAR_SHAPE)
+    log = log.assign(ds=np.ceil(life), y=1).reset_index(drop=True)
+    return Study(log, {"sensors": _readings(rng, sites, log, every=10)}, horizon="20")
 
 
-LAYOUTS: Final[dict[str, Callable[[Generator], Study]]] = {
+def drifting_sensors(rng: Generator, sites: Sites = ALIKE) -> Study:
+    """Ready labels say "fails within 20 cycles", and the sensor only drifts, alike in all machines."""
+    runs = machine_runs(rng, sites)
+    log, readings = runs.outcomes.set_index("unique_id"), runs.modalities["sensors"]
+    readings = readings.assign(value=(readings.value + readings.ds / 30).round(2))
+    labels = readings[["unique_id", "ds"]].assign(
+        member=readings.unique_id.map(log.member), y=1 * (readings.unique_id.map(log.ds) - readings.ds <= 20)
+    )
+    return Study(labels, {"sensors": readings})
+
+
+LAYOUTS: Final[dict[str, Callable[[Generator, Sites], Study]]] = {
     "one row": one_row,
     "tiny sites": tiny_sites,
     "rare events": rare_events,
@@ -76,18 +107,36 @@ LAYOUTS: Final[dict[str, Callable[[Generator], Study]]] = {
     "unequal follow-up": unequal_follow_up,
     "event log": event_log,
     "machine runs": machine_runs,
+    "drifting sensors": drifting_sensors,
+    "patients at two sites": patients_at_two_sites,
 }
 
 
-def _patients(rng: Generator, sizes: Sequence[int]) -> pd.DataFrame:
-    members = np.repeat([f"site-{number}" for number in range(len(sizes))], sizes)
-    table = pd.DataFrame(rng.normal(size=(len(members), 2)).round(2), columns=["a", "b"])
-    return table.assign(unique_id=[f"P{number:04}" for number in table.index], member=members)
+def draw_studies(layout: str, seed: int) -> tuple[Study, Study]:
+    """Return a study of unlike sites, and new patients or machines of the same sites.
+
+    Sites are drawn again until three have enough of each outcome, since a federation is refused otherwise.
+    """
+    rng = np.random.default_rng([seed, [*LAYOUTS].index(layout)])
+    while True:
+        sites = Sites.draw(rng)
+        study, new = LAYOUTS[layout](rng, sites), LAYOUTS[layout](rng, sites)
+        if study.modalities or _count_senders(study.outcomes) >= 3:
+            return study, new
 
 
-def _readings(rng: Generator, log: pd.DataFrame, every: int) -> pd.DataFrame:
-    """Return a value at regular times until each unit's end."""
+def _count_senders(outcomes: pd.DataFrame) -> int:
+    """Return how many sites have seven patients with the event, and as many without; a fold needs five."""
+    patients = outcomes.drop_duplicates("unique_id")
+    return int((pd.crosstab(patients.member, patients.y).min(axis=1) >= 7).sum())
+
+
+def _readings(rng: Generator, sites: Sites, log: pd.DataFrame, every: int) -> pd.DataFrame:
+    """Return a value at regular times until each unit's end; later ones may be missing."""
     counts = np.ceil(log.ds / every).astype(int)
-    readings = log.loc[log.index.repeat(counts), ["unique_id"]].reset_index(drop=True)
+    readings = log.loc[log.index.repeat(counts)].reset_index(drop=True)
+    site = readings.member.str[-1].astype(int).to_numpy()
     times = every * readings.groupby("unique_id").cumcount()
-    return readings.assign(ds=times, value=rng.normal(size=len(readings)).round(2))
+    values = rng.normal(size=len(readings)) + sites.offsets[site, 0]
+    is_taken = (times == 0) | (rng.random(len(readings)) >= sites.missing[site])
+    return readings[["unique_id"]].assign(ds=times, value=values.round(2))[is_taken].reset_index(drop=True)

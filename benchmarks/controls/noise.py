@@ -1,4 +1,7 @@
-"""With predictors of noise, no way to a measure shows an AUROC above chance, and joining does not pay.
+"""A risk model claims nothing for predictors that are inert within sites, in either privacy mode.
+
+No way to a measure shows an AUROC above chance, joining does not pay, and an odds ratio whose interval
+excludes 1 has a note, but for chance.
 
 Where cases recur, chance is the AUROC of elapsed time alone, which the result must then show.
 """
@@ -19,16 +22,21 @@ import pandas as pd
 
 import ledgerfed as lf
 from benchmarks.controls.draws import Mapper, mean_at_most, share_at_most
-from benchmarks.controls.layouts import LAYOUTS, Study
+from benchmarks.controls.layouts import LAYOUTS, Study, draw_studies
 from benchmarks.limits import Check, head, say
 from ledgerfed.cli.app import run
+from ledgerfed.display.notes import kind_of
 from ledgerfed.tasks.risk.model.export import export_model
 from ledgerfed.tasks.risk.model.personal import own_comparison
 
 ABOVE_CHANCE: Final = 0.02
 MOST_PAYING: Final = 0.05
+MOST_CLAIMED: Final = 0.05
 COMMAND, PYTHON, NODE, EXPORT = "command", "Python, new patients", "node", "export, validated"
 PAYS: Final = "Joining pays"
+RATIOS, CLAIMED, UNQUALIFIED = "odds ratios", "exclude 1", "without a note"
+QUALIFYING: Final = ("confounding by site",)
+"""The kinds of notes that qualify an odds ratio."""
 
 
 def above_chance(compared: pd.DataFrame) -> float:
@@ -37,10 +45,11 @@ def above_chance(compared: pd.DataFrame) -> float:
     return float((compared["auroc"].astype(float) - chance).mean())
 
 
-def by_command(study: Study, folder: Path) -> dict[str, float]:
+def by_command(study: Study, folder: Path, privacy: str = "open") -> dict[str, float]:
     """Return the figures of `ledgerfed simulate --json`."""
     study.outcomes.to_csv(folder / "outcomes.csv", index=False)
     words = ["simulate", str(folder / "outcomes.csv"), "--task", "risk", "--event", "1", "--json"]
+    words += ["--privacy", privacy]
     if study.horizon:
         words += ["--horizon", study.horizon]
     for name, table in study.modalities.items():
@@ -60,38 +69,63 @@ def figures_of(words: list[str]) -> dict[str, float]:
     return {COMMAND: above_chance(pd.DataFrame(document["compare"])), PAYS: pays}
 
 
-def by_python(study: Study, new: Study, folder: Path) -> dict[str, float]:
+def by_python(study: Study, new: Study, folder: Path, privacy: str = "open") -> dict[str, float]:
     """Return the figures on `new` patients, those that members' nodes compute, and those of the export."""
-    fed = lf.simulate_risk(study.outcomes, study.modalities or None, horizon=study.horizon)
+    fed = lf.simulate_risk(study.outcomes, study.modalities or None, horizon=study.horizon, privacy=privacy)
     on_new = fed.compare(new.outcomes, new.modalities or None)
     model, fit = fed.trained.rounds.model, fed.trained.rounds.fit
+    figures = {PYTHON: above_chance(on_new)} | count_claims(fed)
     at_nodes = [own_comparison(own, fed.basis, model, 1.0, fit) for own in fed.trained.cohorts.values()]
-    figures = {PYTHON: above_chance(on_new), NODE: above_chance(pd.concat(at_nodes, ignore_index=True))}
+    figures[NODE] = above_chance(pd.concat(at_nodes, ignore_index=True))
     if not study.modalities:  # a validation of recurring cases has no AUROC of elapsed time
         (folder / "model.json").write_text(json.dumps(export_model(fed.basis, model, fit, 1)))
-        validated = lf.validate_model(folder / "model.json", new.outcomes.drop(columns="member"))
+        largest = new.outcomes[new.outcomes.member == new.outcomes.member.mode()[0]]
+        validated = lf.validate_model(folder / "model.json", largest.drop(columns="member"))
         figures[EXPORT] = above_chance(validated.table.head(1))
     return figures
 
 
-def draw(layout: str, seed: int) -> dict[str, float]:
+def count_claims(fed: lf.RiskSimulation) -> dict[str, float]:
+    """Return how many odds ratios have intervals, how many exclude 1, and how many without a note."""
+    ratios = fed.coefficients().dropna(subset="lower")
+    ratios = ratios[ratios.modality != ""]
+    claimed = ratios[(ratios.lower > 1) | (ratios.upper < 1)].feature
+    notes = [note for note in fed.notes if kind_of(note) in QUALIFYING]
+    unqualified = [feature for feature in claimed if not any(_covers(note, feature) for note in notes)]
+    return {RATIOS: len(ratios), CLAIMED: len(claimed), UNQUALIFIED: len(unqualified)}
+
+
+def _covers(note: str, feature: str) -> bool:
+    """Return whether a note is on this odds ratio, or on all."""
+    names_some = note.startswith("within sites") and " more: " not in note
+    return repr(feature) in note or not names_some
+
+
+def draw(privacy: str, layout: str, seed: int) -> dict[str, float]:
     """Return the figures of all ways on one generated table."""
-    rng = np.random.default_rng([seed, [*LAYOUTS].index(layout)])
-    study, new = LAYOUTS[layout](rng), LAYOUTS[layout](rng)
+    study, new = draw_studies(layout, seed)
     with TemporaryDirectory() as folder:
-        return by_command(study, Path(folder)) | by_python(study, new, Path(folder))
+        return by_command(study, Path(folder), privacy) | by_python(study, new, Path(folder), privacy)
 
 
-def checks(draws: int, mapper: Mapper) -> Iterator[Check]:
-    """Print each layout's mean AUROC above chance by way, and yield the checks."""
-    ways, paying = (COMMAND, PYTHON, NODE, EXPORT), []
-    head("layout", *ways, f'"{PAYS}", of {draws}')
+def checks(privacy: str, draws: int, mapper: Mapper) -> Iterator[Check]:
+    """Print each layout's mean AUROC above chance by way, and its claims; yield the checks."""
+    ways = COMMAND, PYTHON, NODE, EXPORT
+    head(f"layout, {privacy}", *ways, f'"{PAYS}", of {draws}', RATIOS, CLAIMED, UNQUALIFIED)
+    by_layout = {}
     for layout in LAYOUTS:
-        figures = pd.DataFrame(mapper(partial(draw, layout), range(draws)))
+        figures = pd.DataFrame(mapper(partial(draw, privacy, layout), range(draws)))
+        if layout == "drifting sensors":  # such a sensor does tell the time, so its odds ratio is not 1
+            figures[[RATIOS, CLAIMED, UNQUALIFIED]] = 0
         means = (f"{figures[way].mean():+z.3f}" if way in figures else "" for way in ways)
-        say(layout, *means, figures[PAYS].sum())
+        say(layout, *means, *figures[[PAYS, RATIOS, CLAIMED, UNQUALIFIED]].astype(int).sum())
         for way in figures.columns.intersection(ways):
-            yield mean_at_most(f"{layout}, {way}: the AUROC above chance", [*figures[way]], ABOVE_CHANCE)
-        yield share_at_most(f"{layout}: the share for which joining pays", [*figures[PAYS]], MOST_PAYING)
-        paying += [*figures[PAYS]]
-    yield share_at_most("all layouts: the share for which joining pays", paying, MOST_PAYING)
+            name = f"{privacy}, {layout}, {way}: the AUROC above chance"
+            yield mean_at_most(name, [*figures[way].dropna()], ABOVE_CHANCE)
+        by_layout[layout] = figures
+    for layout, figures in (by_layout | {"all layouts": pd.concat(by_layout.values())}).items():
+        name = f"{privacy}, {layout}: the share"
+        yield share_at_most(f"{name} for which joining pays", [*figures[PAYS]], MOST_PAYING)
+        if ratios := int(figures[RATIOS].sum()):
+            is_unqualified = np.arange(ratios) < figures[UNQUALIFIED].sum()
+            yield share_at_most(f"{name} of unqualified odds ratios", [*is_unqualified], MOST_CLAIMED)

@@ -1,4 +1,4 @@
-"""Predictors of noise stay at chance under secure aggregation, in the Transformer and in `linked`."""
+"""Predictors that are inert within sites stay at chance there, in the Transformer and in `linked`."""
 
 from __future__ import annotations
 
@@ -11,21 +11,13 @@ import pandas as pd
 
 import ledgerfed as lf
 from benchmarks.controls.draws import Mapper, mean_at_most
-from benchmarks.controls.layouts import LAYOUTS, Study
+from benchmarks.controls.layouts import Study, draw_studies
 from benchmarks.controls.noise import ABOVE_CHANCE, above_chance
 from benchmarks.limits import Check, head, say
 from ledgerfed.data.metrics import auroc
 
 OWN, NEW = "the study's own patients", "new patients"
 Figures = dict[str, float]
-
-
-def by_secure_fit(study: Study, new: Study) -> Figures:
-    fed = lf.simulate_risk(
-        study.outcomes, study.modalities or None, horizon=study.horizon, privacy="secure-sum"
-    )
-    on_new = fed.compare(new.outcomes, new.modalities or None)
-    return {OWN: above_chance(fed.compare()), NEW: above_chance(on_new)}
 
 
 def by_transformer(study: Study, new: Study) -> Figures:
@@ -40,15 +32,11 @@ def by_linked(study: Study, new: Study) -> Figures:
     outcomes, predictors = study.outcomes[["unique_id", "member", "y"]], ["unique_id", "a", "b"]
     linked = lf.simulate_linked(outcomes, users=study.outcomes[predictors])
     scored = pd.concat(linked.scores.values()).merge(outcomes, on="unique_id")
-    risks = linked.predict(new.outcomes[predictors]).risk
-    return {
-        OWN: auroc(scored.y.to_numpy(np.float64), scored.score.to_numpy()) - 0.5,
-        NEW: auroc(new.outcomes.y.to_numpy(np.float64), risks.to_numpy()) - 0.5,
-    }
+    on_new = new.outcomes.assign(score=linked.predict(new.outcomes[predictors]).score.to_numpy())
+    return {OWN: _within_sites(scored) - 0.5, NEW: _within_sites(on_new) - 0.5}
 
 
 WAYS: Final[dict[str, tuple[Callable[[Study, Study], Figures], Sequence[str]]]] = {
-    "secure": (by_secure_fit, ("one row", "repeated rows", "early deaths", "machine runs")),
     "transformer": (by_transformer, ("early deaths", "machine runs")),
     "linked": (by_linked, ("one row",)),
 }
@@ -57,8 +45,7 @@ WAYS: Final[dict[str, tuple[Callable[[Study, Study], Figures], Sequence[str]]]] 
 
 def draw(way: str, layout: str, seed: int) -> Figures:
     """Return the AUROCs above chance on one generated table."""
-    rng = np.random.default_rng([seed, [*LAYOUTS].index(layout)])
-    return WAYS[way][0](LAYOUTS[layout](rng), LAYOUTS[layout](rng))
+    return WAYS[way][0](*draw_studies(layout, seed))
 
 
 def checks(way: str, draws: int, mapper: Mapper) -> Iterator[Check]:
@@ -71,6 +58,12 @@ def checks(way: str, draws: int, mapper: Mapper) -> Iterator[Check]:
         say(layout, *(f"{figures[on].mean():+z.3f}" for on in (OWN, NEW)))
         for on in (OWN, NEW):
             yield mean_at_most(f"{way}, {layout}, {on}: the AUROC above chance", [*figures[on]], ABOVE_CHANCE)
+
+
+def _within_sites(scored: pd.DataFrame) -> float:
+    """Return the mean of the members' own AUROCs."""
+    sites = [own for _, own in scored.groupby("member") if own.y.nunique() == 2]
+    return float(np.mean([auroc(own.y.to_numpy(np.float64), own.score.to_numpy()) for own in sites]))
 
 
 def _with_modalities(study: Study) -> tuple[pd.DataFrame, dict[str, pd.DataFrame]]:
