@@ -376,7 +376,7 @@ def _note_confounding_by_site(defences: Defences) -> Iterator[str]:
         yield decisive(compose(template, remedy), CONFOUNDED)
     elif defences.is_hidden:
         template = "the odds ratios are not adjusted for site. None differs within sites here, which nodes "
-        yield compose(template + "cannot test under secure aggregation; {}", remedy)
+        yield Note(compose(template + "cannot test under secure aggregation; {}", remedy), CONFOUNDED)
 
 
 def _note_disjoint_modalities(defences: Defences) -> Iterator[str]:

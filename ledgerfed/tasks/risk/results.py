@@ -83,10 +83,11 @@ def drift_table(member: RiskMember) -> Table:
 
 def compared_on(privacy: SecureSum | None) -> str:
     """Return on which cases a member's local model is compared with the federated one."""
+    held_out = "on your own held-out subjects (any that another member has too flatter the shared models)"
     if privacy is None:
-        return "on your own held-out subjects"
+        return held_out
     if privacy.noise is None:
-        return "on your own held-out subjects; their part in the sums is taken out approximately"
+        return f"{held_out}; their part in the sums is taken out approximately"
     return "on your own subjects; the certified model has seen them, which flatters it"
 
 

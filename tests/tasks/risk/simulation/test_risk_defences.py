@@ -9,13 +9,13 @@ import numpy as np
 import pandas as pd
 import pytest
 import statsmodels.api as sm
+from support.risk.replayed import Ledger
 from support.risk.risk_sites import sites, trained
 
 from ledgerfed.consensus.gates import decoded
 from ledgerfed.data.metrics import expit
 from ledgerfed.display.notes import Weight, weight_of
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.node.simulation.dry_run import TaskRun
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.risk.newton import Summary, read_summary
 from ledgerfed.results.risk.defence_notes import notes_on
@@ -54,22 +54,6 @@ def withheld(terms) -> dict[str, str]:
 def note(notes, words: str) -> str:
     (found,) = (line for line in notes if words in line)
     return found
-
-
-class Ledger(TaskRun):
-    """The rounds of a simulation again, with the documents that nodes would hold."""
-
-    def __init__(self, fed, rules=7):
-        config = replace(risk_configuration("t", fed.basis, len(fed.members)), rules=rules)
-        super().__init__(config, [*fed.trained.tasks.values()])
-        while not self.play().fit.converged and self.round < 30:
-            pass
-        self.opened = self._decided[-1][1]
-        self.blobs = {**self._payloads, self.opened.hash(): self.opened.to_bytes()}
-
-    def published(self, blobs=None) -> Defences:
-        read = blobs or self.blobs.__getitem__
-        return Defences.published(self.config, self.config.risk, self.last, self.models[-1], read)
 
 
 def with_rare_exposure(counts):
