@@ -4196,7 +4196,7 @@ class Closing:
 # also yield a list of tracks: they then run in its place, and it receives their results.
 
 TOTALS, HISTOGRAM, BINS, BANDS, PLACEMENTS, SQUARES, DERIVATIVES, ESTIMATING, MOMENTS, BETWEEN = range(10)
-FOLLOW_UP, LIFE_TABLE, WEIGHTS = range(10, 13)
+FOLLOW_UP, LIFE_TABLE, WEIGHTS, PAIRED_SITES, PAIRS = range(10, 15)
 STRATUM_COUNTS = "rows patients members events non_events censored unfollowed heavy clipped left_out"
 
 
@@ -4265,7 +4265,7 @@ class ValidatedStratum:
         self.place, self.banded, self.bands = place, banded, len(analysis["thresholds"]) + 1
         self.scores = 2 if "against" in analysis else 1
         self.is_robust = "horizon" in analysis or "cluster_col" in plan
-        self.pooled, self.preface, self.heaviest = {}, [], 1
+        self.pooled, self.preface, self.heaviest, self.rules = {}, [], 1, plan["rules"]
 
     def ask(self, code, quantities, *arguments):
         factors = {"real": self.heaviest, "count": self.heaviest**2 if code == TOTALS else 1}
@@ -4294,7 +4294,8 @@ class ValidatedStratum:
 
     def measures(self):
         bands = [self.outcomes(BANDS, self.bands, [score]) for score in range(self.banded)]
-        _, intercept, slope, *bands = yield [self.areas(), self.calibration(0), self.calibration(1), *bands]
+        tracks = [self.areas(), self.calibration(0), self.calibration(1), *bands, self.within_sites()]
+        _, intercept, slope, *bands, _ = yield tracks
         self.table.update(
             status="done", expected=fine_figure(self.expected), intercept=intercept, slope=slope
         )
@@ -4365,6 +4366,20 @@ class ValidatedStratum:
         values, pairs = [*areas, areas[0] - areas[-1]], min(sizes) * (min(sizes) - FINE) // FINE
         for key, value, total in zip(("auroc", "against", "gain"), values, squares[2:], strict=False):
             self.table[key] = as_estimate(value, total * FINE // pairs)
+
+    def within_sites(self):
+        if self.rules < 12 or (yield self.ask(PAIRED_SITES, [("count", 1, 1)]))[0][0] < 2:
+            return
+        s = self.scores
+        quantities = [("count", 2, 2), ("real", s + 1, 1), ("real", 2 * s - 1, 16 * self.w)]
+        (events, non_events), (pairs, *ordered), squares = yield self.ask(PAIRS, quantities, [self.n])
+        if pairs > 0:
+            share = as_figure(Fraction(pairs * FINE, self.n * self.o * (FINE - self.o)))
+            within = self.table["within"] = {"events": events, "non_events": non_events, "share": share}
+            areas = [held_to_unit(total * FINE // pairs) for total in ordered]
+            values = [*areas, areas[0] - areas[-1]]
+            for key, value, total in zip(("auroc", "against", "gain"), values, squares, strict=False):
+                within[key] = as_estimate(value, total * FINE**2 // pairs**2)
 
     def length(self, step):
         at_mean = step[0] + step[1] * self.mean // FINE
@@ -4829,9 +4844,9 @@ def verify(path, genesis="", block="", code="", transcript="", checkpoint=""):
     home, events, head = words(chain["chain_id"], chain["contract"]), chain["events"], chain["head"]
     same("the federation", words(told["chain_id"], told["contract"]), home)
     rules = config.get("rules", 2)
-    need(rules <= 11, f"this verifier does not know rules {rules}; take a newer one")
+    need(rules <= 12, f"this verifier does not know rules {rules}; take a newer one")
     task = kind_of_rounds(config)
-    need(rules in (*FIRST_RULES[task], 7, 8, 9, 10, 11), f"rules {rules} do not decide {task}")
+    need(rules in (*FIRST_RULES[task], 7, 8, 9, 10, 11, 12), f"rules {rules} do not decide {task}")
     plug_in = plug_in_of(config)
     certified = [event for event in events if event["name"] == "Certified"]
     for event, certificate in zip(certified, chain["certificates"], strict=True):

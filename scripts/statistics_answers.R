@@ -345,7 +345,7 @@ areas_by_score <- function(rows, scores, horizon) {
 }
 
 # DeLong's method from all pairs, with weights and by patient, which no package offers.
-areas_by_pairs <- function(rows, scores) {
+areas_by_pairs <- function(rows, scores, size = function(rows) sum(rows$w)) {
   cases <- rows[rows$y == 1, ]
   controls <- rows[rows$y == 0, ]
   orders <- Map(function(name) (1 + sign(outer(cases[[name]], controls[[name]], "-"))) / 2, scores)
@@ -353,8 +353,8 @@ areas_by_pairs <- function(rows, scores) {
   lapply(orders, function(order) {
     of_cases <- drop(order %*% controls$w) / sum(controls$w)
     area <- weighted.mean(of_cases, cases$w)
-    influence <- function(placements, w) w * (placements - area) / sqrt(sum(w) * (sum(w) - 1))
-    both <- c(influence(of_cases, cases$w), influence(drop(cases$w %*% order) / sum(cases$w), controls$w))
+    influence <- function(placements, own) own$w * (placements - area) / sum(own$w) / sqrt(1 - 1 / size(own))
+    both <- c(influence(of_cases, cases), influence(drop(cases$w %*% order) / sum(cases$w), controls))
     c(area, sqrt(sum(rowsum(both, c(cases$patient, controls$patient))^2)))
   })
 }
@@ -370,6 +370,24 @@ calibration <- function(rows, is_robust) {
 }
 
 patients_with <- function(rows, outcome) length(unique(rows$patient[rows$y == outcome & rows$w > 0]))
+
+# The sites' own AUROCs, weighted by their pairs. With one patient of an outcome, the error is the distance
+# from chance.
+areas_within_sites <- function(rows, scores) {
+  fewest <- function(own) min(patients_with(own, 0), patients_with(own, 1))
+  paired <- Filter(function(own) fewest(own) > 0, split(rows, rows$member))
+  if (length(paired) < 2) return(NULL)
+  pairs <- sapply(paired, function(own) sum(own$w * own$y) * sum(own$w * (1 - own$y)))
+  by_site <- lapply(paired, function(own) {
+    areas <- areas_by_pairs(own, scores, function(rows) patients_with(rows, rows$y[1]))
+    if (fewest(own) > 1) return(areas)
+    Map(function(area, name) c(area[1], abs(area[1] - (name != "gain") / 2)), areas, names(areas))
+  })
+  Map(function(name) {
+    own <- sapply(by_site, `[[`, name)
+    c(sum(pairs * own[1, ]), sqrt(sum((pairs * own[2, ])^2))) / sum(pairs)
+  }, names(by_site[[1]]))
+}
 
 spread_between_sites <- function(rows, is_robust) {
   sites <- Filter(function(own) min(patients_with(own, 0), patients_with(own, 1)) >= 5, split(rows, rows$site))
@@ -397,7 +415,7 @@ validation <- function(outcome, risk, against = NULL, by = NULL, trained = NULL,
     y = outcome, auroc = risk, against = against, by = by, trained = trained, time = time, competing = competing,
     site = "site", patient = c(cluster_col, "row")[1]
   )
-  d <- transform(na.omit(setNames(parent.frame()$d[columns], names(columns))), w = 1, site = factor(site))
+  d <- transform(na.omit(setNames(parent.frame()$d[columns], names(columns))), w = 1, site = factor(site), member = site)
   scores <- intersect(c("auroc", "against"), names(d))
   is_robust <- !is.null(c(horizon, cluster_col))
   if (!is.null(horizon)) {
@@ -420,7 +438,9 @@ validation <- function(outcome, risk, against = NULL, by = NULL, trained = NULL,
       (if (is_robust) areas_by_pairs else areas_by_proc)(rows, scores)
     }
     means <- with(rows, list(expected = mean(auroc), observed = mean(w * y), brier = mean(w * (y - auroc)^2)))
-    list(rows = nrow(rows), events = patients_with(rows, 1), means = means, areas = areas, calibration = calibration(rows, is_robust))
+    figures <- list(rows = nrow(rows), events = patients_with(rows, 1), means = means, areas = areas, calibration = calibration(rows, is_robust))
+    figures$within <- areas_within_sites(rows, scores)
+    figures
   }
   leading <- groups[[if (is.null(trained)) "all" else "not in the training"]]
   risks <- list(model = leading$auroc, treat_all = 1)

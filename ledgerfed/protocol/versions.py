@@ -64,7 +64,7 @@ class Format:
         return self.require(int(found[1]), source)
 
 
-RULES: Final = Format("rules", 11)
+RULES: Final = Format("rules", 12)
 CONTRACT: Final = Format("contract", 3)
 BUNDLE: Final = Format("audit bundle", 5)
 DIRECTORY: Final = Format("directory", 4)
@@ -189,6 +189,7 @@ class Rules:
             otherwise from about two standard errors on.
         declares_patients: a risk update with survival times counts its patients, and their events within the
             horizon; otherwise only cases, of which a patient has one for each horizon at risk.
+        ranks_within_sites: a validation also has each AUROC within sites; otherwise only the pooled one.
     """
 
     version: int
@@ -248,6 +249,7 @@ class Rules:
     pools_censoring: bool = False
     allows_for_chance: bool = False
     declares_patients: bool = False
+    ranks_within_sites: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False, lets_epochs_change_weighing=True)
@@ -335,10 +337,10 @@ RULES_11: Final = replace(
     RULES_10, version=11, pools_censoring=True, allows_for_chance=True, declares_patients=True
 )
 """Only what they change names them, so that nodes with rules 10 take part in all else."""
-_BY_VERSION: Final = {
-    rules.version: rules
-    for rules in (RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, RULES_7, RULES_8, RULES_9, RULES_10, RULES_11)
-}
+RULES_12: Final = replace(RULES_11, version=12, ranks_within_sites=True)
+"""Only a statistics plan with a validation names them."""
+_NAMED: Final = RULES_7, RULES_8, RULES_9, RULES_10, RULES_11, RULES_12
+_BY_VERSION: Final = {one.version: one for one in (RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, *_NAMED)}
 
 
 @dataclass(frozen=True, slots=True)

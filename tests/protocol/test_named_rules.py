@@ -9,7 +9,7 @@ from support.histories.risk_walk import risk_basis
 
 from ledgerfed.errors import InvalidValueError, NewerVersionError
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.versions import RULES_7, RULES_11, Rules, plan_rules, rules_of
+from ledgerfed.protocol.versions import RULES, RULES_7, RULES_11, Rules, plan_rules, rules_of
 from ledgerfed.tasks.risk.defaults import risk_configuration
 
 VECTORS = Path(__file__).parents[1] / "vectors"
@@ -61,7 +61,7 @@ def test_a_risk_federation_names_no_other_rules(rules):
 def test_later_rules_ask_for_an_upgrade():
     document = risk_configuration("clinics", risk_basis(), 4).document()
     with pytest.raises(NewerVersionError, match="upgrade ledgerfed"):
-        FederationConfig.from_document(document | {"rules": 12})
+        FederationConfig.from_document(document | {"rules": RULES.version + 1})
 
 
 @pytest.mark.parametrize(

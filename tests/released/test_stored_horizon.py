@@ -55,6 +55,15 @@ def test_the_validation_has_the_results_of_its_release(folder, said, what):
     require_same_statistics(run(*questions(folder)[what]), said[what])
 
 
+def test_the_validation_says_that_its_auroc_compares_sites(folder):
+    notes = [
+        note
+        for table in run(*questions(folder)["founder's validation"])["results"]
+        for note in table["notes"]
+    ]
+    assert any("also compares patients of different sites" in note for note in notes)
+
+
 def test_the_model_is_exported_as_by_its_release(folder, tmp_path):
     run("models", "--export", tmp_path / "model.json", "--study", SURVIVAL, "--dir", folder / FOUNDER)
     stored = json.loads((folder / "model.json").read_text())

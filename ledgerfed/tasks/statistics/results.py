@@ -537,8 +537,9 @@ class ValidationResult(_ComparesSites):
     """How well predicted risks fit the outcomes. `table` has a row for each group of patients.
 
     Its measures are `auroc`, `against`, `gain`, `observed`, `oe_ratio`, `intercept`, `slope` and `brier`,
-    each with columns such as `auroc_se`, `auroc_lower` and `auroc_upper`. Headline, calibration and net
-    benefit are of the patients outside the training, if those have figures, and else of all.
+    each with columns such as `auroc_se`, `auroc_lower` and `auroc_upper`. `auroc_within`, `against_within`
+    and `gain_within` compare only patients of the same site. Headline, calibration and net benefit are of the
+    patients outside the training, if those have figures, and else of all.
     """
 
     @property

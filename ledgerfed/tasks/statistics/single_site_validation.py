@@ -25,6 +25,7 @@ from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import DeclaredSize, progress_of
+from ledgerfed.protocol.versions import RULES_11
 from ledgerfed.results.statistics.analysis import build_result
 from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.tasks.statistics.codebook import Use, column_of, entry_of, uses_in
@@ -67,7 +68,7 @@ def validate_alone(
     # The model's columns come first, and no entry of the user replaces them.
     codebook = {**from_model, **guessed, **entries, **from_model}
 
-    plan = make_plan([analysis], codebook, cluster_col=CLUSTER)
+    plan = make_plan([analysis], codebook, rules=RULES_11.version, cluster_col=CLUSTER)  # it pools no sites
     rows = rows_of_cases(cases, plan, basis)
     table = {**_run_plan(plan, rows), "heterogeneity": []}  # one site has none to compare with
     result = build_result(plan.analyses[0], table, plan, {})

@@ -82,6 +82,7 @@ class Inventor:
     def __init__(self, rng, *, is_robust):
         self.rng, self.rows, self.cells = rng, {}, {}
         self.sizes = {Step.TOTALS: 3, Step.BINS: 2, Step.BANDS: 2, Step.DERIVATIVES: 2 if is_robust else 1}
+        self.sizes[Step.PAIRS] = 3
 
     def __call__(self, ask):
         totals = arbitrary(ask, self.rng)
@@ -117,7 +118,7 @@ class Inventor:
         elif step == Step.DERIVATIVES:
             shift = rng.choice([0, 0, 0, 8, 30])
             first[1:] = first[1] >> shift, first[2] >> shift, abs(first[3]), first[4] // 8, abs(first[5])
-        elif step in (Step.FOLLOW_UP, Step.LIFE_TABLE):
+        elif step in (Step.FOLLOW_UP, Step.LIFE_TABLE, Step.PAIRED_SITES, Step.PAIRS):
             first[:] = map(abs, first)
         elif step == Step.ESTIMATING:
             first[0] = min(self.rows[0], rng.choice([0, 3, 4, 5, 9, 1024]))
@@ -173,6 +174,7 @@ def test_invented_totals_end_in_the_same_table_which_can_be_shown(name):
     done = [table for table in tables if table["status"] == "done"]
     assert len(done) >= 30
     assert {table["strata"][0]["slope"] is None for table in done} == {True, False}
+    assert {"within" in table["strata"][0] for table in done} == {True, False}
     assert any(line.get("sites") for table in done for line in table["heterogeneity"])
 
 

@@ -30,6 +30,7 @@ def test_members_are_listed_by_version():
     [
         ('{"rules": 9}', [*VERSIONS], "south must upgrade to ledgerfed 0.2.0 to take part"),
         ('{"rules": 9}', ["north", "west"], ""),
+        ('{"rules": 12}', ["north", "east"], "east must upgrade to ledgerfed 0.5.0 to take part"),
         ('{"rules": 8}', [*VERSIONS], ""),
         ("{}", [*VERSIONS], ""),
         ('{"rules": []}', [*VERSIONS], ""),

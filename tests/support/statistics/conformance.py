@@ -408,6 +408,9 @@ def _performance(group: str, ours: Answer, wanted: Answer) -> Iterator[Deviation
         quantity, place = "gain" if name == "gain" else "AUROC", f"{group}, {name}"
         yield Deviation(quantity, place, abs(ours[name] - value), auroc_limit(wanted))
         yield Deviation(f"SE of the {quantity}", place, _share(ours[f"{name}_se"], se), AUROC_SE)
+    for name, (value, se) in wanted.get("within", {}).items():
+        error = max(abs(ours[f"{name}_within"] - value), abs(ours[f"{name}_within_se"] - se))
+        yield Deviation("AUROC or gain within sites, or its SE", f"{group}, {name}", error, EXACT)
     for name, (value, se) in wanted["calibration"].items():
         yield Deviation("coefficient in SEs", f"{group}, {name}", abs(ours[name] - value) / se, EXACT_FIT[0])
         yield Deviation("SE", f"{group}, {name}", _share(ours[f"{name}_se"], se), EXACT_FIT[1])

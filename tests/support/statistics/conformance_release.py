@@ -17,6 +17,7 @@ from scipy.special import ndtri
 
 import ledgerfed as lf
 from support.statistics.conformance import (
+    EXACT,
     EXACT_FIT,
     LOG_RANK,
     MEDIAN,
@@ -291,6 +292,9 @@ def _validation(public: lf.ValidationResult, answer: Answer) -> Iterator[Deviati
             yield Deviation(
                 "measure of a validation", f"{group}, {name}", abs(ours[name] - value), limit + se / 20
             )
+        for name, (value, se) in wanted.get("within", {}).items():
+            error = abs(ours[f"{name}_within"] - value)
+            yield Deviation("measure of a validation", f"{group}, {name} within", error, EXACT + se / 20)
         # A censoring weight or a patient's rows make one event count for more.
         observed = wanted["means"]["observed"]
         limit = 2 * COUNT * observed / wanted["events"]

@@ -48,6 +48,7 @@ def test_python_text_csv_rest_page_and_report_have_the_simulations_result(tmp_pa
         run("audit", "report", "-o", "report.html", *home)
 
     public = exact.release()
+    assert public.table[["auroc_within", "against_within", "gain_within"]].notna().all(axis=None)
     pd.testing.assert_frame_equal(lf.open("site0").results["check"].table, exact.table)
     assert "\n".join(exact.headline) in run("results", *home).out
     run("results", "--release", "--csv", "paper", *home)
@@ -66,5 +67,7 @@ def test_python_text_csv_rest_page_and_report_have_the_simulations_result(tmp_pa
     assert result == document
     for html in (page, Path("report.html").read_text()):
         assert "The model overpredicts" in html
+        assert "AUROC within sites" in html
+        assert re.search(r"pooled, (and|but) 0\.\d{3} \(.{14}\) within sites", html)
         assert "Calibration differs between sites" in html
         assert SCORE not in html

@@ -13,10 +13,10 @@ from typing import Final
 
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.node.runtime.health.standing import NodeSight
-from ledgerfed.protocol.versions import RULES, RULES_9, RULES_10, RULES_11
+from ledgerfed.protocol.versions import RULES
 from ledgerfed.version import EARLIER, VERSION, numbers_of
 
-_FIRST_WITH_RULES: Final = {RULES_9.version: "0.2.0", RULES_10.version: "0.3.0", RULES_11.version: "0.4.0"}
+_FIRST_WITH_RULES: Final = {9: "0.2.0", 10: "0.3.0", 11: "0.4.0", 12: "0.5.0"}
 
 
 def member_versions(file: FederationFile, node: NodeSight | None) -> dict[str, str | None]:

@@ -20,7 +20,7 @@ from ledgerfed.results.statistics.kinds.kind import Kind
 from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.validation.charts import validation_charts
 from ledgerfed.results.statistics.validation.exact import exact_figures
-from ledgerfed.results.statistics.validation.groups import HEADER, is_subgroup
+from ledgerfed.results.statistics.validation.groups import header_of, is_subgroup
 from ledgerfed.results.statistics.validation.headline import headline
 from ledgerfed.results.statistics.validation.release import release_validation, why_validation_is_withheld
 from ledgerfed.results.statistics.validation.spread import MEASURE_NAMES
@@ -90,7 +90,7 @@ def _make_subgroup_table(result: AnalysisResult) -> Iterator[value.Table]:
 
 KIND: Final[Kind[Validation]] = Kind(
     title=lambda analysis: compose("Validation of {}", validation_in_words(analysis)),
-    header=lambda _analysis, _plan: HEADER,
+    header=lambda _analysis, plan: header_of(plan),
     fill=_fill,
     propensity=lambda _: None,
     explain_too_few=_explain_too_few,

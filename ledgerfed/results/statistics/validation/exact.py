@@ -52,7 +52,7 @@ class ValidationFigures(NamedTuple):
 def exact_figures(analysis: Validation, table: Table, plan: AnalysisPlan) -> ValidationFigures:
     """Return all that the certified table of a validation shows, if the validation has not failed."""
     groups = groups_of(analysis, table, plan)
-    records = [record_of(name, stratum) for name, stratum in groups.by_name.items()]
+    records = [record_of(name, stratum, plan) for name, stratum in groups.by_name.items()]
     leading = leading_record(records)["group"]
     leading_stratum = groups.by_name[leading]
 
@@ -87,7 +87,7 @@ def exact_figures(analysis: Validation, table: Table, plan: AnalysisPlan) -> Val
     if groups.by_training:
         sizes["trained"] = groups.by_training[TRAINED]["patients"]
     return ValidationFigures(
-        rows=rows_of(records),
+        rows=rows_of(records, plan),
         parts=tuple(parts),
         notes=tuple(notes),
         table={**table, **sizes, **censoring_findings(groups, records)},

@@ -8,7 +8,9 @@ marks them (`trained`); and a subgroup for each level of the plan's column `by`.
   other rows are weighted to stand for these;
 - `status`, which is "done" unless the group is too small for estimates, and then has only its counts;
 - `expected`, the mean predicted risk; and a `value` and `variance` for the `observed` share with an event,
-  and for each measure in RANGES.
+  and for each measure in RANGES;
+- `within`, from rules 12 on and if two sites have both outcomes: the AUROCs within sites and their gain, the
+  `events` and `non_events` of those sites, and the `share` of all pairs that lies within sites.
 
 A *record* is a group's row of the result, by the names of the HEADER; a figure that it lacks is None.
 
@@ -44,6 +46,8 @@ RANGES: Final = {
     "brier": (0.0, 1.0),
 }
 """The measures with a normal interval, and the values that each can take."""
+WITHIN: Final = {measure: f"{measure}_within" for measure in ("auroc", "against", "gain")}
+"""By pooled measure, the one that compares only patients of the same site."""
 
 Record = Mapping[str, Any]
 
@@ -61,6 +65,7 @@ HEADER: Final = (
     "gain_p",
 )
 """The result's columns; `oe_ratio` is observed / expected, and `gain_p` the p-value against a gain of 0."""
+_WITHIN_COLUMNS: Final = tuple(column for measure in WITHIN.values() for column in columns_of(measure))
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,14 +139,23 @@ def leading_record(records: Sequence[Record]) -> Record:
     return records[0]
 
 
-def record_of(name: str, stratum: Table) -> dict[str, Any]:
+def judged_measure(measure: str, record: Record) -> str:
+    """Return the measure that a verdict on discrimination rests on: that within sites, if there is one."""
+    return measure if record.get(WITHIN[measure]) is None else WITHIN[measure]
+
+
+def record_of(name: str, stratum: Table, plan: AnalysisPlan) -> dict[str, Any]:
     """Return a group's exact figures under the columns of the HEADER."""
     record = empty_record(name) | {count: stratum[count] for count in COUNTS}
     if stratum["status"] != DONE:
         return record
 
-    for measure, (least, most) in RANGES.items():
-        estimate = stratum.get(measure)
+    within = stratum.get("within", {})
+    if plan.rule_set.ranks_within_sites and stratum["members"] == 1:  # all its pairs lie within that site
+        within = stratum
+    estimates = [(measure, stratum.get(measure), RANGES[measure]) for measure in RANGES]
+    estimates += [(WITHIN[key], within.get(key), RANGES[key]) for key in WITHIN]
+    for measure, estimate, (least, most) in estimates:
         if estimate is None:  # no score is compared, or a calibration fit has no solution
             continue
         value = float(estimate["value"])
@@ -159,7 +173,7 @@ def record_of(name: str, stratum: Table) -> dict[str, Any]:
 
 def empty_record(name: str) -> dict[str, Any]:
     """Return a group's record without any figure."""
-    return dict.fromkeys(HEADER) | {"group": name}
+    return dict.fromkeys(HEADER + _WITHIN_COLUMNS) | {"group": name}
 
 
 def observed_columns(
@@ -174,9 +188,14 @@ def observed_columns(
     return columns
 
 
-def rows_of(records: Sequence[Record]) -> tuple[Row, ...]:
-    """Return the records as rows under the HEADER."""
-    return tuple(tuple(record[column] for column in HEADER) for record in records)
+def header_of(plan: AnalysisPlan) -> tuple[str, ...]:
+    """Return the HEADER, and from rules 12 on the columns of the measures within sites."""
+    return HEADER + _WITHIN_COLUMNS if plan.rule_set.ranks_within_sites else HEADER
+
+
+def rows_of(records: Sequence[Record], plan: AnalysisPlan) -> tuple[Row, ...]:
+    """Return the records as rows under the plan's header."""
+    return tuple(tuple(record[column] for column in header_of(plan)) for record in records)
 
 
 def is_weighted(stratum: Table) -> bool:

@@ -24,10 +24,12 @@ from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.results.statistics.parts import Counter, exactly
 from ledgerfed.results.statistics.validation.cells import bands_of
 from ledgerfed.results.statistics.validation.groups import (
+    WITHIN,
     Groups,
     Record,
     groups_of,
     is_weighted,
+    judged_measure,
     leading_record,
     name_groups,
 )
@@ -49,6 +51,7 @@ _TREATMENTS: Final = {
 """The keys of a stratum that count specially treated rows, each with the end of "12 rows were …"."""
 _DEPEND_ON_GROUP: Final = ("unfollowed", "short", "heavy")
 """Each group has its own censoring curves, so it can have such rows where the whole has none."""
+_SCOPES: Final = {"auroc": "", "auroc_within": " (within sites)"}
 
 
 def notes_of(
@@ -91,6 +94,7 @@ def notes_of(
     of_one_site = [record["group"] for record in estimated if groups.by_name[record["group"]]["members"] == 1]
     if of_one_site:
         yield f"a single site has all patients, so the figures are its own, in: {', '.join(of_one_site)}"
+    yield from _note_pooling(estimated, table, plan)
     yield from _note_heterogeneity(table, plan)
 
 
@@ -132,14 +136,14 @@ def _note_weak_estimates(analysis: Validation, estimated: Sequence[Record]) -> I
         )
 
     leading = leading_record(estimated)  # the group that the model is judged by
-    if leading["against"] is not None and leading["against"] < 0.5:
+    if leading["against"] is not None and leading[judged_measure("against", leading)] < 0.5:
         yield decisive(
             f"the AUROC of {analysis.against} is below one half, which inflates the gain; if low values "
             "mean more risk, derive a column with its negative, and compare with that"
         )
 
-    with_auroc = [record for record in estimated if record["auroc"] is not None]
-    if below_chance := [record["group"] for record in with_auroc if record["auroc"] < 0.5]:
+    judged = [(record, judged_measure("auroc", record)) for record in estimated]
+    if below_chance := [record["group"] + _SCOPES[key] for record, key in judged if record[key] < 0.5]:
         yield alarm(
             compose(
                 "the AUROC is below one half in: {}; check that {} is the risk of the event, and which value "
@@ -149,7 +153,7 @@ def _note_weak_estimates(analysis: Validation, estimated: Sequence[Record]) -> I
                 name_column(analysis.outcome),
             )
         )
-    if without_error := [record["group"] for record in with_auroc if not record["auroc_se"]]:
+    if without_error := [record["group"] + _SCOPES[key] for record, key in judged if not record[f"{key}_se"]]:
         yield decisive(
             f"the AUROC's interval has no width, and means nothing, in: {', '.join(without_error)}"
         )
@@ -161,6 +165,20 @@ def _note_weak_estimates(analysis: Validation, estimated: Sequence[Record]) -> I
                 "be constant or extreme, or separate the outcomes",
                 kind="no calibration",
             )
+
+
+def _note_pooling(estimated: Sequence[Record], table: Table, plan: AnalysisPlan) -> Iterator[str]:
+    """Yield the limits of a pooled AUROC, and the groups that lack one within sites."""
+    if plan.rule_set.ranks_within_sites:
+        shown = [(record, key) for record in estimated for key in WITHIN if record[key] is not None]
+        if lacking := dict.fromkeys(record["group"] for record, key in shown if record[WITHIN[key]] is None):
+            yield decisive(
+                f"an AUROC within sites is withheld in: {', '.join(lacking)}, since it could show one site's "
+                "own or a small count; the pooled one also compares patients of different sites"
+            )
+    elif table["members"] > 1:
+        yield "the AUROC also compares patients of different sites; a new validation gives that within sites"
+    yield "the AUROC is approximate, since pooled ranks come from bins"
 
 
 def _note_heterogeneity(table: Table, plan: AnalysisPlan) -> Iterator[str]:

@@ -18,7 +18,8 @@ Estimates are sums over patients, so a reader can subtract groups, and solve for
    patients is large;
 6. rules 3 and 5 hold for the existing score too, and redact only its own figures;
 7. calibration and net benefit are of one group alone, so no two such tables can be subtracted;
-8. estimates end at the second digit of their standard errors, and intervals are rounded outwards.
+8. estimates end at the second digit of their standard errors, and intervals are rounded outwards;
+9. an AUROC within sites is redacted unless its sites and pairs pass rules 2 and 3. No count of them is shown.
 
 Internal: it may change in any release.
 """
@@ -46,6 +47,7 @@ from ledgerfed.results.statistics.validation.censoring import (
 from ledgerfed.results.statistics.validation.groups import (
     RANGES,
     TRAINED,
+    WITHIN,
     Groups,
     Record,
     columns_of,
@@ -123,7 +125,8 @@ def release_validation(
             group = RoundedGroup(groups.by_name[name], rule)
             released |= group.counts()
             released |= group.observed()
-            released |= _round_estimates(record, is_compared=name not in uncompared)
+            hidden = _find_redacted_measures(groups.by_name[name], rule, is_compared=name not in uncompared)
+            released |= _round_estimates(record, hidden)
         records.append(released)
 
     # Rule 7: that group is the patients outside the training if their figures are shown, or else all.
@@ -141,7 +144,7 @@ def release_validation(
         *_note_rounding(rule, has_redactions=bool(redacted or uncompared)),
     )
     table = {**_release_sizes(groups, records, rule), **censoring_findings(groups, records)}
-    return replace(bare, rows=rows_of(records), parts=tuple(parts), notes=notes, table=table)
+    return replace(bare, rows=rows_of(records, plan), parts=tuple(parts), notes=notes, table=table)
 
 
 def _widen_step(rule: Rule) -> Rule:
@@ -205,22 +208,31 @@ def _differ_by_few(first: Table, second: Table) -> bool:
     return bool(0 < difference <= NEAR)
 
 
-def _round_estimates(record: Record, *, is_compared: bool) -> dict[str, float]:
-    """Return the columns of the AUROCs, the calibration intercept and slope, and the Brier score; rule 8.
+def _find_redacted_measures(stratum: Table, rule: Rule, *, is_compared: bool) -> set[str]:
+    """Return what a shown group lacks; unless it `is_compared`, all of the existing score. Rules 6 and 9."""
+    redacted = set() if is_compared else {"against", "gain", WITHIN["against"], WITHIN["gain"]}
+    within = stratum.get("within", {})
+    for score in within.keys() & _BINS_OF.keys():
+        area = float(within[score]["value"])
+        pairs = float(within["share"]) * stratum["events"] * stratum["non_events"]
+        has_few_pairs = rule.min_cell > 1 and min(area, 1 - area) * pairs < rule.min_cell
+        if has_few_pairs or not _has_both_outcomes(within, rule):
+            redacted |= {WITHIN[score], WITHIN["against"], WITHIN["gain"]}
+    return redacted
 
-    Unless the group `is_compared`, it lacks the existing score's AUROC, and the model's `gain` over that.
-    """
+
+def _round_estimates(record: Record, redacted: set[str]) -> dict[str, float]:
+    """Return the columns of the AUROCs, the calibration intercept and slope, and the Brier score; rule 8."""
     rounded: dict[str, float] = {}
-    for measure in RANGES:
-        is_redacted = measure in ("against", "gain") and not is_compared
-        if record[measure] is None or is_redacted:
+    for measure in (*RANGES, *WITHIN.values()):
+        if record.get(measure) is None or measure in redacted:
             continue
         value, error, lower, upper = (record[column] for column in columns_of(measure))
         decimals = max(0, 1 - floor(log10(error))) if error else 2
         interval = floor(lower * 10**decimals) / 10**decimals, ceil(upper * 10**decimals) / 10**decimals
         figures = round(value, decimals), round(error, decimals), *interval
         rounded.update(zip(columns_of(measure), figures, strict=True))
-    if is_compared and record["gain_p"] is not None:
+    if "gain" not in redacted and record["gain_p"] is not None:
         rounded["gain_p"] = round(record["gain_p"], 3)
     return rounded
 

@@ -22,7 +22,7 @@ from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.results.statistics.methods import HETEROGENEITY
 from ledgerfed.results.statistics.parts import Part
 from ledgerfed.results.statistics.validation.cells import CALIBRATION, NET_BENEFIT
-from ledgerfed.results.statistics.validation.groups import TRAINED, Record, is_subgroup
+from ledgerfed.results.statistics.validation.groups import TRAINED, WITHIN, Record, is_subgroup
 from ledgerfed.results.statistics.validation.spread import MEASURE_NAMES
 from ledgerfed.results.statistics.words import p_value
 from ledgerfed.results.value import NO_FIGURE, Grid
@@ -48,7 +48,7 @@ def measure_text(measure: str, value: float | None) -> str:
         return NO_FIGURE
     if measure == "observed":
         return percent(value)
-    decimals = _DECIMALS[measure] if measure in _DECIMALS else share_decimals(value, 3)
+    decimals = _DECIMALS.get(measure.removesuffix("_within")) or share_decimals(value, 3)
     return f"{value:z.{decimals}f}"  # `z` prints no negative zero
 
 
@@ -70,11 +70,11 @@ def performance_grid(analysis: Validation, records: Sequence[Record], inputs: Co
     lines: _Formatters = {
         "patients": partial(_format_number, "patients", ","),
         "with an event": partial(_format_number, "events", ","),
-        "AUROC": partial(estimate_text, "auroc"),
+        **_format_areas("auroc", "AUROC", groups),
     }
     if analysis.against is not None:
-        lines[f"AUROC of {analysis.against}"] = partial(estimate_text, "against")
-        lines["gain in AUROC"] = partial(estimate_text, "gain")
+        lines |= _format_areas("against", f"AUROC of {analysis.against}", groups)
+        lines |= _format_areas("gain", "gain in AUROC", groups)
     lines |= {
         "observed": partial(estimate_text, "observed"),
         "expected (mean risk)": lambda record: percent(record["expected"]),
@@ -97,7 +97,7 @@ def subgroup_grid(subgroups: Sequence[Record]) -> Grid:
         "patients": partial(_format_number, "patients", ","),
         "observed": lambda record: percent(record["observed"]),
         "expected": lambda record: percent(record["expected"]),
-        "AUROC (95 % CI)": partial(estimate_text, "auroc"),
+        **_format_areas("auroc", "AUROC", subgroups, " (95 % CI)"),
         "intercept (95 % CI)": partial(estimate_text, "intercept"),
         "slope (95 % CI)": partial(estimate_text, "slope"),
     }
@@ -152,6 +152,14 @@ def label_strategies(analysis: Validation, benefits: Sequence[Record]) -> dict[s
     if all(row["against"] is None for row in benefits):
         del labels["against"]
     return labels
+
+
+def _format_areas(measure: str, heading: str, records: Sequence[Record], suffix: str = "") -> _Formatters:
+    """Return the formatter of a pooled measure, and of that within sites if any record has it."""
+    formatters: _Formatters = {f"{heading}{suffix}": partial(estimate_text, measure)}
+    if any(record.get(WITHIN[measure]) is not None for record in records):
+        formatters[f"{heading} within sites"] = partial(estimate_text, WITHIN[measure])
+    return formatters
 
 
 def _format_rounding_error(row: Record) -> str:

@@ -1,4 +1,4 @@
-"""A site's AUROC, calibration intercept and slope from its own cases alone, for their heterogeneity.
+"""A site's AUROC, calibration intercept and slope for their heterogeneity, and its pairs within the site.
 
 Internal: it may change in any release.
 """
@@ -9,6 +9,8 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.tasks.statistics.site_sums.counts import Sums
 from ledgerfed.tasks.statistics.site_sums.validation_cases import ValidationCases
 
 FEWEST_PATIENTS: Final = 5
@@ -35,19 +37,51 @@ def site_performance(cases: ValidationCases, *, robust: bool) -> list[Estimate |
     ]
 
 
-def _estimate_logit_auroc(cases: ValidationCases) -> Estimate | None:
-    """Return the logit of the AUROC with DeLong's variance, by the delta method."""
-    _, rank = np.unique(cases.risk, return_inverse=True)
+def sum_pairs(cases: ValidationCases, pooled_rows: int) -> Sums:
+    """Return a site's part of the AUROC within sites; all is 0 unless it has both outcomes.
+
+    That is its patients with and without an event; its pairs, and those that each score orders rightly; and
+    the variances of the latter, and of their difference. Pairs are weighted, and divided by `pooled_rows`.
+    """
+    events, non_events = cases.count_patients(1), cases.count_patients(0)
+    if not (events and non_events):
+        return [[0, 0], [0.0] * (1 + len(cases.scores)), [0.0] * (2 * len(cases.scores) - 1)]
     is_event = cases.y == 1
-    # These four have an entry for each distinct risk. Ties count half.
+    of_events, of_non_events = cases.weights @ cases.y, cases.weights @ (1 - cases.y)
+    pairs = float(of_events * of_non_events / max(pooled_rows, of_events + of_non_events))
+    ranked = [_rank_cases(cases, score) for score in cases.scores]
+    # Each estimate, what chance would give, and its placements.
+    estimates = [(area, 0.5, placements) for area, placements in ranked]
+    if len(ranked) > 1:
+        estimates.append((ranked[0][0] - ranked[1][0], 0.0, ranked[0][1] - ranked[1][1]))
+
+    if min(events, non_events) == 1:  # DeLong's needs two; the squared distance from chance errs upwards
+        variances = [(value - chance) ** 2 for value, chance, _ in estimates]
+    else:
+        patients = np.where(is_event, events, non_events)
+        scale = np.sqrt(patients / (patients - 1)) / np.where(is_event, of_events, of_non_events)
+        influences = (cases.sum_by_patient((own - value) * scale) for value, _, own in estimates)
+        variances = [float(influence @ influence) for influence in influences]
+    in_order = [pairs * area for area, _ in ranked]
+    return [[events, non_events], [pairs, *in_order], [pairs**2 * variance for variance in variances]]
+
+
+def _rank_cases(cases: ValidationCases, score: Floats) -> tuple[float, Floats]:
+    """Return a score's AUROC, and each case's placement [n] among the site's cases of the other outcome."""
+    _, rank = np.unique(score, return_inverse=True)
+    # These four have an entry for each distinct score. Ties count half.
     events = np.bincount(rank, cases.weights * cases.y)
     non_events = np.bincount(rank, cases.weights * (1 - cases.y))
     non_events_below = (non_events.cumsum() - non_events / 2) / non_events.sum()
     events_above = 1 - (events.cumsum() - events / 2) / events.sum()
     area = float(events @ non_events_below / events.sum())
+    return area, np.where(cases.y == 1, non_events_below[rank], events_above[rank])
 
-    placements = np.where(is_event, non_events_below[rank], events_above[rank])
-    outcome_weight = np.where(is_event, events.sum(), non_events.sum())
+
+def _estimate_logit_auroc(cases: ValidationCases) -> Estimate | None:
+    """Return the logit of the AUROC with DeLong's variance, by the delta method."""
+    area, placements = _rank_cases(cases, cases.risk)
+    outcome_weight = np.where(cases.y == 1, cases.weights @ cases.y, cases.weights @ (1 - cases.y))
     deviations = (placements - area) / np.sqrt(outcome_weight * (outcome_weight - 1))
     error = float(np.linalg.norm(cases.sum_by_patient(deviations)))
     if error < _ROUNDING:  # as with an AUROC of 0 or 1, which has no finite logit

@@ -28,7 +28,7 @@ from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_sums.counts import Sums, upper_triangle
 from ledgerfed.tasks.statistics.site_sums.fit_answers import read_reals
 from ledgerfed.tasks.statistics.site_sums.named_answers import fill_slots, validation_estimates
-from ledgerfed.tasks.statistics.site_sums.site_performance import Estimate, site_performance
+from ledgerfed.tasks.statistics.site_sums.site_performance import Estimate, site_performance, sum_pairs
 from ledgerfed.tasks.statistics.site_sums.validation_cases import SMALLEST_RISK, StratumRows, ValidationCases
 from ledgerfed.tasks.statistics.site_sums.validation_weights import HEAVY_WEIGHT
 
@@ -87,6 +87,10 @@ class ValidationAnswers:
             if self._is_robust:
                 return [derivatives, upper_triangle(scores @ scores.T)]
             return [derivatives]
+        if step == Step.PAIRED_SITES:
+            return [[int(cases.count_patients(0) > 0 and cases.count_patients(1) > 0)]]
+        if step == Step.PAIRS:
+            return sum_pairs(cases, pooled_rows=arguments[0][0])
         if step in _ANSWERS_FROM_CASES:
             return _ANSWERS_FROM_CASES[step](cases, arguments)
         return self._answer_heterogeneity(step, arguments)

@@ -1,5 +1,7 @@
 """The sums of a validation give the pooled rows' figures, also for the scores that bins fit worst."""
 
+from functools import partial
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -28,7 +30,7 @@ COLUMNS = {
 SITES = 6
 
 
-def plan_of(cluster_col=None, rules=11, **keys):
+def plan_of(cluster_col=None, rules=12, **keys):
     analysis = {"kind": "validate", "outcome": "y", "risk": "risk"} | keys
     plan = make_plan([analysis], COLUMNS, rules=rules, cluster_col=cluster_col)
     return AnalysisPlan.from_bytes(plan.to_bytes())
@@ -253,9 +255,10 @@ def test_where_cases_recur_a_short_site_counts_and_later_cases_keep_their_weight
     )
 
 
-@pytest.mark.parametrize(("keys", "rules"), [({}, 10), ({"time": "days", "horizon": 100}, 11)])
-def test_a_new_plan_names_rules_11_only_with_a_horizon(keys, rules):
-    assert make_plan([{"kind": "validate", "outcome": "y", "risk": "risk"} | keys], COLUMNS).rules == rules
+def test_a_new_plan_names_rules_12_only_with_a_validation():
+    table_one = {"kind": "describe", "columns": ["risk"]}
+    assert make_plan([table_one], COLUMNS).rules == 10
+    assert make_plan([table_one, {"kind": "validate", "outcome": "y", "risk": "risk"}], COLUMNS).rules == 12
 
 
 def test_copies_of_a_patients_row_do_not_narrow_the_intervals():
@@ -281,3 +284,98 @@ def test_copies_of_a_patients_row_do_not_narrow_the_intervals():
 def test_a_mistake_in_the_plan_gets_its_remedy(keys, line):
     with pytest.raises(InvalidValueError, match=line):
         plan_of(**keys)
+
+
+def unlike_sites(seed, effect=1.0):
+    """Return 2 to 8 sites whose scores read higher where events are common; some have no event."""
+    random, frames = np.random.default_rng(seed), []
+    for site in range(random.integers(2, 9)):
+        count, offset = random.integers(60 if site < 2 else 3, 200), random.normal(-0.7, 0.7)
+        signal = random.normal(size=count)
+        has_events = site < 2 or random.random() < 0.8
+        frame = {
+            "site": site,
+            "y": has_events * (random.random(count) < expit(offset + effect * signal)).astype(float),
+            "risk": expit(offset + signal).round(random.choice([1, 4])),
+            "score": np.round(signal + random.normal(offset, 2, count)),
+            "days": np.append(random.integers(1, 400, count - 1), 400),
+        }
+        frames.append(pd.DataFrame(frame))
+    return pd.concat(frames, ignore_index=True)
+
+
+def weights_at(rows, horizon):
+    """Return the inverse of a site's Kaplan-Meier chance to stay uncensored; events come first at ties."""
+    days, weights = rows["days"].to_numpy(), np.ones(len(rows))
+    is_lost = (rows["y"].to_numpy() == 0) & (days < horizon)
+    for day in np.unique(days[is_lost]):
+        weights[days > day] *= 1 + (is_lost & (days == day)).sum() / (days > day).sum()
+    return np.where(is_lost, 0, weights)
+
+
+def share_in_order(rows, score, horizon):
+    """Return the weighted share of all pairs within sites that the score orders rightly."""
+    in_order = pairs = 0
+    for _, own in rows.groupby("site"):
+        weights = weights_at(own, horizon) if horizon else np.ones(len(own))
+        y = own["y"].to_numpy() * (own["days"].to_numpy() <= (horizon or np.inf))
+        of_pairs, values = np.outer(weights * y, weights * (1 - y)), own[score].to_numpy()
+        in_order += (of_pairs * (1 + np.sign(np.subtract.outer(values, values))) / 2).sum()
+        pairs += of_pairs.sum()
+    return in_order / pairs
+
+
+@pytest.mark.parametrize("horizon", [None, 200])
+@pytest.mark.parametrize("seed", range(8))
+def test_the_auroc_within_sites_is_the_share_of_their_pairs_in_order(seed, horizon):
+    rows, keys = unlike_sites(seed), {"time": "days", "horizon": horizon} if horizon else {}
+    within = validate(rows, largest=1 << 20, against="score", **keys)["strata"][0]["within"]
+    of_risk, of_score = (share_in_order(rows, score, horizon) for score in ("risk", "score"))
+    values = [read(within[key])[0] for key in ("auroc", "against", "gain")]
+    assert values == pytest.approx([of_risk, of_score, of_risk - of_score], abs=1e-8)
+
+
+def test_the_variance_within_sites_is_delongs_with_the_squared_shares_of_pairs():
+    rows = generated().iloc[:2000].query("site > 1 or index < 500")
+    within = validate(rows, against="score")["strata"][0]["within"]
+    sites = [own for _, own in rows.groupby("site")]
+    pairs = np.array([own["y"].sum() * (1 - own["y"]).sum() for own in sites])
+    of_risk, of_score = ([placements(own["y"], own[name]) for own in sites] for name in ("risk", "score"))
+    of_gain = [[*map(np.subtract, *both)] for both in zip(of_risk, of_score, strict=True)]
+    for key, by_site in {"auroc": of_risk, "against": of_score, "gain": of_gain}.items():
+        errors = np.array([delong(*own)[1] for own in by_site])
+        assert read(within[key])[1] == pytest.approx(np.linalg.norm(pairs * errors) / pairs.sum())
+    assert float(within["share"]) == pytest.approx(pairs.sum() / rows["y"].sum() / (1 - rows["y"]).sum())
+
+
+def sites_of_one_event(seed):
+    rows = pd.DataFrame({"site": np.arange(150) // 6, "y": (np.arange(150) % 6 == 0).astype(float)})
+    return rows.assign(risk=np.random.default_rng(seed).random(150))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("draw", "keys"),
+    [
+        (partial(unlike_sites, effect=0), {}),
+        (partial(unlike_sites, effect=0), {"time": "days", "horizon": 200}),
+        (sites_of_one_event, {}),
+    ],
+    ids=["unlike sites", "censored", "one event a site"],
+)
+def test_the_interval_within_sites_covers_one_half_for_an_inert_score(draw, keys):
+    estimates = [read(validate(draw(seed), **keys)["strata"][0]["within"]["auroc"]) for seed in range(200)]
+    assert 0.91 <= np.mean([abs(value - 0.5) <= 1.96 * error for value, error in estimates]) <= 0.99
+
+
+def test_copies_of_a_patients_row_do_not_narrow_the_interval_within_sites():
+    rows = generated(600)
+    rows[PATIENT] = rows.index // SITES
+    once, thrice = (validate(pd.concat([rows] * copies), cluster_col="id")["strata"][0] for copies in (1, 3))
+    assert read(thrice["within"]["auroc"]) == pytest.approx(read(once["within"]["auroc"]))
+
+
+def test_no_pairs_are_opened_if_only_one_site_has_both_outcomes():
+    rows = generated(600)
+    assert "within" not in validate(rows.assign(y=rows["y"] * (rows["site"] == 0)))["strata"][0]
+    assert "within" in validate(rows.assign(y=rows["y"] * (rows["site"] < 2)))["strata"][0]

@@ -38,6 +38,7 @@ from ledgerfed.consensus.totals.statistics.validation.strata import (
     open_stratum,
     strata_of,
 )
+from ledgerfed.consensus.totals.statistics.validation.within_sites import measure_within_sites
 from ledgerfed.consensus.totals.steps import Consent, Steps
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.statistics.validation import Validation
@@ -93,6 +94,8 @@ def _measure_stratum(
     if not stratum.is_subgroup:
         compares_risks = analysis.against is not None and plan.variable(analysis.against).is_probability
         computations.append(count_bands(sample, 2 if compares_risks else 1, len(analysis.thresholds)))
+    if plan.rule_set.ranks_within_sites:
+        computations.append(measure_within_sites(sample, len(analysis.scores)))
     table = counts | {"status": DONE, "expected": figure(sample.expected, ONE)}
     for keys in (yield from run_together(*computations)):
         table |= keys

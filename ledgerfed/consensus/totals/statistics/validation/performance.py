@@ -39,7 +39,7 @@ from ledgerfed.protocol.totals import COUNT, REAL, Quantity
 
 _COMMONEST: Final = 5
 """A table has the rows of so many of a score's fullest cells, which show whether it has few values."""
-_SQUARES_BOUND: Final = 16
+SQUARES_BOUND: Final = 16
 """Bounds a row's five squared deviations; that of a difference of placements can reach 4."""
 
 
@@ -78,13 +78,13 @@ def measure_performance(sample: Sample, scores: int) -> Computation[Table]:
     means: list[int] = []
     areas = []
     for score, (of_events, of_non_events) in zip(binned, pieces(totals, 2), strict=True):
-        own_means = _within_unit(over(of_events, events)), _within_unit(over(of_non_events, non_events))
+        own_means = within_unit(over(of_events, events)), within_unit(over(of_non_events, non_events))
         means += own_means
-        areas.append(_within_unit(sum(own_means) - score.auroc))
+        areas.append(within_unit(sum(own_means) - score.auroc))
 
     # Deviations of the outcome, of the squared error, of each score's placement, and of their difference.
-    squares = Quantity(REAL, 2 * scores + 1, _SQUARES_BOUND * sample.weight_bound)
-    centres = real_argument(sample.observed, _within_unit(sample.brier), *means)
+    squares = Quantity(REAL, 2 * scores + 1, SQUARES_BOUND * sample.weight_bound)
+    centres = real_argument(sample.observed, within_unit(sample.brier), *means)
     question = Question(Step.SQUARES, sample.stratum, (squares,), [centres, *arguments])
     (((of_outcome, of_error, *of_placements),),) = yield [question]
     rarer = min(
@@ -127,7 +127,7 @@ def _bin_score(sample: Sample, score: int) -> Computation[_BinnedScore]:
     return _BinnedScore(cells, edges, bins, events, non_events)
 
 
-def _within_unit(share: int) -> int:
+def within_unit(share: int) -> int:
     return min(max(share, 0), ONE)
 
 

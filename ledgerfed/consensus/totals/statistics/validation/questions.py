@@ -45,6 +45,8 @@ class Step(IntEnum):
     FOLLOW_UP = 10
     LIFE_TABLE = 11
     WEIGHTS = 12
+    PAIRED_SITES = 13
+    PAIRS = 14
 
 
 class InconsistentTotalsError(LedgerFedError):

@@ -1,0 +1,87 @@
+"""Every pooled AUROC has that within sites beside it, on which verdicts rest, and which a release guards."""
+
+import numpy as np
+import pandas as pd
+import pytest
+from scipy.special import expit
+from support.statistics.predicted_risks import patients, validate
+
+WITHIN = ["auroc_within", "against_within", "gain_within"]
+WITHHELD = "an AUROC within sites is withheld in: all"
+
+
+def told_apart_by_site(sites):
+    """The risk knows only each site's level. The old score knows a little of the patient, and no site."""
+    random, site = np.random.default_rng(1), np.repeat(range(sites), 2400 // sites)
+    level, own = np.linspace(-2.5, 1.5, sites)[site], random.normal(size=len(site))
+    risk = expit(level + random.normal(size=len(site)) / 2)
+    dead = random.binomial(1, expit(level + own / 2))
+    return pd.DataFrame(
+        {"member": [f"site{at}" for at in site], "risk": risk, "old": expit(own), "dead": dead}
+    )
+
+
+@pytest.mark.parametrize("sites", [2, 4, 6])
+def test_a_risk_that_only_tells_sites_apart_gets_no_credit(sites):
+    public = validate(told_apart_by_site(sites), against="old").release()
+    row, (_, areas, gain, *_) = public.table.iloc[0], public.headline
+    assert row.auroc_lower > 0.7
+    assert row.auroc_within_lower < 0.5 < row.auroc_within_upper
+    assert areas.startswith(f"The AUROC is about {row.auroc:.3f} ")
+    assert f"pooled, but {row.auroc_within:.3f} " in areas
+    assert "within sites, not clearly different from chance" in areas
+    assert row.gain_lower > 0
+    assert gain.startswith("It is lower than that of old within sites")
+
+
+def test_every_group_has_every_figure_within_sites_and_a_release_rounds_it():
+    exact = validate(patients(), against="old", by="sex", trained="seen")
+    public = exact.release()
+    assert len(public.table) == 5
+    assert public.table[WITHIN].equals(exact.table[WITHIN].round(3))
+    assert "pooled, and" in public.headline[1]
+    assert public.headline[2].startswith("It is higher than that of old within sites")
+    assert any("approximate, since pooled ranks come from bins" in note for note in public.notes)
+    text = public.summary()
+    assert text.count("AUROC within sites") == 3  # the risk's, the gain, and the subgroups'
+    assert "AUROC of old within sites" in text
+
+
+def test_the_pooled_auroc_of_a_group_at_one_site_is_that_within_it():
+    rows = patients()
+    table = validate(rows.assign(seen=1 * (rows.member != "site0")), trained="seen").table.set_index("group")
+    assert table.auroc_within["not in the training"] == table.auroc["not in the training"]
+
+
+def test_with_both_outcomes_at_one_site_alone_there_is_no_figure_and_no_verdict():
+    rows = patients()
+    exact = validate(rows.assign(dead=rows.dead * (rows.member == "site0")), against="old")
+    for result in (exact, exact.release()):
+        assert result.table[WITHIN].isna().all(axis=None)
+        assert any(note.startswith(WITHHELD) for note in result.notes)
+        assert result.headline[2].startswith("Its difference from that of old is")
+
+
+def few_events_beside_a_case_series(rows):
+    return rows.assign(dead=1 * ((rows.member == "site0") | rows.index.isin([1, 2, 3, 6])))
+
+
+def separated_within_each_site(rows):
+    return rows.assign(risk=(rows.index % 5 + (rows.dead + rows.risk) / 2) / 5)
+
+
+@pytest.mark.parametrize("change", [few_events_beside_a_case_series, separated_within_each_site])
+def test_a_release_withholds_a_figure_within_sites_that_rests_on_a_small_count(change):
+    exact = validate(change(patients()), against="old")
+    public = exact.release()
+    assert exact.table[WITHIN].notna().all(axis=None)
+    assert public.table.auroc.notna().all()
+    assert public.table.filter(like="_within").isna().all(axis=None)
+    assert any(note.startswith(WITHHELD) for note in public.notes)
+
+
+def test_an_old_score_that_separates_within_sites_costs_only_its_own_figures():
+    rows = patients()
+    public = validate(rows.assign(old=separated_within_each_site(rows).risk), against="old").release()
+    assert public.table[WITHIN].notna().iloc[0].tolist() == [True, False, False]
+    assert public.headline[2].startswith("Its difference from that of old is")
