@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from ledgerfed.errors import NewerVersionError
+from ledgerfed.protocol.versions import RULES
 from ledgerfed.tasks.forecast.settings import Decisions
 
 DAY = 86_400
@@ -39,4 +40,4 @@ def test_an_earlier_federation_keeps_its_rules_and_tells_invitees_no_new_key(mem
 
 def test_later_rules_ask_for_an_upgrade():
     with pytest.raises(NewerVersionError, match="upgrade ledgerfed"):
-        replace(RELEASED, rules=12)
+        replace(RELEASED, rules=RULES.version + 1)

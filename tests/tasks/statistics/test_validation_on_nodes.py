@@ -11,6 +11,7 @@ from support.federations.typed_federation import three_ports
 from support.harness.command_line import PROGRAM
 from support.harness.node_processes import Running, called
 from support.harness.waiting import until
+from support.histories.second_verifier import refusal
 from support.statistics.predicted_risks import patients
 
 import ledgerfed as lf
@@ -46,7 +47,10 @@ def test_python_text_csv_rest_page_and_report_have_the_simulations_result(tmp_pa
         run("approve", *study.members[1:], "--yes", *home)
         founder.expect(lambda line: line["event"] == "converged", 600)
         run("audit", "report", "-o", "report.html", *home)
+        run("audit", "export", "-o", "bundle.zip", *home)
 
+    assert run("audit", "verify", "bundle.zip", "--json").document["passed"]
+    assert refusal(Path("bundle.zip")) is None
     public = exact.release()
     assert public.table[["auroc_within", "against_within", "gain_within"]].notna().all(axis=None)
     pd.testing.assert_frame_equal(lf.open("site0").results["check"].table, exact.table)

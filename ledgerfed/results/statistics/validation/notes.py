@@ -143,7 +143,9 @@ def _note_weak_estimates(analysis: Validation, estimated: Sequence[Record]) -> I
         )
 
     judged = [(record, judged_measure("auroc", record)) for record in estimated]
-    if below_chance := [record["group"] + _SCOPES[key] for record, key in judged if record[key] < 0.5]:
+    # A score that only tells sites apart is often just below one half within them, and not reversed.
+    ends = {"auroc": "auroc", "auroc_within": "auroc_within_upper"}
+    if below_chance := [record["group"] + _SCOPES[key] for record, key in judged if record[ends[key]] < 0.5]:
         yield alarm(
             compose(
                 "the AUROC is below one half in: {}; check that {} is the risk of the event, and which value "

@@ -47,8 +47,8 @@ def sum_pairs(cases: ValidationCases, pooled_rows: int) -> Sums:
     if not (events and non_events):
         return [[0, 0], [0.0] * (1 + len(cases.scores)), [0.0] * (2 * len(cases.scores) - 1)]
     is_event = cases.y == 1
-    of_events, of_non_events = cases.weights @ cases.y, cases.weights @ (1 - cases.y)
-    pairs = float(of_events * of_non_events / max(pooled_rows, of_events + of_non_events))
+    of_events, of_non_events = float(cases.weights @ cases.y), float(cases.weights @ (1 - cases.y))
+    pairs = of_events * of_non_events / max(pooled_rows, of_events + of_non_events)
     ranked = [_rank_cases(cases, score) for score in cases.scores]
     # Each estimate, what chance would give, and its placements.
     estimates = [(area, 0.5, placements) for area, placements in ranked]

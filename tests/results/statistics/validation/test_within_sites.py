@@ -30,8 +30,17 @@ def test_a_risk_that_only_tells_sites_apart_gets_no_credit(sites):
     assert areas.startswith(f"The AUROC is about {row.auroc:.3f} ")
     assert f"pooled, but {row.auroc_within:.3f} " in areas
     assert "within sites, not clearly different from chance" in areas
+    assert not any("below one half" in note for note in public.notes)
     assert row.gain_lower > 0
     assert gain.startswith("It is lower than that of old within sites")
+
+
+def test_a_risk_that_is_reversed_only_within_sites_raises_the_alarm():
+    rows = told_apart_by_site(4)
+    result = validate(rows.assign(risk=rows.groupby("member").risk.transform("mean") * (1 - rows.old / 10)))
+    assert result.table.auroc_lower[0] > 0.7
+    assert any("within sites, below the 0.5 of chance" in line for line in result.headline)
+    assert any("below one half in: all (within sites)" in note for note in result.notes)
 
 
 def test_every_group_has_every_figure_within_sites_and_a_release_rounds_it():
