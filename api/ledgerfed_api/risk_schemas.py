@@ -118,7 +118,8 @@ class Validation(Schema):
     model_kind: ModelKind = "personal"
     cases: int
     events: int
-    auroc: Real = Field(description="The area under the ROC curve of the bins")
+    auroc: Real = Field(description="The area under the ROC curve of all members' bins, pooled")
+    auroc_within_sites: Real = Field(description="The members' AUROCs, weighted by their pairs of outcomes")
     log_loss: Real
     local_log_loss: Real
     roc: list[RocPoint] = Field(description="By descending threshold; the curve starts at (0, 0)")

@@ -217,11 +217,13 @@ def _of_risks(member: RiskMember) -> str:
     low, high = federated["gain-lo-95"], federated["gain-hi-95"]
     gain = f" The gain in log loss is {low:z.0f} to {high:z.0f} % at 95 % confidence."
     weighted = " The figures are weighted for censoring." if member.basis.horizon else ""
+    by_time = federated.get("auroc_time_alone")
+    baseline = "" if by_time is None else f" Elapsed time alone has an AUROC of {by_time:.2f}."
     return (
         f"On {federated['cases']} held-out cases with {federated['events']} events, the personal model "
         f"has an AUROC of {federated['auroc']:.2f} and a log loss of {federated['log_loss']:.3f}; the "
         f"member's local model has {local['auroc']:.2f} and {local['log_loss']:.3f}."
-        f"{'' if isnan(low) else gain}{weighted}"
+        f"{'' if isnan(low) else gain}{baseline}{weighted}"
     )
 
 

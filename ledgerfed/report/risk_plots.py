@@ -42,7 +42,7 @@ def roc_plot(said: PooledValidation) -> Markup:
     """Return the ROC curve beside the diagonal of chance."""
     x = linear_axis("false positive rate (1 − specificity)", 0, 1, ".0%")
     plot = Plot(
-        f"ROC curve, AUROC {said.auroc:.3f}, self-reported", x, linear_axis("sensitivity", 0, 1, ".0%")
+        f"ROC curve, pooled AUROC {said.auroc:.3f}, self-reported", x, linear_axis("sensitivity", 0, 1, ".0%")
     )
     plot.line([(0, 0), (1, 1)], INK, dashed=True)
     plot.line([(0, 0), *((point.false_positive_rate, point.sensitivity) for point in said.roc)])

@@ -166,7 +166,7 @@ def _by_member(compared: pd.DataFrame) -> list[str]:
     ]
     members = len(own["member"])
     lines = [
-        "AUROC on held-out subjects, and the personal model's gain in log loss:",
+        "AUROC on each member's held-out subjects, and the personal model's gain in log loss:",
         *aligned({name: values[:FEW_ROWS] for name, values in with_gains(columns).items()}),
     ]
     if members > FEW_ROWS:

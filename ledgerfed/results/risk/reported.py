@@ -12,7 +12,8 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
-from math import sqrt
+from math import nan, sqrt
+from statistics import fmean
 from typing import Final
 
 from ledgerfed.protocol.risk.newton import WEIGHTED_FIGURES, RiskBin, Summary, Validation
@@ -96,7 +97,7 @@ class PooledValidation:
     Attributes:
         cases: the cases of all reports.
         events: how many of them had the outcome.
-        auroc: the area under `roc`.
+        auroc: the area under `roc`, which also compares the cases of different members.
         log_loss: the federated model's mean log loss.
         local_log_loss: that of the members' local models.
         roc: the ROC curve of all members' bins, from the highest threshold down.
@@ -107,6 +108,7 @@ class PooledValidation:
         local_brier: that of the local models.
         concordance: the federated model's mean concordance.
         local_concordance: that of the local models.
+        auroc_within_sites: the members' AUROCs, each weighted by its pairs of an event and a non-event.
     """
 
     cases: int
@@ -122,6 +124,7 @@ class PooledValidation:
     local_brier: float | None = None
     concordance: float | None = None
     local_concordance: float | None = None
+    auroc_within_sites: float = nan
 
 
 def pooled_validation(summaries: Mapping[int, Summary], design_effect: int = ONE) -> PooledValidation | None:
@@ -157,6 +160,9 @@ def pooled_validation(summaries: Mapping[int, Summary], design_effect: int = ONE
         calibration=tuple(_summarise_group(run, design_effect / ONE) for run in _split_by_risk(ties, cases)),
         members=members,
         weighted=weighted,
+        auroc_within_sites=fmean(
+            [m.auroc for m in members], [m.events * (m.cases - m.events) for m in members]
+        ),
         **weighted_means,
     )
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 from statsmodels.stats.proportion import proportion_confint
@@ -63,3 +65,14 @@ def test_calibration_has_ten_groups_with_wilson_intervals_that_the_design_effect
 def test_a_report_that_cannot_be_true_or_says_nothing_does_not_count(unusable):
     assert pooled_validation({7: unusable}) is None
     assert pooled_validation(REPORTS | {7: unusable}) == pooled_validation(REPORTS)
+
+
+def test_members_at_chance_are_so_within_sites_however_their_event_rates_differ():
+    def at(area, cases, events):
+        said = summary((cases, events, ONE * events // cases))
+        return replace(said, validation=replace(said.validation, auroc=round(ONE * area)))
+
+    found = pooled_validation({0: at(0.5, 100, 10), 1: at(0.5, 100, 60)})
+    assert (found.auroc > 0.75, found.auroc_within_sites) == (True, 0.5)
+    found = pooled_validation({0: at(0.5, 100, 10), 1: at(0.75, 100, 60)})
+    assert found.auroc_within_sites == pytest.approx((900 * 0.5 + 2400 * 0.75) / 3300)

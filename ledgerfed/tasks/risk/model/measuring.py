@@ -84,7 +84,7 @@ class MeasuredCases:
         known = self.known
         weights = None if self.weights is None else self.weights[known]
         known_risks = {name: risk[known] for name, risk in risks.items()}
-        return Losses.of_risks(self.cohort.cases.clusters[known], self.cohort.y[known], known_risks, weights)
+        return Losses.of_risks(self.cohort.originals[known], self.cohort.y[known], known_risks, weights)
 
     def compared(
         self, risks: Mapping[str, Floats], other: str, time_alone: Floats | None = None

@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ledgerfed.data.gain import gain_over_units
+from ledgerfed.data.gain import Gain, gain_over_units
+from ledgerfed.data.metrics import calibration, expit, logit
 from ledgerfed.errors import FitError
 from ledgerfed.protocol.risk.basis import Column, RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort
@@ -22,6 +23,7 @@ from ledgerfed.tasks.risk.model.totals import in_units
 from ledgerfed.tasks.risk.model.units import Design
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.tasks.risk.simulation.federation import FEDERATED, MODELS, Attack, RiskFederation
+from ledgerfed.tasks.risk.simulation.splits import Splits
 from ledgerfed.tasks.risk.simulation.sums import Hidden
 
 if TYPE_CHECKING:
@@ -51,8 +53,23 @@ class ByModality:
             found = f"the log loss is {gain.size()} with all modalities than with {name} alone"
             if not gain.shown():
                 found = f"no difference between all modalities and {name} alone is shown"
-            sentences.append(f"{found} ({gain.interval()}), as the geometric mean of {len(losses)} members")
+            found += f" ({gain.interval()}), as the geometric mean of {len(losses)} members"
+            if baseline := Splits((self.held_out,)).unbeaten_baseline(self.together, name):
+                found += f"; but all together are not shown to predict better than {baseline} alone"
+            elif gain.shown() == 1 and self._gain_within_sites(name).shown() != 1:
+                found += "; but within sites no gain is shown, so the others may only tell the sites apart"
+            sentences.append(found)
         return sentences
+
+    def _gain_within_sites(self, alone: str) -> Gain:
+        """Return the gain of all modalities, once each model has the best intercept at each member."""
+        risks = {}
+        for member, test in self.held_out.tests.items():
+            own = self.held_out.risks[member]
+            intercepts = [calibration(test.y[test.known], risk[test.known])[0] for risk in own]
+            risks[member] = expit(logit(own) + np.nan_to_num(intercepts)[:, None])
+        losses = replace(self.held_out, risks=risks).with_both_outcomes()
+        return gain_over_units([*losses.values()], self.together, alone)
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -89,4 +89,5 @@ def _pooled(cohorts: Sequence[Cohort], basis: RiskBasis) -> Cohort:
         y=np.concatenate([cohort.y for cohort in cohorts]),
         followed=np.concatenate([cohort.followed for cohort in cohorts]),
         rules=cohorts[0].rules,
+        copies=cohorts[0].copies,
     )

@@ -195,7 +195,7 @@ class RiskSimulation:
         pandas.DataFrame
             The measures of each member and model. `gain` is how much lower the log loss is than the local
             model's, in per cent, with its 95 % confidence interval from `gain-lo-95` to `gain-hi-95`.
-            Where cases recur, `auroc_time_alone` is what the time since entry achieves without predictors.
+            Where cases recur, `auroc_time_alone` is what elapsed time achieves without predictors.
         """
         compared = self._compared(outcomes, modalities, by)
         return compared.table(certified=certified) if isinstance(compared, HeldOut) else compared.table()
@@ -222,7 +222,8 @@ class RiskSimulation:
         """
         if outcomes is None and by == "model":
             return [*self.splits.summary(), *describe_predictors(self.single_predictors)]
-        return self._compared(outcomes, modalities, by).summary()
+        compared = self._compared(outcomes, modalities, by)
+        return (Splits((compared,), are_folds=False) if isinstance(compared, HeldOut) else compared).summary()
 
     @one_thread()
     def held_out(self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None) -> HeldOut:
@@ -255,8 +256,8 @@ class RiskSimulation:
 
     @cached_property
     def single_predictors(self) -> list[SinglePredictor]:
-        """The three variables that rank the outcome best by themselves, with their AUROC on all rows."""
-        return strongest_predictors(self.basis, self._federation.cohorts.values())
+        """The three variables that rank the outcome best by themselves, by their AUROC within sites."""
+        return strongest_predictors(self.basis, self._federation.cohorts.values(), pool=self._is_random)
 
     def coefficients(self, level: float = 95) -> pd.DataFrame:
         """Return the global model's odds ratios with their confidence intervals.

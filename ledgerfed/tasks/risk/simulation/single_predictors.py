@@ -23,15 +23,16 @@ NAMED: Final = 3
 
 @dataclass(frozen=True, slots=True)
 class SinglePredictor:
-    """A variable's best feature, with its AUROC in the better direction."""
+    """A variable's best feature, with its AUROC pooled and within sites, in the better direction."""
 
     modality: str
     feature: str
     auroc: float
+    auroc_within_sites: float
 
 
-def strongest_predictors(basis: RiskBasis, cohorts: Iterable[Cohort]) -> list[SinglePredictor]:
-    """Return the NAMED best variables on all members' measured cases; none without both outcomes."""
+def strongest_predictors(basis: RiskBasis, cohorts: Iterable[Cohort], *, pool: bool) -> list[SinglePredictor]:
+    """Return the NAMED best variables within members, or in one `pool`; none without both outcomes."""
     outcomes, weights, values = [], [], []
     for cohort in cohorts:
         measured = MeasuredCases.of(cohort[measured_cases(basis, cohort)])
@@ -43,13 +44,15 @@ def strongest_predictors(basis: RiskBasis, cohorts: Iterable[Cohort]) -> list[Si
     y, w = np.concatenate(outcomes)[chosen], np.concatenate(weights)[chosen]
     if not 0 < y.sum() < len(y):
         return []
+    sites = None if pool else np.repeat(np.arange(len(outcomes)), [*map(len, outcomes)])[chosen]
 
     best: dict[tuple[str, str], SinglePredictor] = {}
     for modality, variable, feature, recorded in _candidates(basis, np.vstack(values)[chosen]):
-        candidate = SinglePredictor(modality, feature, separation(y, recorded, w))
-        if candidate.auroc > best.setdefault((modality, variable), candidate).auroc:
+        within = separation(y, recorded, w, sites)
+        candidate = SinglePredictor(modality, feature, separation(y, recorded, w), within)
+        if within > best.setdefault((modality, variable), candidate).auroc_within_sites:
             best[modality, variable] = candidate
-    return sorted(best.values(), key=lambda predictor: -predictor.auroc)[:NAMED]
+    return sorted(best.values(), key=lambda predictor: -predictor.auroc_within_sites)[:NAMED]
 
 
 def _candidates(basis: RiskBasis, values: Floats) -> Iterator[tuple[str, str, str, Floats]]:
@@ -74,4 +77,8 @@ def describe_predictors(predictors: Sequence[SinglePredictor]) -> list[str]:
     if not predictors:
         return []
     named = ", ".join(f"{predictor.feature!r} {predictor.auroc:.2f}" for predictor in predictors)
-    return [f"strongest single predictors, by AUROC: {named}; leave out any that is known only afterwards"]
+    by = "AUROC"
+    if any(predictor.auroc != predictor.auroc_within_sites for predictor in predictors):
+        by = "AUROC within sites (and pooled)"
+        named = ", ".join(f"{p.feature!r} {p.auroc_within_sites:.2f} ({p.auroc:.2f})" for p in predictors)
+    return [f"strongest single predictors, by {by}: {named}; leave out any that is known only afterwards"]

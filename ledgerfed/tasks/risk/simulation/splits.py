@@ -44,9 +44,10 @@ _BASELINES: Final = {_EVENT_RATE: "each member's event rate", TIME_ALONE: "elaps
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Splits:
-    """The held-out risks of the same units in `each` split."""
+    """The held-out risks of the same units in `each` split; unless they `are_folds`, those of test cases."""
 
     each: tuple[HeldOut, ...]
+    are_folds: bool = True
 
     def gain(self) -> Gain:
         """Return the mean gain of the federated model over the local one."""
@@ -56,13 +57,13 @@ class Splits:
         """Return whether a gain over local models is shown, but none over a model without predictors."""
         return self.unbeaten_baseline() is not None
 
-    def unbeaten_baseline(self) -> str | None:
-        """Return in words such a model that a shown gain does not extend to, if there is one."""
-        if self.gain().shown() != 1:
+    def unbeaten_baseline(self, model: str = FEDERATED, other: str = LOCAL) -> str | None:
+        """Return in words any such model that a shown gain of `model` over `other` does not extend to."""
+        if gain_over_splits(self._losses(), model, other).shown() != 1:
             return None
         losses = [[_with_event_rate(member) for member in split] for split in self._losses()]
         for baseline, words in _BASELINES.items():
-            if baseline in losses[0][0].sums and gain_over_splits(losses, FEDERATED, baseline).shown() != 1:
+            if baseline in losses[0][0].sums and gain_over_splits(losses, model, baseline).shown() != 1:
                 return words
         return None
 
@@ -78,7 +79,7 @@ class Splits:
     def summary(self) -> list[str]:
         """Return the sentences of the first split, with the mean gain of all."""
         mean, *others = self.each[0].summary(self.gain(), len(self.each))
-        if len(self.each) == 1 and self.is_beyond_doubt():
+        if self.are_folds and len(self.each) == 1 and self.is_beyond_doubt():
             mean += "; one split into folds was enough to put that beyond doubt"
         if (baseline := self.unbeaten_baseline()) is None:
             return [mean, *others]

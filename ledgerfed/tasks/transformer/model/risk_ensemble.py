@@ -31,6 +31,7 @@ from ledgerfed.tasks.risk.model.measuring import (
 )
 from ledgerfed.tasks.risk.model.model_kinds import CERTIFIED, KIND, LOCAL, PERSONAL
 from ledgerfed.tasks.risk.model.personal import SHARES, own_offset
+from ledgerfed.tasks.risk.model.time_alone import has_recurring_cases
 from ledgerfed.tasks.risk.model.units import Design
 from ledgerfed.tasks.transformer.model.risk_inputs import Examples, Inputs, RiskNetwork
 from ledgerfed.tasks.transformer.model.risk_split import held_out, is_by_unit
@@ -138,7 +139,9 @@ def comparison(cases: Cohort, risks: Mapping[str, Floats], basis: RiskBasis | No
 
     kinds = {TRANSFORMER: CERTIFIED, ENSEMBLE: PERSONAL}
     chosen = np.ones(len(cases), np.bool_) if basis is None else measured_cases(basis, cases)
-    do_cases_recur = basis is not None and bool(basis.horizon) and not is_validated_at_entry(basis)
+    do_cases_recur = basis is not None and (
+        not is_validated_at_entry(basis) if basis.horizon else has_recurring_cases(basis, [cases])
+    )
     elapsed = time_since_first_case(cases) if do_cases_recur else None
     by_model = {name: risk[chosen] for name, risk in risks.items()}
     rows = MeasuredCases.of(cases[chosen]).compared(by_model, LINEAR, elapsed)

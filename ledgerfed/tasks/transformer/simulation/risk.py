@@ -14,6 +14,7 @@ import pandas as pd
 from ledgerfed.consensus.finish import Finish
 from ledgerfed.data.modalities.read import Data
 from ledgerfed.data.tables.new_study import new_study
+from ledgerfed.display.notes import alarm
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import checked_count
 from ledgerfed.membership.course_notes import draw_notes, finish_notes
@@ -51,6 +52,7 @@ from ledgerfed.tasks.risk.model.predict import doubts, require_round, with_round
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.units import design_of
 from ledgerfed.tasks.risk.risk_frame import with_risks_printed
+from ledgerfed.tasks.risk.simulation.copies import describe_copies, find_copies
 from ledgerfed.tasks.risk.simulation.node_needs import node_needs
 from ledgerfed.tasks.risk.simulation.sites import (
     Progress,
@@ -195,6 +197,8 @@ def simulate_risk_transformer(
     origins = {name: table.origin for name, table in read.tables.items()}
     doubtful = [*read.outcomes.notes, *leaks(read.outcomes, read.encoded, origins)]
     doubtful += [note for cohort in cohorts.values() for note in cohort.notes]
+    if copies := find_copies(read):
+        doubtful.append(alarm(f"{describe_copies(copies)}. No held-out gain is valid; keep one of each"))
     warn(doubtful)
 
     def client(own: Examples, seed: int) -> RiskClient:

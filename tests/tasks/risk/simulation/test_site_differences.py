@@ -1,193 +1,230 @@
-"""Generated sites that differ in units, names, codes and the lists that they keep, simulated and on nodes."""
+"""A predictor that is inert within sites gets no unqualified claim, and a real one keeps its own."""
 
-import tomllib
+import json
+from itertools import product
 
 import numpy as np
 import pandas as pd
 import pytest
+from scipy.special import expit
 
 import ledgerfed as lf
-from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.data.tables.source import Source
-from ledgerfed.errors import InvalidValueError
-from ledgerfed.membership.modality_tables import modality_text
-from ledgerfed.protocol.risk.basis import RiskBasis
-from ledgerfed.tasks.risk.cohort_files import CohortFiles, own_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis, survey
-from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.predict import Predictor
+from ledgerfed.cli.app import run
+from ledgerfed.data.gain import gain_over_units
+from ledgerfed.tasks.risk.model.checks import separation
+from ledgerfed.tasks.risk.model.personal import own_comparison
+from ledgerfed.tasks.risk.model.time_alone import TIME_ALONE
+from ledgerfed.tasks.transformer.model.risk_ensemble import LINEAR, comparison
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
-RNG = np.random.default_rng(5)
-IDS, SITE = np.arange(320), np.repeat([*"ABCD"], [110, 70, 70, 70])
-LABS = pd.DataFrame(
-    {"unique_id": IDS, "age": RNG.normal(65, 11, 320).round(), "hb": RNG.normal(13, 1.5, 320)}
+seeds = pytest.mark.parametrize(
+    "seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 2, 3))]
 )
-ILL = RNG.random(320) < 0.35
-Y = RNG.random(320) < 1 / (1 + np.exp(1.2 + 0.5 * (LABS["hb"] - 13) - 2 * ILL))
-OUTCOMES = pd.DataFrame({"unique_id": IDS, "y": Y.astype(int), "member": SITE})
-CODES = pd.DataFrame({"unique_id": IDS[ILL & (SITE != "D")], "diagnosis": "I10"})
 
 
-def at(site, column, values):
-    return LABS.assign(**{column: LABS[column].mask(site == SITE, values)})
+def by_site(seed, patients=200):
+    """The outcome depends on the site alone; `assay` has offsets by site, and `scan` is missing by site."""
+    rng = np.random.default_rng(seed)
+    site = np.repeat(range(4), patients)
+    table = pd.DataFrame(rng.normal(size=(len(site), 3)).round(2), columns=["assay", "scan", "b"])
+    return table.assign(
+        unique_id=[f"p{seed}-{row}" for row in table.index],
+        member=site,
+        assay=table.assay + 2 * site,
+        scan=table.scan.mask(rng.random(len(site)) < 0.3 * site),
+        y=rng.binomial(1, 0.1 + 0.18 * site),
+    )
 
 
-def simulated(labs, **options):
-    return lf.simulate_risk(OUTCOMES, {"labs": labs}, ridge=0, **options)
+def machines(seed, noise=1.0, warning=0.0, spread=0.0):
+    """Sensors drift alike in all machines; the first rises by `warning` before a failure."""
+    rng, runs = np.random.default_rng(seed), []
+    for number in range(32):
+        life = int(200 * np.exp(spread * (number % 4 - 1.5)) * rng.weibull(5)) + 30
+        cycle = np.arange(10, life + 1, 10)
+        y = 1 * (life - cycle <= 30)
+        sensors = noise * rng.normal(size=(len(cycle), 2)) + cycle[:, None] / 100 + np.outer(y, [warning, 0])
+        run_ = pd.DataFrame(sensors.round(3)).add_prefix("s")
+        runs.append(run_.assign(unique_id=f"m{number}", member=f"plant{number % 4}", ds=cycle, y=y))
+    return pd.concat(runs, ignore_index=True)
 
 
-@pytest.fixture(scope="module")
-def usual():
-    return simulated(LABS)
+def twice(seed, jitter=0.0):
+    """Predictors of noise; each patient is also in one other site's table."""
+    rng = np.random.default_rng(seed)
+    values = pd.DataFrame(rng.normal(size=(200, 40)).round(2)).add_prefix("x")
+    roles = {"unique_id": np.arange(200), "y": rng.binomial(1, 0.35, 200)}
+    table = values.assign(**roles, member=np.arange(200) % 4)
+    again = (values + rng.normal(0, jitter, values.shape)).round(2)
+    again = again.assign(**roles, member=(table.member + rng.integers(1, 4, 200)) % 4)
+    return pd.concat([table, again.sample(frac=1, random_state=seed)], ignore_index=True)
 
 
-@pytest.fixture(scope="module")
-def basis():
-    found = propose_basis(RiskData(OUTCOMES, {"labs": LABS}), RiskOptions())[0]
-    return RiskBasis.from_document(found.document())
+def in_modalities(table, **columns):
+    keys = [name for name in ("unique_id", "ds") if name in table]
+    return table[[*keys, "member", "y"]], {name: table[[*keys, *own]] for name, own in columns.items()}
 
 
-def on_a_node(folder, basis, labs, settings=None):
-    OUTCOMES.to_csv(folder / "outcomes.csv", index=False)
-    labs.to_csv(folder / "labs.csv", index=False)
-    if settings is not None:
-        (folder / "outcomes.columns.toml").write_text(settings)
-    return own_cohort(Source(str(folder / "outcomes.csv")), {"labs": str(folder / "labs.csv")}, basis, Work())
+def pays(fed):
+    return fed.splits.gain().shown() == 1 and not fed.splits.gains_without_signal()
+
+
+def notes_on_copies(fed):
+    return [note for note in fed.notes if "listed again" in note]
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_the_auroc_within_sites_is_the_concordant_share_of_their_pairs(seed):
+    rng = np.random.default_rng(seed)
+    sites, values, w = rng.integers(0, 4, 60), rng.integers(0, 6, 60).astype(float), rng.uniform(1, 2, 60)
+    y = rng.binomial(1, 0.2 * sites).astype(float)  # the first site has no pair
+    pairs = [(i, j) for i, j in product(range(60), repeat=2) if sites[i] == sites[j] and y[i] > y[j]]
+    signs = [np.sign(values[i] - values[j]) for i, j in pairs]
+    lead = np.average(signs, weights=[w[i] * w[j] for i, j in pairs]) / 2
+    assert separation(y, values, w, sites) == pytest.approx(0.5 + abs(lead))
+
+
+@seeds
+def test_a_predictor_that_tells_the_site_is_at_chance_within_sites(seed):
+    fed = lf.simulate_risk(by_site(seed))
+    assert np.mean([one.auroc_within_sites for one in fed.single_predictors]) < 0.58
+    assert max(one.auroc for one in fed.single_predictors) > 0.6
+    assert "within sites (and pooled)" in fed.summary()[-1]
+    assert not pays(fed)
+
+
+def test_a_real_predictor_is_named_before_one_that_tells_the_site():
+    table = by_site(0)
+    first, *others = lf.simulate_risk(table.assign(b=table.b + 0.6 * table.y)).single_predictors
+    assert first.feature == "b"
+    assert first.auroc < max(one.auroc for one in others)
+
+
+def test_random_members_have_one_auroc():
+    fed = lf.simulate_risk(by_site(0).drop(columns="member"), n_members=4)
+    assert all(one.auroc == one.auroc_within_sites for one in fed.single_predictors)
+
+
+def test_a_note_on_leakage_gives_both_aurocs():
+    table = by_site(0)
+    notes = lf.simulate_risk(table.assign(b=table.b + 20 * table.y)).notes
+    assert any("(AUROC 1.000 pooled, 1.000 within sites)" in note for note in notes)
 
 
 @pytest.mark.slow
-def test_another_unit_and_another_name_are_named_and_the_remedy_gives_the_usual_model(usual):
-    labs = at("C", "hb", LABS["hb"] / 1.611)
-    labs = labs.assign(Alter=labs["age"].where(SITE == "D"), age=labs["age"].mask(SITE == "D"))
-    notes = "\n".join(simulated(labs).notes)
-    assert "of 'C': 'hb' has a median of" in notes
-    assert "'Alter' is only at 'D'" in notes
-    assert 'write Alter = {name = "age"}' in notes
-    own = {"C": {"labs": {"hb": {"factor": 1.611}}}, "D": {"labs": {"Alter": "age"}}}
-    mended = simulated(labs, columns={"members": own})
-    assert mended.model_hash == usual.model_hash
-    assert any("for 'C': multiplied by 1.611" in note for note in mended.notes)
-    new = OUTCOMES.assign(unique_id=IDS + 1000), {"labs": labs.assign(unique_id=IDS + 1000)}
-    np.testing.assert_allclose(mended.predict(*new)["risk"], usual.predict(OUTCOMES)["risk"])
+@pytest.mark.parametrize(("seed", "effect"), product(range(3), [0, 1.5]))
+def test_a_modality_that_tells_the_site_is_not_said_to_add_anything(seed, effect):
+    table = by_site(seed, patients=80)
+    table["b"] += effect * table.y
+    fed = lf.simulate_risk(*in_modalities(table, lab=["assay", "scan"], own=["b"]))
+    over_lab, over_own = fed.summary(by="modality")
+    assert "smaller" not in over_own or "; but " in over_own
+    assert ("smaller" in over_lab and "; but " not in over_lab) == bool(effect)
 
 
-@pytest.mark.parametrize(("column", "shift"), [("age", -20), ("age", 15), ("hb", -2.5), ("hb", 0)])
-def test_a_site_with_other_patients_is_not_doubted(tmp_path, basis, column, shift):
-    found = on_a_node(tmp_path, basis, LABS.assign(**{column: LABS[column] + shift}))
-    assert found.notes == ()
+@seeds
+@pytest.mark.parametrize(("noise", "spread"), [(1, 0), (0.02, 0), (0.02, 0.3)])
+def test_sensors_that_only_drift_do_not_beat_elapsed_time(seed, noise, spread):
+    fed = lf.simulate_risk(machines(seed, noise, spread=spread))
+    compared = fed.compare().query("model == 'federated'")
+    assert compared.auroc_time_alone.mean() > max(0.8, compared.auroc.mean() - 0.02)
+    assert not pays(fed)
 
 
-@pytest.mark.parametrize("factor", [1 / 1.611, 1.611, 1.35])
-def test_a_node_names_a_small_factor_and_keeps_the_values(tmp_path, basis, factor):
-    found = on_a_node(tmp_path, basis, LABS.assign(hb=LABS["hb"] * factor))
-    assert ["'hb' has a median" in note for note in found.notes] == [True]
-    assert not found.left_out
-
-
-@pytest.mark.parametrize("is_long", [False, True])
-def test_a_nodes_own_settings_rename_convert_and_leave_out(tmp_path, basis, is_long):
-    right = LABS.assign(hb=LABS["hb"].mask(IDS == 3))
-    own = pd.DataFrame({"unique_id": IDS, "age": LABS["age"], "Hgb": ((right["hb"] - 2) / 4).fillna(88)})
-    own = own.melt("unique_id") if is_long else own
-    assert any('Hgb = {name = "hb"}' in note for note in on_a_node(tmp_path, basis, own).notes)
-    expected = on_a_node(tmp_path, basis, right).design.X
-    settings = '[labs]\nhgb = {name = "hb", factor = 4, offset = 2, missing = [88]}'
-    found = on_a_node(tmp_path, basis, own, settings)
-    np.testing.assert_allclose(found.design.X, expected, atol=1e-9)
-    assert "88 left out as missing; multiplied by 4; 2 added; read as 'hb'" in found.notes[0]
-
-
-def test_settings_choose_the_events_of_an_export_and_name_its_ids(tmp_path, basis):
-    expected = on_a_node(tmp_path, basis, LABS).design.X
-    export = pd.concat([LABS.assign(hb=5, redcap_event_name="late"), LABS.assign(redcap_event_name="entry")])
-    settings = '[labs]\npatient = "unique_id"\nredcap_event_name = {keep = "entry"}'
-    found = on_a_node(tmp_path, basis, export.rename(columns={"unique_id": "patient"}), settings)
-    np.testing.assert_allclose(found.design.X, expected)
-
-
-def test_a_running_node_takes_up_new_settings(tmp_path, basis):
-    on_a_node(tmp_path, basis, LABS.assign(hb=LABS["hb"] * 10))
-    clock, places = iter(range(0, 1000, 10)), {"labs": str(tmp_path / "labs.csv")}
-    files = CohortFiles(Source(str(tmp_path / "outcomes.csv")), places, basis, Work(), lambda: next(clock))
-    assert files().left_out
-    (tmp_path / "outcomes.columns.toml").write_text("labs.hb.factor = 0.1")
-    files()
-    assert not files().left_out
-
-
-@pytest.mark.parametrize(
-    ("settings", "said"),
-    [
-        ("[labs", "cannot be read as TOML"),
-        ("[lab]\nhb = 'x'", "has settings for 'lab'"),
-        ("hb = 'x'", "has settings by column"),
-        ("labs.hb.times = 2", "takes name, factor"),
-        ("labs.hb.factor = '1,6'", "are numbers"),
-        ("labs.hb = 'age'", "another name"),
-        ("labs.age.factor = 2", r"add missing = \[999\]"),
-        ("labs.age.keep = 5", "no row has a value"),
-    ],
-)
-def test_wrong_settings_get_one_line(tmp_path, basis, settings, said):
-    with pytest.raises(InvalidValueError, match=said):
-        on_a_node(tmp_path, basis, LABS.assign(age=LABS["age"].mask(IDS < 9, 999)), settings)
-
-
-@pytest.mark.parametrize(("column", "code"), [("age", 999), ("age", -9), ("hb", -9), ("hb", 99.9)])
-def test_a_code_that_the_founder_lacked_is_left_out(tmp_path, basis, column, code):
-    expected = on_a_node(tmp_path, basis, at("B", column, np.nan)).design.X
-    found = on_a_node(tmp_path, basis, at("B", column, code))
-    np.testing.assert_array_equal(found.design.X, expected)
-    assert f"{code} is a usual code for a missing value" in found.notes[0]
-    assert "left out in 70 rows" in found.notes[0]
-
-
-def test_a_single_case_is_read_alike_and_the_founders_file_has_no_bounds(usual):
-    case = LABS[:1].assign(age=999)
-    assert usual.features(None, {"labs": case})["labs/age"].isna().all()
-    assert (
-        "codes_outside"
-        not in tomllib.loads(modality_text(usual.basis.encodings[0], "x"))["modalities"]["labs"]
-    )
-    free = propose_basis(
-        RiskData(OUTCOMES, {"labs": LABS}), RiskOptions(encoders={"labs": {"missing": {"age": []}}})
-    )
-    assert [*free[0].encodings[0].settings["codes_outside"]] == ["hb"]
+@pytest.mark.parametrize("privacy", ["open", pytest.param("secure-sum", marks=pytest.mark.slow)])
+def test_a_node_and_the_transformer_show_elapsed_time_beside_ready_labels(privacy):
+    fed = lf.simulate_risk(machines(0), privacy=privacy)
+    cohort, rounds = fed.trained.cohorts["plant0"], fed.trained.rounds
+    own = own_comparison(cohort, fed.basis, rounds.model, 1.0, rounds.fit)
+    beside_network = comparison(cohort, {LINEAR: expit(cohort.design.X[:, 0])}, fed.basis)
+    for compared in (own, beside_network, fed.compare()):
+        assert compared.auroc_time_alone.mean() > max(0.8, compared.auroc.mean())
 
 
 @pytest.mark.slow
-def test_a_list_is_absent_for_a_patient_without_rows_and_missing_for_a_member_without(tmp_path):
-    fed = lf.simulate_risk(OUTCOMES, {"labs": LABS, "dx": CODES}, ridge=0)
-    expected = np.where(SITE == "D", np.nan, ILL)
-    np.testing.assert_array_equal(fed.features(OUTCOMES)["dx/I10"], expected)
-    np.testing.assert_array_equal(fed.features()["dx/I10"], expected)
-    assert any("lack 'dx'" in note and note.endswith("D") for note in fed.notes)
-    healthy = OUTCOMES[~ILL][:1]
-    risk = fed.predict(OUTCOMES)["risk"][healthy.index[0]]
-    CODES[:0].to_csv(tmp_path / "none.csv", index=False)
-    node: Predictor = fed.trained.predictor("A")
-    for codes in (CODES, CODES[:0], tmp_path / "none.csv"):
-        assert fed.predict(healthy, {"labs": LABS, "dx": codes})["risk"].item() == pytest.approx(risk)
-        assert node.predict(healthy, {"labs": LABS, "dx": codes}).frame["risk"].item() == pytest.approx(risk)
-    assert node.predict(healthy, {"labs": LABS}).frame["risk"].item() > risk
+def test_the_command_claims_no_gain_of_drifting_sensors_with_dates(tmp_path, capsys):
+    log = machines(1)
+    days = log.ds + 37 * log.unique_id.str[1:].astype(int)
+    log["ds"] = pd.Timestamp("2020-01-01") + pd.to_timedelta(days, unit="D")
+    outcomes, modalities = in_modalities(log, sensors=["s0", "s1"])
+    outcomes.to_csv(tmp_path / "labels.csv", index=False)
+    modalities["sensors"].to_csv(tmp_path / "sensors.csv", index=False)
+    words = [
+        "simulate",
+        f"{tmp_path}/labels.csv",
+        "--task",
+        "risk",
+        "--modality",
+        f"s={tmp_path}/sensors.csv",
+    ]
+    assert not run(words)
+    text = capsys.readouterr().out
+    assert "time alone" in text
+    assert "Joining pays" not in text
+    assert not run([*words, "--json"])
+    assert np.mean(json.loads(capsys.readouterr().out)["compare"]["auroc_time_alone"]) > 0.85
 
 
-@pytest.mark.parametrize("alone", [False, True])
-@pytest.mark.parametrize("timed", [False, True])
-def test_a_machine_is_at_risk_before_its_first_alarm_and_without_any(alone, timed):
-    alarms = pd.DataFrame({"unique_id": IDS[ILL], "alarm": "A17"} | ({"ds": 40} if timed else {}))
-    data = RiskData(OUTCOMES.assign(ds=90), {"alarms": alarms} | ({} if alone else {"labs": LABS}))
-    cases = survey(data, RiskOptions(horizon=30), Work()).outcomes.cases
-    assert {*cases.units[cases.times == 0]} == {*map(str, IDS)}
+@pytest.mark.slow
+def test_a_gain_on_test_machines_is_held_against_elapsed_time_too():
+    fed = lf.simulate_risk(*in_modalities(machines(1), sensors=["s0", "s1"]))
+    new = pd.concat(
+        machines(seed).assign(unique_id=lambda log, seed=seed: f"{seed}" + log.unique_id)
+        for seed in (5, 6, 7)
+    )
+    gain, caveat, *_ = fed.summary(*in_modalities(new, sensors=["s0", "s1"]))
+    assert "smaller" in gain
+    assert "not shown to predict better than elapsed time" in caveat
 
 
-def test_a_patient_is_not_at_risk_from_birth():
-    entry = pd.Timestamp("2024-01-01")
-    born = pd.DataFrame({"subject_id": IDS, "time": pd.Timestamp("1960-01-01"), "code": "MEDS_BIRTH"})
-    meds = pd.concat([born, born.assign(time=entry, code="hb", numeric_value=LABS["hb"])])
-    data = RiskData(OUTCOMES.assign(ds=entry + pd.Timedelta("50D")), {"meds": meds})
-    assert (
-        survey(data, RiskOptions(horizon="30 days"), Work()).outcomes.cases.times.min() == entry.timestamp()
+@seeds
+def test_a_sensor_that_warns_beats_elapsed_time(seed):
+    losses = lf.simulate_risk(machines(seed, warning=3)).held_out().losses()
+    assert gain_over_units([*losses.values()], "federated", TIME_ALONE).shown() == 1
+
+
+def test_visits_with_one_outcome_have_no_baseline_of_time():
+    visits = pd.concat(by_site(0, patients=40).assign(ds=day, b=by_site(day, 40).b) for day in range(3))
+    assert "auroc_time_alone" not in lf.simulate_risk(visits).compare()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("layout", ["no ids", "one id, other values", "modalities", "random members"])
+def test_noise_of_patients_at_two_sites_is_at_chance(seed, layout):
+    table = twice(seed, jitter=0.3 * (layout == "one id, other values"))
+    if layout == "no ids":
+        fed = lf.simulate_risk(table.drop(columns="unique_id"))
+    elif layout == "one id, other values":
+        fed = lf.simulate_risk(table)
+    else:
+        outcomes, modalities = in_modalities(table.assign(unique_id=table.index), lab=table.filter(like="x"))
+        fed = lf.simulate_risk(outcomes, modalities, n_members=4 if layout == "random members" else None)
+    (note,) = notes_on_copies(fed)
+    assert note.startswith("200 subjects")
+    assert not pays(fed)
+    for split in fed.splits.each:
+        assert split.table().query("model == 'federated'").auroc.mean() < 0.62
+        assert len({key for losses in split.losses().values() for key in losses.keys}) == 200
+
+
+def test_copies_change_no_model(monkeypatch):
+    table = twice(0).iloc[:, 35:]
+    fed = lf.simulate_risk(table)
+    monkeypatch.setattr("ledgerfed.tasks.risk.simulation.simulate.find_copies", lambda _: {})
+    assert notes_on_copies(fed)
+    assert lf.simulate_risk(table).model_hash == fed.model_hash
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_rows_that_are_equal_by_chance_and_ids_from_1_are_no_copies(seed):
+    rng = np.random.default_rng(seed)
+    table = pd.DataFrame({f"x{k}": rng.choice([*"abcdef"][: rng.integers(2, 7)], 600) for k in range(seed)})
+    table = table.assign(
+        age=rng.integers(40, 90, 600), y=rng.binomial(1, 0.15, 600), member=np.arange(600) % 4
+    )
+    if seed % 2:
+        table = table.sort_values(["y", "age"])
+    assert not notes_on_copies(
+        lf.simulate_risk(table.assign(unique_id=table.groupby("member").cumcount() + 1))
     )
