@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
+from itertools import product
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -62,12 +63,13 @@ class ByModality:
         return sentences
 
     def _gain_within_sites(self, alone: str) -> Gain:
-        """Return the gain of all modalities, once each model has the best intercept at each member."""
-        risks = {}
+        """Return the gain of all modalities, with each model's best intercept in each member's folds."""
+        risks = {member: own.copy() for member, own in self.held_out.risks.items()}
         for member, test in self.held_out.tests.items():
-            own = self.held_out.risks[member]
-            intercepts = [calibration(test.y[test.known], risk[test.known])[0] for risk in own]
-            risks[member] = expit(logit(own) + np.nan_to_num(intercepts)[:, None])
+            for risk, fold in product(risks[member], np.unique(test.fold[test.known])):
+                cases = test.known & (test.fold == fold)
+                intercept, _ = calibration(test.y[cases], risk[cases])  # NaN with one outcome
+                risk[cases] = test.y[cases] if np.isnan(intercept) else expit(logit(risk[cases]) + intercept)
         losses = replace(self.held_out, risks=risks).with_both_outcomes()
         return gain_over_units([*losses.values()], self.together, alone)
 

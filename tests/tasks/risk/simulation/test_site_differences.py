@@ -122,6 +122,18 @@ def test_a_modality_that_tells_the_site_is_not_said_to_add_anything(seed, effect
     assert ("smaller" in over_lab and "; but " not in over_lab) == bool(effect)
 
 
+@pytest.mark.slow
+def test_a_gain_from_telling_tiny_sites_apart_is_called_so():
+    table = by_site(1, patients=150)
+    table = table.assign(b=table.b + 1.5 * table.y, assay=table.assay + 4 * table.member)
+    tiny = in_modalities(table.assign(member=table.index // 12), lab=["assay"], own=["b"])
+    over_lab, over_own = lf.simulate_risk(*tiny, privacy="secure-sum").summary(by="modality")
+    assert "smaller" in over_own
+    assert over_own.endswith("may only tell the sites apart")
+    assert "smaller" in over_lab
+    assert "; but " not in over_lab
+
+
 @seeds
 @pytest.mark.parametrize(("noise", "spread"), [(1, 0), (0.02, 0), (0.02, 0.3)])
 def test_sensors_that_only_drift_do_not_beat_elapsed_time(seed, noise, spread):
