@@ -12,6 +12,7 @@ import io
 import json
 from collections.abc import Iterator
 from contextlib import redirect_stderr, redirect_stdout
+from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -35,7 +36,8 @@ MOST_CLAIMED: Final = 0.05
 COMMAND, PYTHON, NODE, EXPORT = "command", "Python, new patients", "node", "export, validated"
 PAYS: Final = "Joining pays"
 RATIOS, CLAIMED, UNQUALIFIED = "odds ratios", "exclude 1", "without a note"
-QUALIFYING: Final = ("confounding by site",)
+SINGLE: Final = "a strong single predictor"
+QUALIFYING: Final = ("confounding by site", "copies")
 """The kinds of notes that qualify an odds ratio."""
 
 
@@ -75,6 +77,8 @@ def by_python(study: Study, new: Study, folder: Path, privacy: str = "open") -> 
     on_new = fed.compare(new.outcomes, new.modalities or None)
     model, fit = fed.trained.rounds.model, fed.trained.rounds.fit
     figures = {PYTHON: above_chance(on_new)} | count_claims(fed)
+    if {*study.outcomes} == {"unique_id", "member", "a", "b", "y"}:  # one row a patient, and no survival time
+        figures[SINGLE] = is_named_strong(fed, study.outcomes)
     at_nodes = [own_comparison(own, fed.basis, model, 1.0, fit) for own in fed.trained.cohorts.values()]
     figures[NODE] = above_chance(pd.concat(at_nodes, ignore_index=True))
     if not study.modalities:  # a validation of recurring cases has no AUROC of elapsed time
@@ -93,6 +97,15 @@ def count_claims(fed: lf.RiskSimulation) -> dict[str, float]:
     notes = [note for note in fed.notes if kind_of(note) in QUALIFYING]
     unqualified = [feature for feature in claimed if not any(_covers(note, feature) for note in notes)]
     return {RATIOS: len(ratios), CLAIMED: len(claimed), UNQUALIFIED: len(unqualified)}
+
+
+def is_named_strong(fed: lf.RiskSimulation, outcomes: pd.DataFrame) -> bool:
+    """Return whether `a` is among the strongest predictors, with an AUROC beyond chance."""
+    counts = pd.crosstab(outcomes.member, outcomes.y)
+    pairs = counts.prod(axis=1)
+    error = np.sqrt(pairs @ (counts.sum(axis=1) + 1) / 12) / pairs.sum()  # of Mann and Whitney's statistic
+    listed = [asdict(predictor) for predictor in fed.single_predictors if predictor.feature == "a"]
+    return any(one.get("auroc_within_sites", one["auroc"]) > 0.5 + 1.96 * error for one in listed)
 
 
 def _covers(note: str, feature: str) -> bool:
@@ -120,12 +133,16 @@ def checks(privacy: str, draws: int, mapper: Mapper) -> Iterator[Check]:
         means = (f"{figures[way].mean():+z.3f}" if way in figures else "" for way in ways)
         say(layout, *means, *figures[[PAYS, RATIOS, CLAIMED, UNQUALIFIED]].astype(int).sum())
         for way in figures.columns.intersection(ways):
+            if (layout, way) == ("patients at two sites", NODE):  # a node cannot see them, and always says so
+                continue
             name = f"{privacy}, {layout}, {way}: the AUROC above chance"
             yield mean_at_most(name, [*figures[way].dropna()], ABOVE_CHANCE)
         by_layout[layout] = figures
     for layout, figures in (by_layout | {"all layouts": pd.concat(by_layout.values())}).items():
         name = f"{privacy}, {layout}: the share"
         yield share_at_most(f"{name} for which joining pays", [*figures[PAYS]], MOST_PAYING)
+        if SINGLE in figures:
+            yield share_at_most(f"{name} with {SINGLE}", [*figures[SINGLE].dropna()], MOST_CLAIMED)
         if ratios := int(figures[RATIOS].sum()):
             is_unqualified = np.arange(ratios) < figures[UNQUALIFIED].sum()
             yield share_at_most(f"{name} of unqualified odds ratios", [*is_unqualified], MOST_CLAIMED)
