@@ -838,6 +838,8 @@ def _describe_risk_model(figures: RiskFigures) -> Iterator[str]:
             f"{gaining} of {len(validation.members)} members report a lower "
             "log loss, without a confidence interval"
         )
+        if figures.caveat_on_time:
+            yield figures.caveat_on_time
         if validation.weighted:
             yield (
                 f"weighted for censoring: Brier score {validation.brier:.3f}, "

@@ -25,6 +25,7 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.risk.newton import Fit, Summary, read_summary
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.results.risk.defence_notes import member_rows, notes_on
 from ledgerfed.results.risk.defences import Defences
 from ledgerfed.results.risk.odds_ratios import OddsRatio, odds_ratios
@@ -32,9 +33,13 @@ from ledgerfed.results.risk.reported import LEVEL, PooledValidation, pooled_vali
 
 ROUNDS: Final = 30
 """So many of the newest rounds show the convergence."""
+BY_TIME_ALONE: Final = (
+    "If subjects are measured at several times, elapsed time alone may reach such an AUROC; only a member's "
+    "own comparison has that baseline."
+)
 SELF_REPORTED: Final = (
     "Validation figures are self-reported by the admitted members, binned, held out by unit, and about the "
-    "round's base model with each member's own intercept and local model blended in."
+    "round's base model with each member's own intercept and local model blended in. " + BY_TIME_ALONE
 )
 UNREPORTED: Final = (
     "Updates are hidden, and carry no validation figures: those would tell of the member's cases. A "
@@ -160,6 +165,11 @@ class RiskFigures:
         """Return the figures of the `model` that the last of the rounds left, without `defences`."""
         terms = odds_ratios(basis, model, rounds[-1].fit, LEVEL)
         return cls(basis=basis, terms=tuple(terms), rounds=tuple(rounds), is_noisy=is_noisy)
+
+    @property
+    def caveat_on_time(self) -> str:
+        """What qualifies the members' AUROC unless the model is one of attributes at entry; then empty."""
+        return "" if is_validated_at_entry(self.basis) else BY_TIME_ALONE
 
     def document(self) -> dict[str, Any]:
         """Return all figures as one JSON object."""
