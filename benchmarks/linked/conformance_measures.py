@@ -69,6 +69,19 @@ class Table:
         return f"{mean:.0f}" if column == "events" else f"{mean:.3f}"
 
 
+@dataclass(frozen=True)
+class Tables:
+    """All that is measured on one data set."""
+
+    service: Table
+    hospital: Table
+    optimism: Table
+    hospitals: Table
+    few_events: Table
+    disclosure: Table
+    whole_run: Table
+
+
 def replies_of(
     draw: Draw, hospitals: Sequence[Rows], y: Floats, epsilon: float = EPSILON
 ) -> dict[int, NoisyTotals]:

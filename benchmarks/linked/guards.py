@@ -4,7 +4,8 @@
 
 The service lists 24 patients, and gives each a row of the largest norm in a direction of its own. Such a
 table holds. Outcomes are drawn at even odds, and each guess is the likelier outcome given the patient's two
-numbers in a real reply. The program fails if more than 64 % of the guesses at epsilon 3 are right.
+numbers in a real reply. The program fails if more than 64 % of the guesses at epsilon 3 are right, or
+more than 56.5 % at epsilon 1.
 """
 
 from __future__ import annotations
@@ -27,8 +28,8 @@ from ledgerfed.tasks.linked.exchange.table import encrypt_table
 
 REPLIES = 500
 """Their 12,000 guesses have a standard error of 0.45 points."""
-MOST_RIGHT = {"3": 0.64, "1": 1.0}
-"""The share of right guesses that is allowed at each epsilon."""
+MOST_RIGHT = {"3": 0.64, "1": 0.565}
+"""The share of right guesses that is allowed at each epsilon: 2.1 points above the best in theory."""
 NAMES = [b"patient %d" % number for number in range(DIRECTIONS)]
 CONTEXT = SECRET = SEAL = bytes(32)
 HOSPITAL, SIZES = 1, (DIRECTIONS, DIRECTIONS)
