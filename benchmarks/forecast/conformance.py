@@ -23,6 +23,9 @@ KNOWN_MISSES = {
     "a rise, with a flatter week, over last week's value": 0.97,
     "no shift, over last week's value": 0.87,
     "a fall's first two weeks, over last week's value": 0.86,
+    "the lockdown's first two weeks, coverage": 0.395,
+    "a fall's first two weeks, coverage": 0.575,
+    "a rise's first two weeks, coverage": 0.515,
     "influenza, weeks, young, open / naive": 1.11,
     "influenza, weeks, young, hidden / naive": 1.15,
 }

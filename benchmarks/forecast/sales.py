@@ -21,13 +21,13 @@ import ledgerfed as lf
 from benchmarks.forecast import accuracy, accuracy_rivals
 from benchmarks.forecast.accuracy_data import DAY, MEMBERS, PARTS, Case, federations
 from benchmarks.forecast.accuracy_report import TOGETHER, Scored, coverage, errors, geometric_ratio
-from benchmarks.forecast.shifts import MOST_LOST, without_the_rule
+from benchmarks.forecast.shifts import LEAST_COVERED, MOST_LOST, without_the_rule
 from benchmarks.limits import Check, head, say
 
 KNOWN, HORIZON, LEVEL = 400, 14, 80
 ORIGINS = pd.date_range("2015-06-01", "2018-12-01", periods=8).floor("D")
 RIVALS = {"pasta": "AutoETS", "spare-parts": "ADIDA", "groceries": "ADIDA", "m1-monthly": "AutoETS"}
-MOST_ERROR, LEAST_COVERED = 1.02, 0.7
+MOST_ERROR = 1.02
 NO_RULE, PROMOTED = "no rule", "promoted"
 
 

@@ -47,6 +47,8 @@ RELEASED = {
 MOST_WORSE = 1.03
 MOST_LOST = 1.01
 """The largest RMSE of a calm series over that without last season's value."""
+LEAST_COVERED = 0.7
+"""The least share of true values within the 80 % interval."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -127,6 +129,7 @@ def judged(kind: str, figures: Floats) -> Iterator[Check]:
     to_plain = f"{np.exp(lost):.3f}" if kind == NO_SHIFT else ""
     say(kind, len(figures), f"{ours / naive:.3f} ({low:.2f} to {high:.2f})", f"{covered:.0%}", to_plain)
     yield Check(f"{kind}, over last week's value", ours / naive, round(MOST_WORSE * RELEASED[kind], 3))
+    yield Check(f"{kind}, coverage", covered, LEAST_COVERED, is_least=True)
     if kind == NO_SHIFT:
         yield Check(f"{kind}, over having no rule", np.exp(lost), MOST_LOST)
 

@@ -6,7 +6,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from benchmarks.forecast import weekends
+from benchmarks.forecast import shifts, weekends
+from benchmarks.forecast.conformance import KNOWN_MISSES
 from benchmarks.forecast.panels import CASES, judged, measured, table, trials
 from benchmarks.limits import Check, exit_status
 
@@ -29,6 +30,13 @@ def test_joining_costs_at_most_three_per_cent_on_the_members_third_weekend():
     federated, local = np.exp(errors.mean(axis=0)).T
     assert (federated / local <= 1.03).all()
     assert local[0] < 11.5  # the ratio must not come from a poor local forecast of the weekend
+
+
+@pytest.mark.parametrize("kind", shifts.RELEASED)
+def test_every_kind_of_shift_fails_once_its_intervals_cover_too_little(kind):
+    least = KNOWN_MISSES.get(f"{kind}, coverage", shifts.LEAST_COVERED)
+    for covered, status in ((least, 0), (least - 0.01, 1)):
+        assert exit_status(shifts.judged(kind, np.array([[0.5, 1, covered, 0]])), KNOWN_MISSES) == status
 
 
 @pytest.mark.parametrize(("figure", "status"), [(0.7, 0), (0.65, 0), (0.55, 1), (np.nan, 1)])

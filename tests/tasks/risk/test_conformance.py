@@ -5,6 +5,8 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from benchmarks.limits import exit_status
+from benchmarks.risk import drift
 from benchmarks.risk.conformance import fits, generated
 from benchmarks.risk.conformance.catalogue import RULE_SETS
 from benchmarks.risk.conformance.checks import Check, beside_lightgbm, checks, collected
@@ -118,6 +120,12 @@ def test_a_refusal_fails_the_run(tmp_path, monkeypatch, capsys):
 )
 def test_a_known_miss_passes_only_as_it_is_listed(value, words):
     assert [line.split()[0] for line in failures([Check("a", value, -0.02)], {"a": -0.03})] == words
+
+
+@pytest.mark.parametrize(("name", "listed"), drift.KNOWN_MISSES.items())
+def test_a_known_miss_of_the_warning_of_drift_fails_once_its_power_falls(name, listed):
+    for power, status in ((listed, 0), (listed - 0.01, 1)):
+        assert exit_status([drift.check_of(*name.split(", "), power)], drift.KNOWN_MISSES) == status
 
 
 def test_a_clearly_worse_model_has_no_plausible_lead():
