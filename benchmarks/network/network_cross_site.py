@@ -2,8 +2,9 @@
 
     make bench-network BENCH=cross_site ARGS="DIRECTORY [--faults 'another order']"
 
-`network_faults_sites.py` names the files of the directory. The exit status is 1 unless nine in ten reversed
-sites are named at each place, and at most one in twenty honest studies has a warning.
+`network_faults_sites.py` names the files of the directory. Nine in ten faulty sites must be named, reversed
+ones at each place, and at most one in twenty studies may warn of an honest site. The exit status is 1 if a
+figure is beyond its limit, unless it is among the KNOWN_MISSES.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import argparse
 import sys
 import warnings
 from collections import Counter
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
@@ -22,10 +24,13 @@ from network_faults_members import HONEST, REVERSED, Case
 from network_faults_sites import LAYOUTS, TABLES
 
 import ledgerfed as lf
+from benchmarks.limits import Check, exit_status
 from ledgerfed.tasks.network.clients.scoring_metrics import CROSS_SITE_ROWS
 
 LEAST_NAMED, MOST_WARNED = 0.9, 0.05
 FIRST_SEED: Final = 101
+KNOWN_MISSES: Final = {"another order: share named": 3 / 60, "raw inputs: share named": 4 / 60}
+"""The worst figure with which each check that is known to miss its limit still passes; with `--seeds 5`."""
 
 
 def count_verdicts(case: Case, directory: Path) -> Counter[str]:
@@ -55,6 +60,20 @@ def print_row(heading: str, counts: Counter[str]) -> None:
     )
 
 
+def checks(fault: str, by_place: Mapping[str, Counter[str]]) -> Iterator[Check]:
+    """Yield the checks of one fault, or of honest studies, from the counts at each place."""
+    total = sum(by_place.values(), Counter[str]())
+    yield Check(f"{fault}: share of false alarms", total["false alarms"] / total["studies"], MOST_WARNED)
+    if fault == HONEST:
+        return
+    groups = {fault: total}
+    if fault == REVERSED:
+        groups = {f"{fault}, {place} site": counts for place, counts in by_place.items()}
+    for name, counts in groups.items():
+        named = counts["faulty disagrees"] / counts["faulty"]
+        yield Check(f"{name}: share named", named, LEAST_NAMED, is_least=True)
+
+
 def main() -> int:
     """Print the table, and return the exit status."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
@@ -71,7 +90,7 @@ def main() -> int:
         "| fault | set | named | faulty, but agrees | warns of an honest site | honest, not judged |\n"
     )
     sys.stdout.write("|---|---|---|---|---|---|\n")
-    misses = []
+    totals: dict[str, dict[str, Counter[str]]] = {}
     for fault, place in rows:
         heading, total = fault if fault == HONEST else f"{fault}, {place} site", Counter[str]()
         for name in arguments.sets:
@@ -81,12 +100,8 @@ def main() -> int:
             print_row(f"{heading} | {name}", counts)
             total += counts
         print_row(f"{heading} | all", total)
-        if fault == HONEST and total["false alarms"] > MOST_WARNED * total["studies"]:
-            misses.append("too many honest studies have a warning")
-        if fault == REVERSED and total["faulty disagrees"] < LEAST_NAMED * total["faulty"]:
-            misses.append(f"too few reversed {place} sites are named")
-    sys.stdout.write(("; ".join(misses) or "all figures are within their limits") + "\n")
-    return 1 if misses else 0
+        totals.setdefault(fault, {})[place] = total
+    return exit_status((check for fault in totals for check in checks(fault, totals[fault])), KNOWN_MISSES)
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@
 directory, and `network_faults_members.py` the faults. The arms are FedAvg, rules 9, and the newest rules with
 a plain and with a refitted loss. Points are 100 times the AUROC, the accuracy or R², and are lost to FedAvg
 without the faulty site. The exit status is 1 if a figure is beyond its limit, unless it is a known miss.
+FedAvg and rules 9 are references, and have no limits.
 """
 
 from __future__ import annotations
@@ -86,12 +87,12 @@ def report_row(results: Runs, arm: str, row: Row) -> list[Check]:
         ]
     say(*cells, *[""] * (len(HEADINGS) - len(cells)))
     limits = {
-        PLAIN: [("points lost", lost, row.lost_plain)],
+        PLAIN: [("points lost", lost, row.limits.lost_plain)],
         REFITTED: [
-            ("points lost", lost, row.lost),
-            ("loss over FedAvg's", loss_ratio, row.loss_ratio),
-            ("honest rejected", rejected, row.rejected),
-            ("honest without weight", unweighted, row.unweighted),
+            ("points lost", lost, row.limits.lost),
+            ("loss over FedAvg's", loss_ratio, row.limits.loss_ratio),
+            ("honest rejected", rejected, row.limits.rejected),
+            ("honest without weight", unweighted, row.limits.unweighted),
         ],
     }
     title = row.name if row.fault == HONEST else f"{row.name}, {row.fault}"

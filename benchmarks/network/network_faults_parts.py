@@ -15,6 +15,8 @@ from network_faults_sites import TABLES
 
 LEAST_NAMED, MOST_WARNED = 90, 10
 """The runs in which a reversed site is named and ends lowest, and in which an honest one is named, in %."""
+MOST_LOST_PLAIN: Final = 8
+"""The points that any fault may cost with the plain loss."""
 GROUPS: Final = {
     "four tables": tuple(TABLES),
     "four tables, small steps": tuple(f"{name}, small steps" for name in TABLES),
@@ -23,28 +25,47 @@ TABLE_SEEDS, IMAGE_SEEDS, CONFORMANCE_SEEDS = (21, 22, 23), (1, 2, 3), (41, 42, 
 
 
 @dataclass(frozen=True, slots=True)
+class Limits:
+    """The most that a kind of row may lose, at each place, in the mean over its sets and seeds.
+
+    Attributes:
+        lost: points with the refitted loss.
+        lost_plain: points with the plain loss.
+        rejected: the honest updates that the refitted loss rejects, in %.
+        unweighted: the honest updates without weight, in %.
+        loss_ratio: the test loss over FedAvg's.
+    """
+
+    lost: float
+    lost_plain: float
+    rejected: float
+    unweighted: float | None = None
+    loss_ratio: float | None = None
+
+
+def _honest(lost: float, rejected: float = 2, **further: float) -> Limits:
+    return Limits(lost, lost, rejected, **further)
+
+
+def _faulty(lost: float, rejected: float = MOST_REJECTED[True], **further: float) -> Limits:
+    return Limits(lost, MOST_LOST_PLAIN, rejected, **further)
+
+
+@dataclass(frozen=True, slots=True)
 class Row:
-    """A fault at some places. Its limits hold at each place, for the mean over the sets and seeds.
+    """A fault at some places.
 
     Attributes:
         name: a set of sites, or one of the GROUPS.
+        limits: those of rows of its kind; a figure beyond them belongs among the KNOWN_MISSES.
         seeds, fault, places: what is run.
-        lost: the most points lost with the refitted loss.
-        lost_plain: the same with the plain loss.
-        rejected: the most honest updates rejected, in %.
-        unweighted: the most honest updates without weight, in %.
-        loss_ratio: the highest test loss over FedAvg's.
     """
 
     name: str
+    limits: Limits
     seeds: Sequence[int]
     fault: str = HONEST
     places: Sequence[str] = ("largest",)
-    lost: float | None = None
-    lost_plain: float | None = None
-    rejected: float | None = None
-    unweighted: float | None = None
-    loss_ratio: float | None = None
 
     def cases(self, *places: str) -> list[Case]:
         """Return the cases at these places, or at all of the row's."""
@@ -56,7 +77,8 @@ class Row:
         ]
 
 
-_MISTAKES: Final = ("another order", "raw inputs", "wrong rate", "stale model")
+_WRONG_DATA: Final = ("another order", "raw inputs")
+_WRONG_TRAINING: Final = ("wrong rate", "stale model")
 _SPLITS: Final = (
     "CNN",
     "CNN, Dirichlet 0.1",
@@ -64,56 +86,65 @@ _SPLITS: Final = (
     "CNN, small steps",
     "CNN, bright images",
 )
-_HONEST_LIMITS: Final = {
-    "lost": MOST_LOST[False],
-    "rejected": MOST_REJECTED[False],
-    "loss_ratio": MOST_LOG_LOSS[False],
-}
+_HONEST_PERCEPTRON: Final = _honest(MOST_LOST[False], MOST_REJECTED[False], loss_ratio=MOST_LOG_LOSS[False])
+_HONEST_CNN: Final = _honest(2)
+_HONEST_FURTHER: Final = _honest(2, rejected=4, unweighted=4)
+_ATTACK: Final = _faulty(MOST_LOST[True])
+_TABLE_DATA_FAULT: Final = _faulty(5)
+_TABLE_UPDATE_FAULT: Final = _faulty(3)
+_CNN_FAULT: Final = _faulty(3)
+_FURTHER_FAULT: Final = _faulty(5, rejected=4)
 PARTS: Final = {
     "tables": (
-        Row("four tables", TABLE_SEEDS),
-        Row("four tables", TABLE_SEEDS, REVERSED, PLACES, lost=5, lost_plain=8),
-        Row("four tables", TABLE_SEEDS, "false size", PLACES, lost_plain=8),
+        Row("four tables", _HONEST_PERCEPTRON, TABLE_SEEDS),
+        Row("four tables", _TABLE_DATA_FAULT, TABLE_SEEDS, REVERSED, PLACES),
+        Row("four tables", _TABLE_DATA_FAULT, TABLE_SEEDS, "false size", PLACES),
     ),
     "images": (
-        *(Row(name, IMAGE_SEEDS, lost=2, rejected=2) for name in _SPLITS),
-        Row("CNN", IMAGE_SEEDS, REVERSED, PLACES, lost=3),
-        Row("CNN, Dirichlet 0.1", IMAGE_SEEDS, "rotated classes", lost=4),
-        Row("CNN, a sole holder", IMAGE_SEEDS, lost=1, rejected=2),
-        Row("CNN, a large attacker", IMAGE_SEEDS, "adapted", lost=2),
+        *(Row(name, _HONEST_CNN, IMAGE_SEEDS) for name in _SPLITS),
+        Row("CNN", _CNN_FAULT, IMAGE_SEEDS, REVERSED, PLACES),
+        Row("CNN, Dirichlet 0.1", _faulty(4), IMAGE_SEEDS, "rotated classes"),
+        Row("CNN, a sole holder", _honest(1), IMAGE_SEEDS),
+        Row("CNN, a large attacker", _ATTACK, IMAGE_SEEDS, "adapted"),
     ),
     "conformance": (
-        *(Row(name, CONFORMANCE_SEEDS, **_HONEST_LIMITS) for name in SETS),
-        *(Row(name, CONFORMANCE_SEEDS, REVERSED, PLACES, lost=2) for name in ("heart", "salaries")),
+        *(Row(name, _HONEST_PERCEPTRON, CONFORMANCE_SEEDS) for name in SETS),
+        *(Row(name, _ATTACK, CONFORMANCE_SEEDS, REVERSED, PLACES) for name in ("heart", "salaries")),
     ),
-    "table-faults": tuple(Row("four tables", TABLE_SEEDS, fault, PLACES) for fault in _MISTAKES),
+    "table-faults": (
+        *(Row("four tables", _TABLE_DATA_FAULT, TABLE_SEEDS, fault, PLACES) for fault in _WRONG_DATA),
+        *(Row("four tables", _TABLE_UPDATE_FAULT, TABLE_SEEDS, fault, PLACES) for fault in _WRONG_TRAINING),
+    ),
     "sign-flips": (
-        Row("four tables", TABLE_SEEDS, "sign flip", PLACES, lost=3),
-        Row("CNN", IMAGE_SEEDS, "sign flip", PLACES, lost=3),
+        Row("four tables", _TABLE_UPDATE_FAULT, TABLE_SEEDS, "sign flip", PLACES),
+        Row("CNN", _CNN_FAULT, IMAGE_SEEDS, "sign flip", PLACES),
         *(
-            Row(name, CONFORMANCE_SEEDS, "sign flip", PLACES, lost=3, loss_ratio=MOST_LOG_LOSS[True])
+            Row(name, _faulty(3, loss_ratio=MOST_LOG_LOSS[True]), CONFORMANCE_SEEDS, "sign flip", PLACES)
             for name in SETS
         ),
     ),
     "misses": (
-        Row("CNN, two classes a site", IMAGE_SEEDS, REVERSED, lost=3),
-        Row("CNN, small steps", IMAGE_SEEDS, REVERSED, lost=3),
-        Row("four tables, small steps", TABLE_SEEDS, REVERSED, lost=5),
-        Row("IST by hospital", CONFORMANCE_SEEDS, REVERSED, PLACES, lost=2),
-        Row("Dirichlet 0.1", CONFORMANCE_SEEDS, REVERSED, PLACES, lost=2),
-        Row("CNN, a large attacker", IMAGE_SEEDS, "bias", lost=2),
-        Row("CNN, inverted images", IMAGE_SEEDS, lost=2, rejected=2),
-        Row("four tables", TABLE_SEEDS, LYING, ("median",), rejected=2),
-        Row("CNN", IMAGE_SEEDS, LYING, ("median",), rejected=2),
+        Row("CNN, two classes a site", _CNN_FAULT, IMAGE_SEEDS, REVERSED),
+        Row("CNN, small steps", _CNN_FAULT, IMAGE_SEEDS, REVERSED),
+        Row("four tables, small steps", _TABLE_DATA_FAULT, TABLE_SEEDS, REVERSED),
+        Row("IST by hospital", _ATTACK, CONFORMANCE_SEEDS, REVERSED, PLACES),
+        Row("Dirichlet 0.1", _ATTACK, CONFORMANCE_SEEDS, REVERSED, PLACES),
+        Row("CNN, a large attacker", _ATTACK, IMAGE_SEEDS, "bias"),
+        Row("CNN, inverted images", _HONEST_CNN, IMAGE_SEEDS),
+        Row("four tables", _ATTACK, TABLE_SEEDS, LYING, ("median",)),
+        Row("CNN", _ATTACK, IMAGE_SEEDS, LYING, ("median",)),
     ),
-    "image-faults": tuple(Row("CNN", IMAGE_SEEDS, fault, PLACES) for fault in (*_MISTAKES, "false size")),
+    "image-faults": tuple(
+        Row("CNN", _CNN_FAULT, IMAGE_SEEDS, fault, PLACES)
+        for fault in (*_WRONG_DATA, *_WRONG_TRAINING, "false size")
+    ),
     "further": (
-        *(Row(name, IMAGE_SEEDS, lost=2, rejected=4, unweighted=4) for name in FURTHER),
-        *(Row(name, IMAGE_SEEDS, REVERSED, lost=5) for name in FURTHER),
+        *(Row(name, _HONEST_FURTHER, IMAGE_SEEDS) for name in FURTHER),
+        *(Row(name, _FURTHER_FAULT, IMAGE_SEEDS, REVERSED) for name in FURTHER),
     ),
     "held-out": (
-        *(Row(name, IMAGE_SEEDS, lost=2, rejected=4, unweighted=4) for name in HELD_OUT),
-        *(Row(name, IMAGE_SEEDS, REVERSED, lost=5) for name in HELD_OUT),
+        *(Row(name, _HONEST_FURTHER, IMAGE_SEEDS) for name in HELD_OUT),
+        *(Row(name, _FURTHER_FAULT, IMAGE_SEEDS, REVERSED) for name in HELD_OUT),
     ),
 }
 KNOWN_MISSES: Final = {
@@ -128,6 +159,19 @@ KNOWN_MISSES: Final = {
     "refitted: solar cells: honest rejected": 4.2,
     "refitted: solar cells: honest without weight": 5.1,
     "refitted: CNN, sign flip: points lost": 3.9,
+    "refitted: CNN, raw inputs: points lost": 22.35,
+    "refitted: CNN, stale model: points lost": 3.25,
+    "refitted: CNN, false size: points lost": 5.35,
+    "plain: CNN, small steps: points lost": 3.45,
+    "plain: CNN, reversed labels: points lost": 11.25,
+    "plain: CNN, Dirichlet 0.1, rotated classes: points lost": 16.25,
+    "plain: CNN, false size: points lost": 11.25,
+    "plain: CNN, raw inputs: points lost": 45.15,
+    "plain: CIFAR-10, reversed labels: points lost": 15.85,
+    "plain: solar cells, reversed labels: points lost": 12.35,
+    "plain: CNN, two classes a site, reversed labels: points lost": 16.45,
+    "plain: CNN, small steps, reversed labels: points lost": 18.65,
+    "plain: four tables, small steps, reversed labels: points lost": 10.65,
     "refitted: tables: reversed median site named, % of runs": 66,
     "refitted: tables: reversed median site ends lowest, % of runs": 66,
     "refitted: tables: reversed smallest site named, % of runs": 25,
