@@ -87,7 +87,10 @@ def report_row(results: Runs, arm: str, row: Row) -> list[Check]:
         ]
     say(*cells, *[""] * (len(HEADINGS) - len(cells)))
     limits = {
-        PLAIN: [("points lost", lost, row.limits.lost_plain)],
+        PLAIN: [
+            ("points lost", lost, row.limits.lost_plain),
+            ("honest rejected", rejected, row.limits.rejected),
+        ],
         REFITTED: [
             ("points lost", lost, row.limits.lost),
             ("loss over FedAvg's", loss_ratio, row.limits.loss_ratio),

@@ -31,7 +31,7 @@ class Limits:
     Attributes:
         lost: points with the refitted loss.
         lost_plain: points with the plain loss.
-        rejected: the honest updates that the refitted loss rejects, in %.
+        rejected: the honest updates that either loss rejects, in %.
         unweighted: the honest updates without weight, in %.
         loss_ratio: the test loss over FedAvg's.
     """
@@ -172,6 +172,10 @@ KNOWN_MISSES: Final = {
     "plain: CNN, two classes a site, reversed labels: points lost": 16.45,
     "plain: CNN, small steps, reversed labels: points lost": 18.65,
     "plain: four tables, small steps, reversed labels: points lost": 10.65,
+    "plain: IST, unlike rates: honest rejected": 12.95,
+    "plain: salaries: honest rejected": 18.25,
+    "plain: salaries, reversed labels: honest rejected": 16.95,
+    "plain: four tables, small steps, reversed labels: honest rejected": 5.85,
     "refitted: tables: reversed median site named, % of runs": 66,
     "refitted: tables: reversed median site ends lowest, % of runs": 66,
     "refitted: tables: reversed smallest site named, % of runs": 25,
