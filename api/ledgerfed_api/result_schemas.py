@@ -76,8 +76,8 @@ class Part(Schema):
     """A further table of an analysis."""
 
     name: str = Field(
-        description="flow, at_times, medians, variances, within_sites, heterogeneity, ph_test or balance; "
-        "of a validation also subgroups, calibration and net-benefit; "
+        description="flow, tests, at_times, medians, variances, within_sites, heterogeneity, ph_test or "
+        "balance; of a validation also subgroups, calibration and net-benefit; "
         "with named sites also sites and site_summary"
     )
     title: str

@@ -43,7 +43,9 @@ _STRAY: Final = 0.1
 _MOST_STRAY_ROWS: Final = 2
 """An id with more rows is no slip of typing, and they must not pass for so many patients."""
 _COUNT_ROWS: Final = 'id_col = "" to count rows'
-_KEEP_ROWS: Final = f"cluster_col to keep every row, with errors by patient, or {_COUNT_ROWS} as independent"
+_IF_INTERVALS: Final = "If the rows are intervals of follow-up, set cluster_col, and a Cox model's entry"
+_CLUSTER_ROWS: Final = "cluster_col to keep every row, with errors by patient"
+_KEEP_ROWS: Final = f"{_CLUSTER_ROWS}, or {_COUNT_ROWS} as independent. {_IF_INTERVALS}"
 
 
 @dataclass(frozen=True, eq=False)
@@ -88,7 +90,8 @@ class PatientRows:
             return self
         note = (
             f"{self.origin}: {self.id_col!r} repeats in {counted(extra, 'row')} with other values and no "
-            "visit, and each of these counts as a patient; remove them, or name the visit that counts"
+            "visit, and each of these counts as a patient; remove them, or name the visit that counts. "
+            f"{_IF_INTERVALS}"
         )
         return replace(self, patient=np.arange(len(self.patient)), notes=(note,))
 

@@ -6,7 +6,7 @@ analysis. Read in this order:
 1. `result` has the `AnalysisResult`, and `analysis` makes one of each certified table. It is exact, and for
    members and auditors. `failures` says why an analysis has none.
 2. `kinds/` has the table of analyses, in which every step looks up what differs by kind. Its modules use:
-   - Table 1: `describe`, `quartiles`, `differences`.
+   - Table 1: `describe`, `quartiles`, `differences`, `group_tests`.
    - Survival curves: `curves`, `survival`, `incidence`.
    - Regressions: `fits`, `estimable`, `methods`, `splines`.
    - The validation of a risk model: `validation/`.

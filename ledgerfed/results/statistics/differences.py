@@ -23,25 +23,32 @@ import numpy as np
 from ledgerfed.results.statistics.describe import HEADER
 from ledgerfed.results.statistics.words import Row
 
-_Group = Sequence[dict[str, Any]]
+Group = Sequence[dict[str, Any]]
 """A column's rows in one group: one for each level, or the one of a numeric column."""
+
+
+def groups_by_column(rows: Sequence[Row]) -> dict[Any, list[Group]]:
+    """Return the groups in which each column may have a value, without the group of all rows."""
+    columns: dict[Any, list[Group]] = {}
+    for column, rows_of_column in groupby(rows, lambda row: row[0]):
+        records = [dict(zip(HEADER, row, strict=False)) for row in rows_of_column]
+        *names, _ = dict.fromkeys(record["group"] for record in records)
+        groups = [[record for record in records if record["group"] == name] for name in names]
+        # A redacted count is None, and may stand for some rows.
+        columns[column] = [group for group in groups if any(record["count"] != 0 for record in group)]
+    return columns
 
 
 def with_differences(rows: Sequence[Row]) -> Iterator[Row]:
     """Yield rows of Table 1 with one more cell: in the group of all rows, the column's difference."""
-    for _, rows_of_column in groupby(rows, lambda row: row[0]):
-        records = [dict(zip(HEADER, row, strict=True)) for row in rows_of_column]
-        *names, all_rows = dict.fromkeys(record["group"] for record in records)
-        groups = [[record for record in records if record["group"] == name] for name in names]
-        difference = _average_over_pairs(groups)
-        for record in records:
-            yield *record.values(), difference if record["group"] == all_rows else None
+    differences = {column: _average_over_pairs(groups) for column, groups in groups_by_column(rows).items()}
+    for row in rows:
+        is_of_all_rows = row[2] == rows[-1][2]
+        yield *row, differences[row[0]] if is_of_all_rows else None
 
 
-def _average_over_pairs(groups: Sequence[_Group]) -> float | None:
+def _average_over_pairs(groups: Sequence[Group]) -> float | None:
     """Return the mean difference with ten digits; None if there is no pair, or any pair has none."""
-    # A redacted count is None, and may stand for some rows.
-    groups = [group for group in groups if any(record["count"] != 0 for record in group)]
     differences = []
     for left, right in combinations(groups, 2):
         is_numeric = left[0]["level"] is None
@@ -63,7 +70,7 @@ def _compare_means(left: dict[str, Any], right: dict[str, Any]) -> float | None:
     return abs(float(means[0] - means[1])) / sqrt(variance or 1)
 
 
-def _compare_shares(left: _Group, right: _Group) -> float | None:
+def _compare_shares(left: Group, right: Group) -> float | None:
     """Return the difference; None if a count is redacted, or if the groups have no level in common."""
     if any(record["count"] is None for record in (*left, *right)):
         return None

@@ -32,6 +32,7 @@ from ledgerfed.results.statistics.disclosure.regressions import cells_by_arm
 from ledgerfed.results.statistics.estimable import reasons
 from ledgerfed.results.statistics.fits import RATIOS, covariance_of
 from ledgerfed.results.statistics.parts import Counter, Part, exactly
+from ledgerfed.results.statistics.repeated_patients import note_intervals
 from ledgerfed.results.statistics.weights import note_capped_weights, note_propensity, rows_in_words
 from ledgerfed.results.statistics.words import FIXED_SITES, ROBUST_ERRORS, Z_95, Row, Table, figure
 
@@ -87,6 +88,8 @@ def notes(fit: Regression, table: Table, plan: AnalysisPlan, show_count: Counter
         yield f"{rows} {inform} no coefficient: at their sites, all have {same}"
     yield from note_capped_weights(table, show_count)
 
+    if fit.family == COX and methods.entry is None:
+        yield from note_intervals(table, plan)
     if methods.by_patient and methods.cov_type == NONROBUST and table["patients"] < table["rows"]:
         yield decisive(
             compose("the standard errors take the rows of a patient as independent; use {}", ROBUST_ERRORS)

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from ledgerfed.display.notes import decisive
 from ledgerfed.display.wording import Wording, compose
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
-from ledgerfed.results.statistics.words import Table
+from ledgerfed.results.statistics.words import START_AS_ENTRY, Table
 
 
 def patients_of(table: Table) -> int:
@@ -38,3 +38,10 @@ def note_repeated_patients(table: Table) -> Iterator[str]:
         )
         example = Wording('subset = "visit == 1"', "a filter on the first visit")
         yield decisive(compose(template, table["rows"], table["patients"], example))
+
+
+def note_intervals(table: Table, plan: AnalysisPlan) -> Iterator[str]:
+    """Yield the warning of an analysis of times without `entry`, if a patient may have several rows."""
+    if repeats_patients(table) or plan.id_col == "":  # then no sum tells whether patients repeat
+        finding = "each row is at risk from time 0, which is wrong if a patient's rows are intervals"
+        yield decisive(compose("{}; then fit a Cox model with {}", finding, START_AS_ENTRY))

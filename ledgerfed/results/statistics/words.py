@@ -48,6 +48,7 @@ Table = Mapping[str, Any]
 # Remedies that messages name: first as a terminal says them, and then as a page does.
 LOWER_MIN_CELL: Final = Wording("lower min_cell", "lower the plan's smallest count")
 ROBUST_ERRORS: Final = Wording('cov_type="HC0"', "robust standard errors")
+START_AS_ENTRY: Final = Wording("their start as `entry`", "their start as the time of delayed entry")
 FIXED_SITES: Final = Wording(f'site_effects="{FIXED}"', "an intercept for each site")
 
 

@@ -26,6 +26,7 @@ from ledgerfed.results.statistics.curves import LogRank
 from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.results.statistics.estimable import reasons
 from ledgerfed.results.statistics.fits import covariance_of
+from ledgerfed.results.statistics.group_tests import TESTS
 from ledgerfed.results.statistics.kinds.regression import forest_terms
 from ledgerfed.results.statistics.parts import FLOW, flow_of
 from ledgerfed.results.statistics.result import AnalysisResult
@@ -56,7 +57,7 @@ _COUNTS: Final = (
     "non_events",
     "risk_group",
 )
-"""These columns hold whole numbers, unless one of their cells is empty."""
+"""These columns hold whole numbers, unless one of their cells is empty, or has Welch's degrees of freedom."""
 _NAMES: Final = ("column", "level", "group", "term", "step", "component", "test", "measure", "site")
 """These hold text, and all others hold numbers."""
 
@@ -231,12 +232,17 @@ class StatisticsResult:
 def _make_frame(table: Tabular) -> pd.DataFrame:
     frame = pd.DataFrame([*table.rows], columns=[*table.header])
     numbers = [name for name in table.header if name not in _NAMES]
-    whole = [name for name in _COUNTS if name in table.header and frame[name].notna().all()]
+    whole = [name for name in _COUNTS if name in table.header and (frame[name].astype(float) % 1 == 0).all()]
     return frame.astype(dict.fromkeys(numbers, np.float64) | dict.fromkeys(whole, np.int64))
 
 
 class Description(StatisticsResult):
     """Table 1. `table` has a row for each column, level and group; the last group is that of all rows."""
+
+    @property
+    def tests(self) -> pd.DataFrame:
+        """For each column, the chi-square, t or ANOVA `test` between the groups, with its `p`."""
+        return self._require_part(TESTS, "it needs two groups (`by`), and one row for each patient")
 
     def crosstab(self, column: str) -> pd.DataFrame:
         """Return the counts of a categorical column.

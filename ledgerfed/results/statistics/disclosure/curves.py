@@ -39,6 +39,7 @@ from ledgerfed.results.statistics.curves import (
 from ledgerfed.results.statistics.disclosure.counts import Count, Rule
 from ledgerfed.results.statistics.disclosure.risk_sets import risk_sets_of
 from ledgerfed.results.statistics.disclosure.rounded_estimates import RoundedEstimate, estimate_bins
+from ledgerfed.results.statistics.empty_groups import note_absent_groups
 from ledgerfed.results.statistics.incidence import estimate_name
 from ledgerfed.results.statistics.parts import Part
 from ledgerfed.results.statistics.result import AnalysisResult
@@ -101,6 +102,7 @@ def release_curves(
     notes = list(_note_rounding(analysis, curves, rule))
     if analysis.is_adjusted:
         notes += note_adjustment(analysis, exact.table, rule.count)
+    notes += note_absent_groups(analysis, exact.table, records_by_group.keys() - curves.keys())
 
     logrank = stratified = None
     if len(curves) < len(records_by_group):

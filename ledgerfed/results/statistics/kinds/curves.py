@@ -22,11 +22,11 @@ from ledgerfed.results.statistics import curves as study_curves
 from ledgerfed.results.statistics import survival as study_survival
 from ledgerfed.results.statistics.disclosure.counts import Rule
 from ledgerfed.results.statistics.disclosure.curves import release_curves
-from ledgerfed.results.statistics.empty_groups import drop_empty_groups
+from ledgerfed.results.statistics.empty_groups import drop_empty_groups, note_empty_groups
 from ledgerfed.results.statistics.incidence import add_incidence, estimate_name
 from ledgerfed.results.statistics.kinds.kind import Kind
 from ledgerfed.results.statistics.parts import Part, flow_if_filtered
-from ledgerfed.results.statistics.repeated_patients import note_repeated_patients
+from ledgerfed.results.statistics.repeated_patients import note_intervals, note_repeated_patients
 from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.survival import AT_TIMES, MEDIANS
 from ledgerfed.results.statistics.text import (
@@ -76,18 +76,15 @@ def _fill(
             logrank=study_curves.log_rank(table),
         )
 
-    empty_levels: list[str] = []
     if analysis.by is not None:
         sizes = [at_risk[0] for at_risk in table["at_risk"]]
-        table, plan, empty_levels = drop_empty_groups(table, plan, analysis.by, sizes)
+        table, plan = drop_empty_groups(table, plan, analysis.by, sizes)
     if "blocks" in table:  # with weights or a competing event, the estimate is computed here from their sums
         table = add_incidence(analysis, table)
 
     rows = tuple(study_curves.make_rows(analysis, table, plan))
-    notes = list(study_curves.make_notes(analysis, table, plan))
-    if empty_levels and not analysis.subset:  # a filter may leave a group empty on purpose
-        notes.append(f"no row has {analysis.by} = {', '.join(empty_levels)}")
-    notes += note_repeated_patients(empty.table)
+    notes = [*study_curves.make_notes(analysis, table, plan), *note_empty_groups(analysis, table)]
+    notes += [*note_repeated_patients(empty.table), *note_intervals(empty.table, plan)]
     logrank, stratified = study_curves.log_rank(table), study_curves.log_rank(table["stratified"])
     notes += study_curves.note_confounding_by_site(logrank, stratified)
 
@@ -120,9 +117,10 @@ def _explain_too_few(analysis: Curves, table: Table, plan: AnalysisPlan) -> str:
 
 
 def _release(
-    bare: AnalysisResult, exact: AnalysisResult, analysis: Curves, _plan: AnalysisPlan, rule: Rule
+    bare: AnalysisResult, exact: AnalysisResult, analysis: Curves, plan: AnalysisPlan, rule: Rule
 ) -> AnalysisResult:
-    return release_curves(bare, exact, analysis, rule)
+    release = release_curves(bare, exact, analysis, rule)
+    return replace(release, notes=(*release.notes, *note_intervals(exact.table, plan)))
 
 
 def _format_part(result: AnalysisResult, _analysis: Curves, part: Part) -> Grid | None:

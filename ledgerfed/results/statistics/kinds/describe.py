@@ -19,17 +19,20 @@ from ledgerfed.protocol.statistics.analysis_plan import (
 )
 from ledgerfed.results.statistics import describe as study_describe
 from ledgerfed.results.statistics.differences import with_differences
-from ledgerfed.results.statistics.disclosure.counts import Rule, release_table_one
-from ledgerfed.results.statistics.empty_groups import drop_empty_groups
+from ledgerfed.results.statistics.disclosure.counts import Rule, drop_small_groups, release_table_one
+from ledgerfed.results.statistics.empty_groups import drop_empty_groups, note_absent_groups, note_empty_groups
+from ledgerfed.results.statistics.group_tests import TESTS, add_tests
 from ledgerfed.results.statistics.kinds.kind import Kind
-from ledgerfed.results.statistics.parts import flow_if_filtered
-from ledgerfed.results.statistics.repeated_patients import note_repeated_patients
+from ledgerfed.results.statistics.parts import Part, flow_if_filtered
+from ledgerfed.results.statistics.repeated_patients import note_repeated_patients, repeats_patients
 from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.text import (
     Record,
     count_text,
     format_number,
+    grid_of_columns,
     label_of,
+    plain_columns,
     with_interval,
 )
 from ledgerfed.results.statistics.words import (
@@ -50,7 +53,7 @@ def _header(_analysis: Describe, plan: AnalysisPlan) -> tuple[str, ...]:
 def _fill(
     empty: AnalysisResult, analysis: Describe, plan: AnalysisPlan, _names: Mapping[int, str]
 ) -> AnalysisResult:
-    """Return Table 1, with the standardised mean differences between its groups."""
+    """Return Table 1, with the standardised mean differences and the tests between its groups."""
     table = empty.table
     if not plan.rule_set.opens_all_cells:  # a plan with flags has only rows and notes
         return replace(
@@ -59,16 +62,28 @@ def _fill(
             notes=tuple(study_describe.make_notes(analysis, table, plan)),
         )
     if analysis.by is not None and analysis.subset:  # a filter may leave a group empty on purpose
-        table, plan, _ = drop_empty_groups(table, plan, analysis.by, sizes=table["groups"][:-1])
+        table, plan = drop_empty_groups(table, plan, analysis.by, sizes=table["groups"][:-1])
     rows = tuple(study_describe.make_rows(analysis, table, plan))
-    return replace(
+    notes = [*study_describe.make_notes(analysis, table, plan), *note_empty_groups(analysis, table)]
+    result = replace(
         empty,
         table=table,
         plan=plan,
         rows=tuple(with_differences(rows)),
-        notes=(*study_describe.make_notes(analysis, table, plan), *note_repeated_patients(empty.table)),
+        notes=(*notes, *note_repeated_patients(empty.table)),
         parts=flow_if_filtered(analysis, table),
     )
+    return _with_tests(result, table)
+
+
+def _with_tests(result: AnalysisResult, certified: Table) -> AnalysisResult:
+    """Return a Table 1 with the tests between its groups, or with a note on why it has none."""
+    if len(result.table["groups"]) <= 2:  # it takes two groups beside that of all rows
+        return result
+    if repeats_patients(certified):
+        note = "there are no tests between the groups, since they would take a patient's rows as independent"
+        return replace(result, notes=(*result.notes, note))
+    return add_tests(result)
 
 
 def _explain_too_few(_analysis: Describe, table: Table, plan: AnalysisPlan) -> str:
@@ -82,8 +97,15 @@ def _release(
     bare: AnalysisResult, exact: AnalysisResult, analysis: Describe, plan: AnalysisPlan, rule: Rule
 ) -> AnalysisResult:
     release = release_table_one(bare, exact, rule)
-    if plan.rule_set.shows_differences:  # the standardised differences follow from the rounded rows
-        release = replace(release, rows=tuple(with_differences(release.rows)))
+    if release.rows and analysis.by is not None and analysis.subset:
+        sizes = zip(plan.variable(analysis.by).levels, release.table["groups"], strict=False)
+        small = [name for name, size in sizes if size is None]
+        absent = tuple(note_absent_groups(analysis, exact.table, small))
+        release = replace(release, notes=(*release.notes, *absent))
+        if absent and rule.min_cell > 1:
+            release = drop_small_groups(release, small)
+    if release.rows and plan.rule_set.shows_differences:  # differences and tests follow from the rounded rows
+        release = _with_tests(replace(release, rows=tuple(with_differences(release.rows))), exact.table)
     notes = study_describe.make_notes(analysis, without_left_out(exact.table), plan)
     return replace(release, notes=(*release.notes, *notes))
 
@@ -113,6 +135,13 @@ def _format_table_one(result: AnalysisResult, analysis: Describe) -> Grid:
         smd = format_number(smd_by_line[position], ".3f") if position in smd_by_line else ""
         lines_with_smd.append((*line, smd))
     return Grid((*header, "SMD"), tuple(lines_with_smd))
+
+
+def _format_part(result: AnalysisResult, _analysis: Describe, part: Part) -> Grid | None:
+    if part.name != TESTS:
+        return None
+    columns = {"variable": lambda row: label_of(result, row["column"]), **plain_columns(part.header[1:])}
+    return grid_of_columns(part, columns)
 
 
 def _label_sizes(result: AnalysisResult, analysis: Describe) -> str:
@@ -167,5 +196,6 @@ KIND: Final[Kind[Describe]] = Kind(
     compared_terms=None,
     has_events=lambda _: False,
     grid=_format_table_one,
+    part_grid=_format_part,
     figures=lambda _result, _analysis: (),
 )

@@ -1,0 +1,98 @@
+"""Tests between the groups of Table 1, as R's `chisq.test`, `t.test` and `oneway.test` have them by default.
+
+They use the rows of Table 1 alone, so those of a release follow from its figures and tell nothing more.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from math import exp, lgamma, log, log1p, sqrt
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.results.statistics.curves import chi_square_tail
+from ledgerfed.results.statistics.differences import Group, groups_by_column
+from ledgerfed.results.statistics.parts import Part
+from ledgerfed.results.statistics.result import AnalysisResult
+from ledgerfed.results.statistics.words import Row
+
+TESTS: Final = "tests"
+_HEADER: Final = ("column", "test", "statistic", "df", "df2", "p")
+_FEW_EXPECTED: Final = 5  # below this count, R warns that the chi-square distribution may not fit
+_FRACTION_DEPTH: Final = 200  # the continued fraction has converged long before, for any number of rows
+
+
+def add_tests(result: AnalysisResult) -> AnalysisResult:
+    """Return a Table 1 of several groups with its tests; each row names its method, or why it has none."""
+    rows = tuple((column, *_test(groups)) for column, groups in groups_by_column(result.rows).items())
+    title = "Tests between the groups, not adjusted for site"
+    if result.is_released:
+        title += " (approximate, from the released figures)"
+    return replace(result, parts=(*result.parts, Part(TESTS, title, _HEADER, rows)))
+
+
+def _test(groups: list[Group]) -> Row:
+    if any(record["count"] is None for group in groups for record in group):
+        return _no_test("a count is redacted")
+    if len(groups) < 2:
+        return _no_test("fewer than two groups have values")
+    return _test_means(groups) if groups[0][0]["level"] is None else _test_counts(groups)
+
+
+def _no_test(why: str) -> Row:
+    return f"none: {why}", None, None, None, None
+
+
+def _test_counts(groups: list[Group]) -> Row:
+    """Return Pearson's test of the levels that have rows, with Yates's correction in a two-by-two table."""
+    counts = np.array([[record["count"] for record in group] for group in groups], np.float64)
+    counts = counts[:, counts.any(axis=0)]
+    df = (counts.shape[0] - 1) * (counts.shape[1] - 1)
+    if df == 0:
+        return _no_test("all have one level")
+    expected = np.outer(counts.sum(axis=1), counts.sum(axis=0)) / counts.sum()
+    name, distances = "chi-square", np.abs(counts - expected)
+    if df == 1:
+        name, distances = "chi-square (Yates)", np.maximum(distances - 0.5, 0)
+    if expected.min() < _FEW_EXPECTED:
+        name += f"; rough, an expected count is below {_FEW_EXPECTED}"
+    statistic = float((distances**2 / expected).sum())
+    return name, statistic, df, None, chi_square_tail(statistic, df)
+
+
+def _test_means(groups: list[Group]) -> Row:
+    """Return Welch's t test of the first group less the second, or his ANOVA of more groups."""
+    if any(record["sd"] is None or record["count"] < 2 for (record,) in groups):
+        return _no_test("a group has no SD")
+    counts, means, sds = np.array([(record["count"], record["mean"], record["sd"]) for (record,) in groups]).T
+    k, variances = len(groups), sds**2 / counts  # those of the means
+    if k == 2 and variances.any():
+        t = float(means[0] - means[1]) / sqrt(variances.sum())
+        df = float(variances.sum() ** 2 / (variances**2 / (counts - 1)).sum())
+        return "Welch's t", t, df, None, f_tail(t * t, 1, df)
+    if not variances.all():
+        return _no_test("a group's values are all equal")
+    weights = 1 / variances
+    between = float((weights * (means - np.average(means, weights=weights)) ** 2).sum()) / (k - 1)
+    imbalance = float(((1 - weights / weights.sum()) ** 2 / (counts - 1)).sum()) / (k * k - 1)
+    f, df2 = between / (1 + 2 * (k - 2) * imbalance), 1 / (3 * imbalance)
+    return "Welch's ANOVA", f, k - 1, df2, f_tail(f, k - 1, df2)
+
+
+def f_tail(statistic: float, df: float, df2: float) -> float:
+    """Return P(F > statistic), by the beta function's continued fraction (DLMF 8.17.22), without scipy."""
+    if statistic == 0:
+        return 1.0
+    a, b, odds = df2 / 2, df / 2, df * statistic / df2
+    x = 1 / (1 + odds)
+    if statistic < 1:  # the fraction converges faster in the other tail
+        return 1 - f_tail(1 / statistic, df2, df)
+    fraction = 1.0
+    for m in range(_FRACTION_DEPTH, 0, -1):
+        even = m * (b - m) * x / ((a + 2 * m - 1) * (a + 2 * m))
+        odd = -(a + m - 1) * (a + b + m - 1) * x / ((a + 2 * m - 2) * (a + 2 * m - 1))
+        fraction = 1 + odd / (1 + even / fraction)
+    return exp(b * log(odds) - (a + b) * log1p(odds) + lgamma(a + b) - lgamma(a + 1) - lgamma(b)) / fraction
