@@ -6,12 +6,11 @@
 # an environment with its rows `d`, and end with a call of table_one(), curves(), adjusted(), model() or
 # validation().
 
-suppressMessages({
-  library(survival)
-  library(sandwich)
-  library(lme4)
-  library(metafor)
-})
+# A package that is not installed fails only the cases that need it.
+installed <- function(names) Filter(function(name) nzchar(system.file(package = name)), names)
+for (name in installed(c("survival", "sandwich", "lme4", "metafor"))) {
+  suppressMessages(library(name, character.only = TRUE))
+}
 invisible(Sys.setlocale("LC_COLLATE", "C")) # levels are sorted as in Python
 
 # Optimisers run to the end, so that a difference is not R's.
@@ -97,6 +96,20 @@ described <- function(x) {
   c(list(missing = missing, count = length(x), mean = mean(x), sd = sd(x)), quartiles)
 }
 
+# As in the package tableone, a level or a group without any value has no part in a test.
+test_of_groups <- function(x, group) {
+  rows <- droplevels(na.omit(data.frame(x, group = factor(group))))
+  test <- if (is.factor(x)) {
+    chisq.test(table(rows))
+  } else {
+    (if (nlevels(rows$group) == 2) t.test else oneway.test)(x ~ group, rows)
+  }
+  list(
+    method = test$method, statistic = unname(test$statistic), df = I(unname(test$parameter)), p = test$p.value,
+    is_rough = any(test$expected < 5)
+  )
+}
+
 table_one <- function(..., by = NULL) {
   d <- parent.frame()$d
   group <- eval(substitute(by), d)
@@ -108,7 +121,7 @@ table_one <- function(..., by = NULL) {
     if (is.null(group)) return(list(groups = list(all = described(x))))
     groups <- split(x, group[!is.na(group)])
     smd <- mean_of_pairs(lapply(groups, na.omit), if (is.factor(x)) smd_of_levels else smd_of_numbers)
-    list(groups = lapply(c(groups, list(all = x)), described), smd = smd)
+    list(groups = lapply(c(groups, list(all = x)), described), smd = smd, test = test_of_groups(x, group[!is.na(group)]))
   }))
 }
 
@@ -300,8 +313,8 @@ model <- function(fit, cov_type = "nonrobust", two_stage = NULL, zph = NULL) {
 # horizon their `time` and `status`: 0 if censored, 1 for the event, and 2 for a competing one.
 
 THRESHOLDS <- c(0.01, 0.02, 0.05, 0.1, 0.2, 0.3, 0.5, 0.7, 0.9)
-Hist <- prodlim::Hist
-strat <- rms::strat
+delayedAssign("Hist", prodlim::Hist)
+delayedAssign("strat", rms::strat)
 
 # Returns a site's rows with their censoring weights, or none if nobody can stand for the censored.
 weighted_for_censoring <- function(rows, horizon) {
@@ -468,6 +481,6 @@ answer_to <- function(case, folder) {
 folder <- commandArgs(TRUE)[1]
 cases <- jsonlite::read_json(file.path(folder, "cases.json"))
 packages <- c("survival", "sandwich", "lme4", "metafor", "pROC", "prodlim", "riskRegression", "jsonlite")
-versions <- c(R = format(getRversion()), Map(function(name) packageDescription(name)$Version, packages))
+versions <- c(R = format(getRversion()), Map(function(name) packageDescription(name)$Version, installed(packages)))
 found <- list(versions = versions, answers = lapply(cases, answer_to, folder))
 jsonlite::write_json(found, file.path(folder, "answers.json"), auto_unbox = TRUE, digits = I(8), na = "null")

@@ -45,6 +45,13 @@ AUROC_SE = 0.05
 """As a share; placements are interpolated within bins."""
 SITE_SD, BALANCE = 0.002, 0.005
 FEWEST_AT_RISK, FEWEST_FOR_RANDOM_EFFECTS = 10, 5
+TESTS_OF_GROUPS = {
+    "Pearson's Chi-squared test": "chi-square",
+    "Pearson's Chi-squared test with Yates' continuity correction": "chi-square (Yates)",
+    "Welch Two Sample t-test": "Welch's t",
+    "One-way analysis of means (not assuming equal variances)": "Welch's ANOVA",
+}
+"""Our names for R's methods."""
 
 Answer = Mapping[str, Any]
 Result = (
@@ -197,6 +204,22 @@ def _table_one(case: Case, result: lf.Description, answer: Answer) -> Iterator[D
             yield Deviation(
                 "SMD", column, (groups["all"]["smd"] - theirs["smd"]).abs().max(skipna=False), EXACT
             )
+        if "test" in theirs:
+            yield from _test_of_groups(result, column, theirs["test"])
+
+
+def _test_of_groups(result: lf.Description, column: str, wanted: Answer) -> Iterator[Deviation]:
+    ours = _records(result.tests, "column")[column]
+    # R does not name the correction where that is 0.
+    method = TESTS_OF_GROUPS[wanted["method"]]
+    name, _, warning = ours["test"].partition("; ")
+    is_named = name == method or (wanted["statistic"] == 0 and name.startswith(method))
+    yield Deviation("method of a test", column, int(not is_named), 0)
+    figures = {"statistic": wanted["statistic"], "p": wanted["p"]}
+    figures |= zip(("df", "df2"), wanted["df"], strict=False)
+    for name, theirs in figures.items():
+        yield Deviation("test of groups", f"{column}, {name}", _share(ours[name], theirs, 1e-300), EXACT)
+    yield Deviation("note on expected counts", column, int(bool(warning) != wanted["is_rough"]), 0)
 
 
 def _levels(place: str, rows: Answer, counts: Mapping[str, int]) -> Iterator[Deviation]:

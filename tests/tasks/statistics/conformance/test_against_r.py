@@ -11,6 +11,8 @@ from support.statistics.conformance_release import MOST_WITHHELD, misses, withhe
 
 QUICK = {
     "opt-table-scores",
+    "bmt-table-empty-cell",
+    "heart-time-varying",
     "bmt-curves-plateau",
     "colon-curves-five-years",
     "ships-exposure",
@@ -55,6 +57,8 @@ IN_CI = {
     "colon-curves-iptw-att",
     "rotterdam-spline-cox",
     "eyes-by-patient",
+    "intervals-time-varying",
+    "intervals-time-varying-common",
     "indo-separated-reference",
     "colon-separated-cox",
     "psa-table-tenfold",
