@@ -189,7 +189,7 @@ class ColumnCounts(Schema):
     problem: str | None
     quartiles: list[float] = Field(description="The least number, the three quartiles and the largest")
     levels: dict[str, int] = Field(description="The rows of each level")
-    doubt: str | None = Field(description="Why the unit should be checked; it does not stop a signature")
+    doubt: str | None = Field(description="Why the values should be checked; it does not stop a signature")
     label: str = Field("", description="What the site's codebook calls it")
     heading: str = Field("", description="Its heading in the site's table, if a codebook has it")
     unit: str = Field("", description="That of its numbers, if the study names one")

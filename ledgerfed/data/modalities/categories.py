@@ -10,13 +10,15 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.modalities.code_settings import chosen_codes
+from ledgerfed.data.modalities.column_proposal import propose_column
 from ledgerfed.data.modalities.encoder import Feature, Scale
 from ledgerfed.data.modalities.labels import counted, listed
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.patient_counts import number_patients
 from ledgerfed.data.modalities.variables import Variable, Variables
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.display.notes import Note, weight_of_loss
+from ledgerfed.display.notes import Note, on_column, weight_of_loss
 from ledgerfed.errors import InvalidValueError
 
 LEAST_UNITS: Final = 5
@@ -31,10 +33,11 @@ def pin_variables(found: Variables, options: Options) -> tuple[list[str], dict[s
     """
     levels, chosen = options.levels(), options.names("variables")
     categories = {_named(found, options, name) for name in options.names("categories") if name not in levels}
+    numbers = {*chosen_codes(options), *options.names("flags"), *options.names("indicators")}
     names = []
     for name in chosen or dict.fromkeys([*found.named, *levels]):
         variable = found.find(name)
-        if name in levels or variable is None:
+        if name in levels or variable is None or (name in numbers and not variable.has_levels()):
             names.append(name)
         elif variable.name in categories or variable.is_category():
             if common := common_levels(variable, asked=bool(chosen) or variable.name in categories):
@@ -58,19 +61,23 @@ def flag_features(name: str, levels: Sequence[str]) -> list[Feature]:
 
 
 def level_numbers(variable: Variable, levels: Sequence[str]) -> tuple[Floats, list[str]]:
-    """Return each row's place in `levels`, NaN if it is empty and -1 for another level; a note on those."""
+    """Return each row's place in `levels`, NaN if it is empty and -1 for another level; and notes."""
     codes, names = variable.levels(levels)
     places = {level.casefold(): float(at) for at, level in enumerate(levels)} | {"": np.nan}
     known = np.array([places.get(name.casefold(), -1.0) for name in names])
     values = known[codes]
-    if not (known < 0).any():
-        return values, []
-    rows = int((values < 0).sum())
-    text = (
-        f"{variable.table.origin}: {variable.name!r} is taken as unknown in {counted(rows, 'row')} "
-        f"with {listed(names[known < 0])}; the model knows only the levels {listed(levels)}"
-    )
-    return values, [Note(text, "unknown levels", weight_of_loss(rows, len(values)), about=variable.name)]
+    notes: list[str] = []
+    if rows := int((values < 0).sum()):
+        text = (
+            f"{variable.table.origin}: {variable.name!r} is taken as unknown in {counted(rows, 'row')} "
+            f"with {listed(names[known < 0])}; the model knows only the levels {listed(levels)}"
+        )
+        notes.append(Note(text, "unknown levels", weight_of_loss(rows, len(values)), about=variable.name))
+    if (is_respelled := (known >= 0) & ~np.isin(names, levels)).any():
+        pairs = (f"{names[at]!r} as {levels[int(known[at])]!r}" for at in np.flatnonzero(is_respelled))
+        text = f"read {', '.join(pairs)} in {counted(int(is_respelled[codes].sum()), 'row')}"
+        notes.append(on_column(variable.table.origin, variable.name, text, "spellings of a level"))
+    return values, notes
 
 
 def flags(places: Floats, levels: Sequence[str]) -> Floats:
@@ -90,8 +97,9 @@ def common_levels(variable: Variable, *, asked: bool) -> list[str]:
     import pandas as pd
 
     codes, names = variable.levels()
-    spelling = {name.casefold(): name for name in sorted(names, reverse=True)}
-    names = np.array([spelling[name.casefold()] for name in names], dtype=object)
+    proposed = propose_column(variable.cells, variable.rows, is_category=True).levels
+    level_by_spelling = {spelling: level for level in proposed for spelling in proposed[level]}
+    names = np.array([level_by_spelling.get(name, "") for name in names], dtype=object)
     patients = number_patients(variable.table.units[variable.rows])
     pairs = pd.DataFrame({"level": names[codes], "unit": patients}, dtype=object)
     units = pairs.drop_duplicates()["level"].value_counts().drop("", errors="ignore").to_dict()

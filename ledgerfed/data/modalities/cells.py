@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -34,6 +34,7 @@ NO_LEVEL: Final = MISSING - {"none"}
 MARKS: Final = NOT_AVAILABLE - MISSING - {"x"}
 """What else stands for a missing value among numbers; an x may be a tick."""
 _CODE: Final = re.compile(r"\n(0\d+|[A-Za-z]+)(?=\n)")
+_STRICT: Final = re.compile(r"([<>＜＞])\s*[0-9]+")
 OPEN_END: Final = re.compile(
     r"(\d{1,9})\s*(?:\+|plus|(?:or|and|&)\s+(?:more|over|above|higher|greater|older|up|"
     r"less|fewer|under|below|lower|younger))",
@@ -112,6 +113,29 @@ def read_cells(column: pd.Series, doubt: str | None = None) -> Cells:
     numbers = np.full(len(texts), np.nan)
     numbers[numeric | limits] = read.values
     return Cells(numbers[codes], codes, texts, words, doubt or read.doubt, note, marks, limits)
+
+
+def with_open_ends(cells: Cells) -> Cells:
+    """Return the cells with their open ends read as limits: `3+` counts as 3, as `>=3` does."""
+    if cells.texts is None or cells.limits is None or not (unread := cells.unread()).any():
+        return cells
+    ends = np.full(len(unread), np.nan)
+    ends[unread] = [*map(open_end, cells.texts[unread])]
+    if not (is_end := ~np.isnan(ends)).any():
+        return cells
+    numbers = np.where(is_end[cells.codes], ends[cells.codes], cells.numbers)
+    return replace(cells, numbers=numbers, limits=cells.limits | is_end)
+
+
+def with_ends_apart(cells: Cells) -> Cells:
+    """Return the cells of an ordered attribute: `<1` and `>3` are the next whole numbers."""
+    if cells.texts is None or cells.limits is None:
+        return cells
+    shifts = np.zeros(len(cells.texts))
+    for at in np.flatnonzero(cells.limits):
+        if found := _STRICT.fullmatch(cells.texts[at]):
+            shifts[at] = -1 if found[1] in "<＜" else 1
+    return replace(cells, numbers=cells.numbers + shifts[cells.codes])
 
 
 def quartiles_of(numbers: Floats) -> tuple[float, ...]:

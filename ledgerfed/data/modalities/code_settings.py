@@ -13,10 +13,10 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.modalities.column_proposal import FEWEST_BESIDE_CODE
 from ledgerfed.data.modalities.labels import counted, label
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.variables import Variable, Variables
@@ -24,9 +24,6 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.missing_codes import CODES, codes_among, is_code
 from ledgerfed.display.notes import Note, decisive, weight_of_loss
 from ledgerfed.protocol.encoding import BOUNDS
-
-_FEWEST: Final = 2
-"""Beside 0 and 1, a 999 is a code: unlike a series of prices, a flag has no more values than these."""
 
 
 def pin_codes(found: Variables, numbers: Sequence[str], options: Options) -> dict[str, dict[str, list[str]]]:
@@ -41,7 +38,7 @@ def pin_codes(found: Variables, numbers: Sequence[str], options: Options) -> dic
     pinned = dict(chosen)
     for name in numbers:
         variable = None if name in chosen else found.find(name)
-        if variable is not None and (codes := codes_among(variable.numbers(), _FEWEST)):
+        if variable is not None and (codes := [*variable.proposal().codes]):
             pinned[name] = codes
     return {"missing": {name: [*map(label, codes)] for name, codes in pinned.items()}} if pinned else {}
 
@@ -113,5 +110,5 @@ def without_codes(
             "does not list it; leave these cells empty, or list it as `missing` in your column settings",
             "codes used as values",
         )
-        for code in (() if declared_free else codes_among(values, _FEWEST))
+        for code in (() if declared_free else codes_among(values, FEWEST_BESIDE_CODE))
     ]

@@ -10,6 +10,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.categories import pin_variables
 from ledgerfed.data.modalities.code_settings import chosen_bounds, chosen_codes, pin_codes, without_codes
+from ledgerfed.data.modalities.column_proposal import Holds
 from ledgerfed.data.modalities.encoder import Cases, Clock, Encoded, Feature, ModalityTable, Scale, Work
 from ledgerfed.data.modalities.labels import counted
 from ledgerfed.data.modalities.options import Options
@@ -105,8 +106,8 @@ def _with_indicators(encoded: Encoded, found: Variables, names: Sequence[str]) -
 def _ordered(found: Variables, options: Options) -> list[str]:
     """Return the chosen attributes with ordered levels, and all others that have such and are no category."""
     categories = [found.find(name) for name in (*options.names("categories"), *options.levels())]
-    others = (name for name, one in found.named.items() if one not in categories and one.has_ordered_levels())
-    return [*options.names("ordered"), *others]
+    kinds = {name: one.proposal().kind for name, one in found.named.items() if one not in categories}
+    return [*options.names("ordered"), *(name for name in kinds if kinds[name] is Holds.ORDERED_LEVELS)]
 
 
 def _is_flag(variable: Variable | None, codes: Sequence[float] | None) -> bool:

@@ -8,16 +8,11 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.cells import NO_LEVEL, Cells, open_end, read_cells
+from ledgerfed.data.modalities.cells import NO_LEVEL, Cells, read_cells, with_ends_apart, with_open_ends
+from ledgerfed.data.modalities.column_proposal import ColumnProposal, Holds, propose_column
 from ledgerfed.data.modalities.encoder import Flags, ModalityTable, Texts
 from ledgerfed.data.modalities.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.modalities.long_tables import long_columns, seems_long
-from ledgerfed.data.modalities.ordered_levels import (
-    are_classes,
-    are_grades,
-    with_ends_apart,
-    with_open_ends,
-)
 from ledgerfed.data.modalities.other_names import as_missing, renaming, similar_name
 from ledgerfed.data.modalities.source import find_name, plain
 from ledgerfed.data.series.arrays import Floats
@@ -47,33 +42,22 @@ class Variable:
     categorical: bool = False
     ordered: bool = False
 
-    def has_ordered_levels(self) -> bool:
-        """Return whether it holds counts or grades with an open end, such as 0, 1, 2, 3+."""
-        cells = self.cells
-        if self.categorical or cells.codes is None or cells.texts is None or cells.limits is None:
-            return False
-        used, numbers = np.unique(cells.codes[self.rows]), cells.numbers[self.rows]
-        ends = cells.texts[used[cells.limits[used]]]
-        if not len(ends) or not are_grades(numbers) or self._has_classes():
-            return False
-        is_split = len(used) == 2 and all(np.isnan(open_end(end)) for end in ends)  # such as 0 and >0
-        return not is_split and not self._unread(cells.missing_words(self.rows)).any()
+    def proposal(self) -> ColumnProposal:
+        """Return what it seems to hold, for settings that are yet to be pinned."""
+        return propose_column(self.cells, self.rows, is_category=self.categorical)
 
     def as_ordered(self) -> Variable:
-        """Return it with its levels as numbers (`ordered_levels`)."""
+        """Return it with its levels as numbers."""
         return replace(self, cells=with_ends_apart(self.cells), ordered=True)
 
     def is_category(self) -> bool:
         """Return whether it holds words rather than numbers, which may be mistyped or missing by a word."""
-        if self.ordered or self._has_classes():
-            return not self.ordered
-        if not self.has_levels() or self.categorical:
-            return self.has_levels()
-        missing = self.cells.missing_words(self.rows)
-        return not missing.any() or self._unread(missing).any().item()
+        if self.ordered or self.cells.texts is None:
+            return self.categorical and not self.ordered
+        return self.proposal().kind is Holds.CATEGORY
 
     def has_levels(self) -> bool:
-        """Return whether it has at least as many different words as numbers, or is typed as a category."""
+        """Return whether a table of events takes its cells for words; stored models depend on this rule."""
         if self.cells.codes is None or self.cells.words is None or self.cells.texts is None:
             return self.categorical
         if self.cells.labelled:
@@ -154,12 +138,6 @@ class Variable:
         dots = _dots(texts, pinned)
         names = ["" if text.lower() in NO_LEVEL or text in dots else text for text in texts]
         return codes, np.array(names, dtype=object)
-
-    def _has_classes(self) -> bool:
-        cells = self.cells
-        if cells.codes is None or cells.texts is None or cells.limits is None or not cells.limits.any():
-            return False
-        return are_classes(cells.texts[np.unique(cells.codes[self.rows])])
 
     def _unread(self, missing: Flags) -> Flags:
         """Return which of its rows have a word that is no number, and none of the `missing` texts."""

@@ -7,7 +7,8 @@ Rules:
 - dates become days since 1970, with a time of day as a fraction. A column of numbers holds these already;
 - a time with a zone counts as the clocks there show it, and in a plan that names no `rules` as in UTC;
 - any other cell, and a number outside the range, is an error. Nothing is clipped;
-- the notes count the rows that are missing, and those that were not read as they stand.
+- the notes count the rows that are missing, and those that were not read as they stand. They warn of what
+  is used although it seems to be missing or misspelled (`departures`).
 """
 
 from __future__ import annotations
@@ -21,13 +22,14 @@ import numpy as np
 
 from ledgerfed.data.modalities.cells import MARKS, NO_LEVEL, Cells, read_cells
 from ledgerfed.data.modalities.clocks import read_clock
+from ledgerfed.data.modalities.column_proposal import propose_column
 from ledgerfed.data.modalities.durations import DAY
 from ledgerfed.data.modalities.encoder import Clock
 from ledgerfed.data.modalities.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.modalities.missing_words import rare_words
 from ledgerfed.data.modalities.other_names import as_missing
 from ledgerfed.data.series.arrays import Booleans, Floats
-from ledgerfed.data.tables.missing_codes import CODES, codes_among, is_code
+from ledgerfed.data.tables.missing_codes import CODES, is_code
 from ledgerfed.data.tables.numbers import MISSING, NOT_AVAILABLE, is_number
 from ledgerfed.data.tables.times import is_time
 from ledgerfed.display.notes import Note
@@ -35,6 +37,7 @@ from ledgerfed.display.text import without_middle
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, Variable
 from ledgerfed.protocol.versions import RULES, plan_rules
+from ledgerfed.results.statistics.departures import departures_of
 from ledgerfed.tasks.statistics.levels import are_numbers, level_of, no_and_yes, number_of, read_yes_no
 from ledgerfed.tasks.statistics.plans.variables import range_as_floats, written_range
 
@@ -93,17 +96,19 @@ def read_column(column: SiteColumn) -> tuple[Floats, list[str]]:
     Raises:
         InvalidValueError: a cell is outside the codebook; the line has column, row, value and remedy.
     """
+    notes: list[str] = []
     if column.variable.is_date:
         values, remarks = _read_dates(column)
-    elif column.variable.levels:
-        values, remarks = _read_levels(column)
     else:
-        values, remarks = _read_numbers(column)
+        cells = read_cells(column.cells, column.doubt)
+        read = _read_levels if column.variable.levels else _read_numbers
+        values, remarks = read(column, cells)
+        notes += departures_of(column.variable, propose_column(cells), values)
     missing = np.isnan(values)
     if missing.any():
         first = _find_row_number(column.cells, int(missing.argmax()))
         remarks.append(f"missing in {_pluralize_rows(missing)} of {len(values):,}, first in row {first}")
-    notes: list[str] = [Note(f"{column.place}: {remark}", about=column.variable.name) for remark in remarks]
+    notes += [Note(f"{column.place}: {remark}", about=column.variable.name) for remark in remarks]
     return values + 0.0, notes  # the sum turns -0.0 into 0.0
 
 
@@ -220,8 +225,7 @@ def _spell_date(days: float) -> str:
     return str(np.datetime64(int(days // 1), "D")) if abs(days) < _LAST_DAY else label(days)
 
 
-def _read_numbers(column: SiteColumn) -> tuple[Floats, list[str]]:
-    cells = read_cells(column.cells, column.doubt)
+def _read_numbers(column: SiteColumn, cells: Cells) -> tuple[Floats, list[str]]:
     values, notes = _read_spelled_numbers(column, cells)
     if cells.doubt:
         raise InvalidValueError(f"{column.place}, {cells.doubt}")
@@ -243,13 +247,6 @@ def _read_numbers(column: SiteColumn) -> tuple[Floats, list[str]]:
             remedy = "if it stands for a missing value, empty the cell; else correct it, or"
         problem = f"is outside the range {written_range(column.variable)}"
         _refuse(column, outside, problem, f"{remedy} make the plan with a wider range", _range_error(column))
-
-    # Within the range, a code such as 999 may be a true value, so it only gets a note.
-    notes += [
-        f"{label(code)} is used as a value in {_pluralize_rows(is_code(values, code))}; if it stands for a "
-        "missing one, empty these cells"
-        for code in codes_among(values)
-    ]
     return values, notes
 
 
@@ -306,10 +303,9 @@ def _note_number_readings(cells: Cells, values: Floats) -> Iterator[str]:
             yield cells.note
 
 
-def _read_levels(column: SiteColumn) -> tuple[Floats, list[str]]:
+def _read_levels(column: SiteColumn, cells: Cells) -> tuple[Floats, list[str]]:
     # 1. Find what else each different text can mean: a number, or no and yes.
     levels = column.variable.levels
-    cells = read_cells(column.cells)
     codes, labels = coded(column.cells)
     texts: list[str] = labels.tolist()
     number_by_text = _pick_value_by_text(cells.numbers, codes, len(texts))

@@ -27,6 +27,7 @@ from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import DeclaredSize, progress_of
 from ledgerfed.protocol.versions import RULES_11
 from ledgerfed.results.statistics.analysis import build_result
+from ledgerfed.results.statistics.departures import Departure
 from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.tasks.statistics.codebook import Use, column_of, entry_of, uses_in
 from ledgerfed.tasks.statistics.columns import without_missing_words
@@ -77,7 +78,7 @@ def validate_alone(
         result,
         inputs=inputs,
         doubts=input_doubts(cases.notes),
-        notes=(*rows.notes, *result.notes),
+        notes=(*rows.notes, *(note for note in result.notes if not isinstance(note, Departure))),
     )
 
 

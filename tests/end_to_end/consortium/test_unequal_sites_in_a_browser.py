@@ -190,7 +190,7 @@ def catch_the_unit_at_east(consortium):
     confirm_codebook(browser)
     treatment = {"ja%2C%20aktiv": "treated", "nein": "control"}
     map_column(browser, "arm", "THERAPIE", treatment)
-    check(browser, "check the unit of days")
+    check(browser, "check the values of days")
     look(browser, "unit-in-doubt")
     browser.press("Correct the codebook")
     describe(browser, "NACHBEOB", unit="weeks")

@@ -90,7 +90,7 @@ def test_numbers_with_a_few_codes_are_numbers_unless_they_are_to_be_a_category(k
     table = pooled(kind(pd.DataFrame({"site": "a", "x": ["NASK", ".", *"0101010101"], "y": "UNK"})))
     found = patients(table, "x")
     np.testing.assert_array_equal(found.frame["x"].to_numpy(), [NAN, NAN, *[0, 1] * 5])
-    assert "'NASK' as missing in 1 row" in found.notes[0]
+    assert "'NASK' as missing, '.' as missing in 2 rows" in found.notes[0]
     assert patients(table, "x", categories=["x"]).frame["x"][0] == "NASK"
 
 
@@ -109,7 +109,8 @@ def test_numbers_with_a_few_codes_are_numbers_unless_they_are_to_be_a_category(k
 )
 def test_text_that_may_be_a_value_is_never_blanked(cells):
     found = column(cells)
-    assert (found.frame["x"].to_list(), found.notes) == (cells, ())
+    assert found.frame["x"].to_list() == cells
+    assert all("each value counts as a level" in note for note in found.notes)
 
 
 def test_a_mistyped_number_is_named_with_its_row():

@@ -70,7 +70,7 @@ function addValues(form, counts) {
 function verdict(check) {
   if (!check.fits) return element("p", check.problem, "bad");
   const doubted = check.columns.filter(count => count.doubt).map(count => count.name);
-  if (doubted.length) return element("p", `The data fit, but check the unit of ${doubted.join(", ")} before you sign.`, "wait");
+  if (doubted.length) return element("p", `The data fit, but check the values of ${doubted.join(", ")} before you sign.`, "wait");
   return element("p", "The data fit. Compare your values with what the study asks for, and then sign.", "good");
 }
 
