@@ -103,7 +103,9 @@ def read_column(column: SiteColumn) -> tuple[Floats, list[str]]:
         cells = read_cells(column.cells, column.doubt)
         read = _read_levels if column.variable.levels else _read_numbers
         values, remarks = read(column, cells)
-        notes += departures_of(column.variable, propose_column(cells), values)
+        proposal = propose_column(cells)
+        rows_by_code = {label(code): int(is_code(values, code).sum()) for code in proposal.codes}
+        notes += departures_of(column.variable, rows_by_code, proposal.missing)
     missing = np.isnan(values)
     if missing.any():
         first = _find_row_number(column.cells, int(missing.argmax()))

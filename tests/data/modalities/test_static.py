@@ -79,7 +79,8 @@ def test_a_partners_other_levels_are_unknown_with_a_note():
     found = encoded(settled(), partner)
     np.testing.assert_array_equal(found.values[:, 1:3], [[1, 1], [np.nan, np.nan], [0, np.nan]])
     assert "in 1 row with 'burns'" in found.notes[0]
-    assert "'smoker' is 0 or 1" in found.notes[1]
+    assert "read 'CARDIAC' as 'cardiac' in 1 row" in found.notes[1]
+    assert "'smoker' is 0 or 1" in found.notes[2]
 
 
 def test_with_times_the_newest_known_row_counts():

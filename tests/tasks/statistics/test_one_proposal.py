@@ -18,7 +18,7 @@ from ledgerfed.data.tables.read import read_table
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import Weight, weight_of
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.results.statistics.departures import Departure
+from ledgerfed.results.statistics.departures import MARKS, Departure
 from ledgerfed.sdk.codebook.entries import Codebook
 from ledgerfed.sdk.codebook.suggestion import suggest_codebook
 from ledgerfed.tasks.statistics.plans.planning import make_plan
@@ -163,6 +163,11 @@ def test_the_remedies_end_the_warnings(tmp_path):
     assert (warnings_of(result), [*result.table["missing"]]) == ([], [16, 40, 40])
 
 
+def test_what_a_plan_alone_shows_as_missing_is_missing_in_the_proposal():
+    for mark in MARKS:
+        assert propose_column(read_cells(pd.Series(["1", "2", mark])), is_category=True).missing == (mark,)
+
+
 def test_numbers_that_stay_text_warn_unless_they_get_a_range():
     table = patients(np.resize(["<0.5", "0.7", "1.1", "2.5"], ROWS))
     assert (
@@ -177,7 +182,7 @@ def test_numbers_that_stay_text_warn_unless_they_get_a_range():
     ("rows", "columns", "analyse", "said"),
     [
         (16, None, lambda study: study.glm("died ~ x", "binomial"), "its range ends at 999"),
-        (16, {"x": {"range": [0, 1000]}}, lambda study: study.describe("x"), "999 is used as a value;"),
+        (16, {"x": {"range": [0, 1000]}}, lambda study: study.describe("x"), "999 seems to be used"),
         (2, {"x": {"range": [0, 1000]}}, lambda study: study.describe("x"), None),
     ],
 )
