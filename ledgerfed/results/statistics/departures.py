@@ -60,13 +60,14 @@ def departures_of(
         ends = [str(code) for code in NINES if code * MILLION in (variable.low, variable.high)]
         for code in dict.fromkeys([*codes, *ends]):
             rows, where = codes.get(code), ""
+            remedy = f"if it means missing, empty its cells or write the column setting missing = [{code}]"
             if rows is None:
+                remedy += ", and narrow the range"
                 found = f"its range ends at {code}, which is used as a value if a site has it"
             elif rows:
                 found, where = f"{code} is used as a value", f" in {rows:,} row{'s' if rows > 1 else ''}"
             else:
                 found = f"{code} seems to be used as a value"
-            remedy = f"if it means missing, empty its cells or write the column setting missing = [{code}]"
             yield departure(variable.name, f"{found}{where}; {remedy}", f"{found}; {remedy}")
 
     alike: dict[str, list[str]] = {}

@@ -154,6 +154,8 @@ def test_a_survival_time_may_be_missing_as_sas_writes_it(tmp_path):
 
 def test_numbers_mixed_with_text_are_left_out_or_refused_with_a_remedy_that_works():
     table = PLAIN.drop(columns="SITE").assign(CODE=np.resize(["1", "2", "3", "11A"], len(PLAIN)))
+    assert founded(table)[0] == {*BASELINE, "CODE"}  # so few codes are a category
+    table = table.assign(CODE=np.resize(["1", "2", "3", "11A", *map(str, range(4, 15))], len(PLAIN)))
     variables, notes = founded(table)
     assert variables == {*BASELINE}
     assert "'CODE' of 'row 4' is '11A'" in notes
