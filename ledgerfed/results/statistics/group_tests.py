@@ -22,32 +22,37 @@ from ledgerfed.results.statistics.words import Row
 TESTS: Final = "tests"
 _HEADER: Final = ("column", "test", "statistic", "df", "df2", "p")
 _FEW_EXPECTED: Final = 5  # below this count, R warns that the chi-square distribution may not fit
+_LEVEL: Final = 0.05
 _FRACTION_DEPTH: Final = 200  # the continued fraction has converged long before, for any number of rows
 
 
 def add_tests(result: AnalysisResult) -> AnalysisResult:
     """Return a Table 1 of several groups with its tests; each row names its method, or why it has none."""
-    rows = tuple((column, *_test(groups)) for column, groups in groups_by_column(result.rows).items())
+    slack = (result.plan.round_to or 1) // 2 if result.is_released else 0
+    rows = tuple((column, *_test(groups, slack)) for column, groups in groups_by_column(result.rows).items())
     title = "Tests between the groups, not adjusted for site"
     if result.is_released:
         title += " (approximate, from the released figures)"
     return replace(result, parts=(*result.parts, Part(TESTS, title, _HEADER, rows)))
 
 
-def _test(groups: list[Group]) -> Row:
+def _test(groups: list[Group], slack: int) -> Row:
     if any(record["count"] is None for group in groups for record in group):
         return _no_test("a count is redacted")
     if len(groups) < 2:
         return _no_test("fewer than two groups have values")
-    return _test_means(groups) if groups[0][0]["level"] is None else _test_counts(groups)
+    return _test_means(groups) if groups[0][0]["level"] is None else _test_counts(groups, slack)
 
 
 def _no_test(why: str) -> Row:
     return f"none: {why}", None, None, None, None
 
 
-def _test_counts(groups: list[Group]) -> Row:
-    """Return Pearson's test of the levels that have rows, with Yates's correction in a two-by-two table."""
+def _test_counts(groups: list[Group], slack: int) -> Row:
+    """Return Pearson's test of the levels that have rows, with Yates's correction in a two-by-two table.
+
+    Rounding may have moved each count by `slack`. If that could turn the verdict, the test's name says so.
+    """
     counts = np.array([[record["count"] for record in group] for group in groups], np.float64)
     counts = counts[:, counts.any(axis=0)]
     df = (counts.shape[0] - 1) * (counts.shape[1] - 1)
@@ -59,6 +64,12 @@ def _test_counts(groups: list[Group]) -> Row:
         name, distances = "chi-square (Yates)", np.maximum(distances - 0.5, 0)
     if expected.min() < _FEW_EXPECTED:
         name += f"; rough, an expected count is below {_FEW_EXPECTED}"
+    least, most = (
+        chi_square_tail(float((np.maximum(distances + move, 0) ** 2 / expected).sum()), df)
+        for move in (slack, -slack)
+    )
+    if least < _LEVEL <= most:
+        name += f"; undecided, rounding allows p from {least:.1g} to {most:.1g}"
     statistic = float((distances**2 / expected).sum())
     return name, statistic, df, None, chi_square_tail(statistic, df)
 

@@ -148,3 +148,22 @@ def test_a_released_table_reads_the_same_for_an_empty_group_and_a_small_one():
     of_all, x = releases[0].table.iloc[2], rows_of(a=40, b=35).x
     assert (of_all["group"], of_all["count"]) == ("all", 75)
     assert (of_all["mean"], of_all["sd"]) == pytest.approx((x.mean(), x.std()), abs=0.01)
+
+
+def test_a_released_chi_square_test_says_so_if_rounding_could_have_turned_its_verdict():
+    exact = lf.simulate_statistics(rows_of(a=20, b=20)).describe("sex", by="arm")._shown
+    turned = undecided = 0
+    for a, b in np.random.default_rng(0).integers(8, 60, (300, 2, 2)).tolist():
+        cells = [a, b, [a[0] + b[0], a[1] + b[1]]]
+        sizes = [*map(sum, cells)]
+        table = {**exact.table, "columns": [{**exact.table["columns"][0], "counts": cells}], "groups": sizes}
+        result = build_result(
+            exact.analysis, table | {"rows": sizes[2], "patients": sizes[2]}, exact.plan, {}
+        )
+        (true,), (released,) = (one.part("tests").records() for one in (result, release_analysis(result)))
+        assert "undecided" not in true["test"]
+        undecided += "undecided" in released["test"]
+        if (true["p"] < 0.05) != (released["p"] < 0.05):
+            turned += 1
+            assert "undecided, rounding allows p from" in released["test"]
+    assert 10 <= turned < undecided < 120
