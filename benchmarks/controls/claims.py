@@ -61,6 +61,11 @@ def _of_curves(curves: Any) -> Claim:
     return curves.logrank is not None and curves.logrank.pvalue < LEVEL, is_qualified(curves.notes)
 
 
+def _of_table_one(table: Any) -> Claim:
+    tests = getattr(table, "tests", None)  # the controls also run on releases without tests
+    return tests is not None and bool(tests.p.iloc[0] < LEVEL), is_qualified([table.summary()])
+
+
 def _of_validation(validation: Any) -> Claim:
     """An AUROC within sites qualifies the pooled one only if it is itself at chance."""
     row = validation.table.iloc[0]
@@ -77,6 +82,7 @@ def draw(seed: int) -> dict[str, tuple[Claim, Claim]]:
         "Poisson model": (_of_regression, study.glm("visits ~ a + b", family="poisson")),
         "Cox model": (_of_regression, study.cox("time ~ a + b", event="dead")),
         "log-rank test": (_of_curves, study.kaplan_meier("time", "dead", by="arm")),
+        "Table 1's t test": (_of_table_one, study.describe("value", by="arm")),
         "validation's AUROC": (_of_validation, study.validate("ill", "score")),
     }
     return {name: (read(result), read(result.release())) for name, (read, result) in results.items()}

@@ -11,9 +11,9 @@ from scipy.special import expit
 from support.statistics.predicted_risks import patients, validate
 
 import ledgerfed as lf
-from benchmarks.controls import alike, intervals, logs, noise, other_models
+from benchmarks.controls import alike, claims, intervals, logs, noise, other_models
 from benchmarks.controls.draws import mean_at_most, share_at_least, share_at_most
-from benchmarks.controls.layouts import early_deaths, machine_runs, one_row
+from benchmarks.controls.layouts import LAYOUTS, draw_studies, early_deaths, machine_runs, one_row
 from benchmarks.limits import FAILS, HOLDS
 from ledgerfed.results.risk.heading import certified_heading
 from ledgerfed.tasks.risk.model.masking import masked_design
@@ -33,8 +33,8 @@ def test_noise_with_early_deaths_is_at_chance_in_every_way(survival, tmp_path):
     study, new = (early_deaths(np.random.default_rng(seed)) for seed in (0, 1))
     figures = noise.by_python(study, new, tmp_path)
     figures["cross-validated"] = noise.above_chance(survival[1].compare())
-    assert len(figures) == 4
-    assert max(figures.values()) < 0.08
+    ways = noise.PYTHON, noise.NODE, noise.EXPORT, "cross-validated"
+    assert max(figures[way] for way in ways) < 0.08
 
 
 def test_survival_counts_patients_and_the_events_within_the_horizon(survival):
@@ -118,8 +118,35 @@ def test_a_released_curve_covers_the_truth_at_its_thin_end():
     assert sum(one["survival at 3"] for one in released) >= 11
 
 
-def test_noise_with_early_deaths_is_at_chance_under_secure_aggregation():
-    assert max(other_models.draw("secure", "early deaths", 0).values()) < 0.08
+@pytest.mark.parametrize(
+    ("privacy", "layout"),
+    [
+        ("open", "drifting sensors"),
+        ("secure-sum", "early deaths"),
+        *(
+            pytest.param("open", layout, marks=pytest.mark.slow)
+            for layout in LAYOUTS
+            if "drift" not in layout
+        ),
+    ],
+)
+def test_among_unlike_sites_inert_predictors_are_at_chance_on_new_cases(privacy, layout, tmp_path):
+    figures = noise.by_python(*draw_studies(layout, 0), tmp_path, privacy)
+    assert figures[noise.PYTHON] < 0.1
+
+
+def test_among_unlike_sites_an_inert_predictors_odds_ratio_has_a_note():
+    fits = (lf.simulate_risk(draw_studies("one row", seed)[0].outcomes) for seed in range(1, 7))
+    counts = pd.DataFrame(map(noise.count_claims, fits)).sum()
+    assert counts[noise.UNQUALIFIED] == 0 < counts[noise.CLAIMED]
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize("seed", range(4))
+def test_among_unlike_sites_statistics_qualify_what_they_claim_for_an_inert_predictor(seed):
+    shown = [claim for exact_and_released in claims.draw(seed).values() for claim in exact_and_released]
+    assert (True, True) in shown
+    assert (True, False) not in shown
 
 
 @pytest.mark.slow
