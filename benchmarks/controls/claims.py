@@ -69,7 +69,7 @@ def _of_table_one(table: Any) -> Claim:
 def _of_validation(validation: Any) -> Claim:
     """An AUROC within sites qualifies the pooled one only if it is itself at chance."""
     row = validation.table.iloc[0]
-    is_within_shown = is_qualified([line for line in validation.headline if "AUROC" in line][:1])
+    is_within_shown = is_qualified([line for line in validation.headline if line.startswith("The AUROC is")])
     return bool(row["auroc_lower"] > 0.5), is_within_shown and not row["auroc_within_lower"] > 0.5
 
 

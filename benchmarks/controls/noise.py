@@ -37,6 +37,8 @@ COMMAND, PYTHON, NODE, EXPORT = "command", "Python, new patients", "node", "expo
 PAYS: Final = "Joining pays"
 RATIOS, CLAIMED, UNQUALIFIED = "odds ratios", "exclude 1", "without a note"
 SINGLE: Final = "a strong single predictor"
+_FEWEST_VALIDATED: Final = 8
+"""A site with fewer patients of either outcome validates nothing."""
 QUALIFYING: Final = ("confounding by site", "copies")
 """The kinds of notes that qualify an odds ratio."""
 
@@ -83,10 +85,14 @@ def by_python(study: Study, new: Study, folder: Path, privacy: str = "open") -> 
     figures[NODE] = above_chance(pd.concat(at_nodes, ignore_index=True))
     if not study.modalities:  # a validation of recurring cases has no AUROC of elapsed time
         (folder / "model.json").write_text(json.dumps(export_model(fed.basis, model, fit, 1)))
-        largest = new.outcomes[new.outcomes.member == new.outcomes.member.mode()[0]]
-        validated = lf.validate_model(folder / "model.json", largest.drop(columns="member"))
-        figures[EXPORT] = above_chance(validated.table.head(1))
+        figures[EXPORT] = above_chance(pd.concat(_validate_at_each_site(folder / "model.json", new)))
     return figures
+
+
+def _validate_at_each_site(model: Path, new: Study) -> Iterator[pd.DataFrame]:
+    for _, own in new.outcomes.groupby("member"):
+        if own.y.value_counts().reindex([0, 1], fill_value=0).min() >= _FEWEST_VALIDATED:
+            yield lf.validate_model(model, own.drop(columns="member")).table.head(1)
 
 
 def count_claims(fed: lf.RiskSimulation) -> dict[str, float]:
