@@ -5,7 +5,7 @@ Internal: it may change in any release.
 
 from typing import Final
 
-VERSION: Final = "0.4.0"
+VERSION: Final = "0.5.0"
 EARLIER: Final = "0.1.0"
 """What every release before 0.2.0 calls itself."""
 

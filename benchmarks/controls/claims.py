@@ -81,6 +81,10 @@ def draw(seed: int) -> dict[str, tuple[Claim, Claim]]:
         "logistic model": (_of_regression, study.glm("ill ~ a + b", family="binomial")),
         "Poisson model": (_of_regression, study.glm("visits ~ a + b", family="poisson")),
         "Cox model": (_of_regression, study.cox("time ~ a + b", event="dead")),
+        "Cox model, common baseline": (
+            _of_regression,
+            study.cox("time ~ a + b", event="dead", baseline="common"),
+        ),
         "log-rank test": (_of_curves, study.kaplan_meier("time", "dead", by="arm")),
         "Table 1's t test": (_of_table_one, study.describe("value", by="arm")),
         "validation's AUROC": (_of_validation, study.validate("ill", "score")),

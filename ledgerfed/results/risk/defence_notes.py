@@ -371,12 +371,12 @@ def _note_confounding_by_site(defences: Defences) -> Iterator[str]:
     if terms:
         template = "within sites, the odds ratio differs for {}: the model credits differences between "
         yield decisive(compose(template + "sites to predictors; {}", _list_some(terms), remedy), CONFOUNDED)
-    elif defences.steps is None:
+    if defences.steps is None:
         template = "the odds ratios are not adjusted for site: differences between sites may explain them; {}"
         yield decisive(compose(template, remedy), CONFOUNDED)
     elif defences.is_hidden:
-        template = "the odds ratios are not adjusted for site. None differs within sites here, which nodes "
-        yield Note(compose(template + "cannot test under secure aggregation; {}", remedy), CONFOUNDED)
+        template = "the odds ratios are not adjusted for site. A simulation compares them within sites, "
+        yield Note(compose(template + "and nodes cannot under secure aggregation; {}", remedy), CONFOUNDED)
 
 
 def _note_disjoint_modalities(defences: Defences) -> Iterator[str]:

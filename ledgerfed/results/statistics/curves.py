@@ -25,7 +25,7 @@ from statistics import NormalDist
 from sys import float_info
 from typing import Any, Final
 
-from ledgerfed.display.notes import decisive
+from ledgerfed.display.notes import Note, decisive
 from ledgerfed.display.numbers import readable
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Curves
 from ledgerfed.results.site_confounding import CONFOUNDED, holds_only_across_sites
@@ -35,6 +35,8 @@ from ledgerfed.results.statistics.words import Z_95, Row, Table, figure, group_n
 
 HEADER: Final = ("group", "time", "at_risk", "events", "censored", "survival", "lower", "upper")
 _INCIDENCE_HEADER: Final = (*HEADER[:5], "incidence", "lower", "upper", "competing")
+_UNLIKE_TESTS: Final = 0.25
+"""Without confounding, stratification seldom changes a z statistic by this share."""
 _LARGEST_EXPONENT: Final = 700.0
 """`exp` overflows a float a little above 709."""
 
@@ -245,15 +247,28 @@ def log_rank(table: Table) -> LogRank | None:
 
 
 def note_confounding_by_site(pooled: LogRank | None, stratified: LogRank | None) -> Iterator[str]:
-    """Yield that the groups' curves differ only across sites, if the two log-rank tests say so."""
+    """Yield that sites may explain why the groups' curves differ, if the two log-rank tests say so."""
     if pooled is None:
         return
-    if holds_only_across_sites(_as_z(pooled), 0.0 if stratified is None else _as_z(stratified)):
+    pooled_z, within_z = _as_z(pooled), 0.0 if stratified is None else _as_z(stratified)
+    if holds_only_across_sites(pooled_z, within_z):
         yield decisive(
             "differences between sites may explain why the curves differ: the log-rank test within sites "
             "does not confirm the pooled one",
             CONFOUNDED,
         )
+    elif max(pooled_z, within_z) > Z_95 and abs(within_z - pooled_z) > max(1, pooled_z * _UNLIKE_TESTS):
+        yield decisive(
+            "the log-rank test within sites is far from the pooled one, and may even point the other way; "
+            "a Cox model gives the direction within sites",
+            CONFOUNDED,
+        )
+
+
+def note_unadjusted(analysis: Curves, table: Table) -> Iterator[str]:
+    """Yield that groups of several sites are compared without any test within sites."""
+    if analysis.by is not None and analysis.is_adjusted and table.get("members", 0) > 1:
+        yield Note("the curves are not adjusted for site, which may explain why they differ", CONFOUNDED)
 
 
 def _as_z(test: LogRank) -> float:

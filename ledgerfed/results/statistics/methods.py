@@ -25,7 +25,7 @@ from ledgerfed.display.notes import Note, decisive
 from ledgerfed.display.numbers import readable
 from ledgerfed.display.wording import Wording, column_name, compose, join
 from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, COX, AnalysisPlan, Regression
-from ledgerfed.protocol.statistics.fit_methods import CLUSTER, NONROBUST
+from ledgerfed.protocol.statistics.fit_methods import CLUSTER, COMMON, NONROBUST
 from ledgerfed.results.site_confounding import CONFOUNDED, differs_within_sites
 from ledgerfed.results.statistics.curves import chi_square_tail
 from ledgerfed.results.statistics.disclosure.regressions import cells_by_arm
@@ -178,18 +178,17 @@ def _find_widening(fit: Regression, table: Table, position: int, model_error: fl
 def _note_confounding_by_site(fit: Regression, table: Table) -> Iterator[str]:
     ratio = RATIOS.get(fit.family)
 
-    def format_effect(coefficient: float) -> str:
-        effect = exp(min(coefficient, _LARGEST_EXPONENT)) if ratio else coefficient
-        return f"{effect:.3g}"
+    def format_effects(*coefficients: float) -> list[str]:
+        effects = [exp(min(value, _LARGEST_EXPONENT)) if ratio else value for value in coefficients]
+        by_digits = ([f"{effect:.{digits}g}" for effect in effects] for digits in range(3, 18))
+        return next(texts for texts in by_digits if texts[0] != texts[1] or effects[0] == effects[1])
 
     spline_pieces = {fit.terms[position].name for position in fit.spline_terms}
     terms = []
     for name, pooled, within, _ in _find_confounded_terms(fit, table):
         term = column_name(name)
         if within is not None and name not in spline_pieces:
-            term = compose(
-                "{} (about {}, against {} here)", term, format_effect(within), format_effect(pooled)
-            )
+            term = compose("{} (about {}, against {} here)", term, *format_effects(within, pooled))
         terms.append(term)
     if terms:
         template = (
@@ -201,9 +200,9 @@ def _note_confounding_by_site(fit: Regression, table: Table) -> Iterator[str]:
 
 def _note_uncompared_terms(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[str]:
     """Yield where the comparison within sites cannot speak for a pooled coefficient."""
-    if fit.family == COX or fit.methods.site_effects is not None or table["members"] < 2:
-        return
-    if "within" not in table or not fit.slopes:
+    if fit.family == COX and fit.methods.baseline == COMMON and table["members"] > 1:
+        yield Note("all sites share one baseline, so the hazard ratios are not adjusted for site", CONFOUNDED)
+    if "within" not in table:  # only a model with one intercept for several sites has it
         return
     if table["members"] < plan.min_sites:
         template = (

@@ -136,7 +136,7 @@ def basis_of(result: AnalysisResult) -> str:
             "Log-rank test on binned times" if is_binned else "Log-rank test", result.logrank
         )
     if result.stratified_logrank is not None:
-        words += _describe_test("Stratified by member", result.stratified_logrank)
+        words += _describe_test("Stratified by member, in either direction", result.stratified_logrank)
     return words
 
 

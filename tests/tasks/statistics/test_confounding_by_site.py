@@ -50,3 +50,22 @@ def test_among_too_few_sites_for_the_comparison_a_pooled_model_says_that_it_is_n
     study = lf.simulate_statistics(patients(2), "member")
     assert says(study.glm("dead ~ teaching", "binomial"), "not adjusted for site") == [True] * 2
     assert says(study.glm("dead ~ a", "binomial", site_effects="fixed"), "not adjusted") == [False] * 2
+
+
+def test_curves_warn_of_a_test_within_sites_that_is_stronger_in_the_other_direction():
+    study = lf.simulate_statistics(patients(4, arm_effect=-0.55), "member")
+    curves = study.kaplan_meier("time", "dead", by="arm")
+    assert study.cox("time ~ arm", event="dead").conf_int().iloc[0, 0] > 0  # the usual arm is worse
+    assert says(curves, "may even point the other way") == [True] * 2
+
+
+def test_analyses_without_a_comparison_within_sites_say_that_they_are_not_adjusted():
+    table = patients(4).assign(other=lambda rows: 1 * ((rows.dead == 0) & (rows.index % 3 == 0)))
+    study = lf.simulate_statistics(table, "member")
+    for result in (
+        study.cox("time ~ arm", event="dead", baseline="common"),
+        study.kaplan_meier("time", "dead", by="arm", propensity="arm ~ a"),
+        study.cumulative_incidence("time", "dead", competing="other", by="arm"),
+    ):
+        assert says(result, "not adjusted for site") == [True] * 2
+    assert says(study.cox("time ~ arm", event="dead"), "site") == [False] * 2

@@ -35,6 +35,7 @@ from ledgerfed.results.statistics.curves import (
     estimate_of,
     note_adjustment,
     note_confounding_by_site,
+    note_unadjusted,
 )
 from ledgerfed.results.statistics.disclosure.counts import Count, Rule
 from ledgerfed.results.statistics.disclosure.risk_sets import risk_sets_of
@@ -102,6 +103,7 @@ def release_curves(
     notes = list(_note_rounding(analysis, curves, rule))
     if analysis.is_adjusted:
         notes += note_adjustment(analysis, exact.table, rule.count)
+        notes += note_unadjusted(analysis, exact.table)
     notes += note_absent_groups(analysis, exact.table, records_by_group.keys() - curves.keys())
 
     logrank = stratified = None

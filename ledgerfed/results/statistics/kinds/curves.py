@@ -87,6 +87,7 @@ def _fill(
     notes += [*note_repeated_patients(empty.table), *note_intervals(empty.table, plan)]
     logrank, stratified = study_curves.log_rank(table), study_curves.log_rank(table["stratified"])
     notes += study_curves.note_confounding_by_site(logrank, stratified)
+    notes += study_curves.note_unadjusted(analysis, table)
 
     parts: tuple[Part, ...] = ()
     if rows:

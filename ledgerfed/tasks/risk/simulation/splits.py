@@ -84,8 +84,8 @@ class Splits:
         if (baseline := self.unbeaten_baseline()) is None:
             return [mean, *others]
         no_signal = (
-            f"the federated model is not shown to predict better than {baseline} alone; its gain may only be "
-            "that it fits less noise"
+            f"the federated model is not shown to predict better than {baseline} alone; its gain, also any "
+            "member's, may only be that it fits less noise"
         )
         return [mean, decisive(no_signal, "no signal"), *others]
 
