@@ -59,6 +59,8 @@ class MeanComparison(NamedTuple):
         other_mean = float(self.mean * self.rows - self.values.sum()) / other_rows
         if site_mean * other_mean <= 0:  # no change of unit turns one into the other
             return None
+        if other_mean <= 1 and {*self.values.tolist()} == {0, 1}:  # a share of yeses has no unit
+            return None
         if 1 / self.factor < site_mean / other_mean < self.factor:
             return None
 

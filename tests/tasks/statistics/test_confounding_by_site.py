@@ -69,3 +69,8 @@ def test_analyses_without_a_comparison_within_sites_say_that_they_are_not_adjust
     ):
         assert says(result, "not adjusted for site") == [True] * 2
     assert says(study.cox("time ~ arm", event="dead"), "site") == [False] * 2
+
+
+def test_a_treatment_that_one_site_seldom_gives_is_not_taken_for_another_unit():
+    table = patients(4).assign(treated=lambda rows: 1 * (rows.index % np.where(rows.index < 200, 40, 2) == 0))
+    assert "check the unit" not in " ".join(lf.simulate_statistics(table, "member").glm("a ~ treated").notes)
