@@ -232,8 +232,8 @@ def test_one_endpoint_is_kept_and_a_wrong_one_is_named():
 
 
 def test_a_command_is_quoted_for_a_shell_and_keeps_every_option():
-    line = Line([Path("-a  b.csv")], {"target": "it's", "nonlinear": False, "level": [80, 95], "time": None})
-    words = ["./-a  b.csv", "--target", "it's", "--no-nonlinear", "--level", "80", "--level", "95"]
+    line = Line([Path("-a  b.csv")], {"nonlinear": False}, target="it's", level=[80, 95], time=None)
+    words = ["./-a  b.csv", "--target", "it's", "--level", "80", "--level", "95", "--no-nonlinear"]
     assert shlex.split(str(line))[2:] == words
 
 

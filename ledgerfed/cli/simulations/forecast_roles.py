@@ -41,9 +41,9 @@ _DATE: Final = re.compile(r"\d+[/.-]\w+[/.-]\d+")
 
 def read_with_times(line: Line) -> Table | None:
     """Return the first table with its times; None if they cannot be read, which the task then reports."""
-    named = (line["target"], line["series"], line["member_col"], *(line["ignore"] or ()))
+    named = (line.target, line.series, line.member_col, *(line.ignore or ()))
     try:
-        return read_dated(str(line.files[0]), sheet=line["sheet"], time=line["time"], named=named)
+        return read_dated(str(line.files[0]), sheet=line.sheet, time=line.time, named=named)
     except LedgerFedError:
         return None
 
@@ -51,7 +51,7 @@ def read_with_times(line: Line) -> Table | None:
 def read_without_times(line: Line) -> Table | None:
     """Return the first table as it stands; None if it cannot be read, which the task then reports."""
     try:
-        return read_table(str(line.files[0]), sheet=line["sheet"], timed=False)
+        return read_table(str(line.files[0]), sheet=line.sheet, timed=False)
     except LedgerFedError:
         return None
 
@@ -62,11 +62,11 @@ def has_regular_rows(line: Line, table: Table) -> bool:
     times = table.columns[table.time]
     if spacing_of(different_times(times.values), counted=times.spelling is Spelling.COUNT) is None:
         return False
-    if line["series"] not in (None, EACH_COLUMN):
+    if line.series not in (None, EACH_COLUMN):
         return True
-    free = [name for name in table.columns if name not in (table.time, table.find(line["target"] or "y"))]
+    free = [name for name in table.columns if name not in (table.time, table.find(line.target or "y"))]
     try:
-        return find_keys(table, table.time, free, valued=bool(line["target"])) is not None
+        return find_keys(table, table.time, free, valued=bool(line.target)) is not None
     except LedgerFedError:  # several columns could, and the task asks which
         return True
 
@@ -82,15 +82,15 @@ def question_on_series(line: Line, error: LedgerFedError) -> LedgerFedError:
     if table is None or table.time is None:
         return error
     taken = [table.time, *line.named_columns(table.columns)]
-    is_log = not line["target"] and all(map(is_numbering, likely_targets(table, taken)))
-    is_irregular = line["agg"] is None and (is_log or not has_regular_rows(line, table))
+    is_log = not line.target and all(map(is_numbering, likely_targets(table, taken)))
+    is_irregular = line.agg is None and (is_log or not has_regular_rows(line, table))
     completed = _with_target(completed, table, taken, hints)
     if is_irregular:
         completed = _with_aggregation(completed, table, taken, hints)
     changes = completed.changes_from(line)
     if not changes or (len(changes) == 1 and completed.has_placeholders and not is_irregular):
         return error  # which asks for just that
-    if not line["target"] and not line["task"] and is_irregular:
+    if not line.target and not line.task and is_irregular:
         hints.append(
             "If the rows are subjects, like patients, give only their outcome: --target, and --event."
         )
@@ -99,7 +99,7 @@ def question_on_series(line: Line, error: LedgerFedError) -> LedgerFedError:
 
 def _with_times(line: Line, hints: list[str]) -> tuple[Line, Table | None]:
     table = read_with_times(line)
-    if table is not None or line["time"] or (untimed := read_without_times(line)) is None:
+    if table is not None or line.time or (untimed := read_without_times(line)) is None:
         return line, table
     dates = untimed.of(Kind.TIME)
     if len(dates) > 1:
@@ -107,7 +107,7 @@ def _with_times(line: Line, hints: list[str]) -> tuple[Line, Table | None]:
         return line.changed(time=COLUMN), read_with_times(line.changed(time=dates[0]))
     first_cells = (untimed.columns[name].cells[0] for name in untimed.of(Kind.TEXT))
     has_unread_dates = any(_DATE.search(cell) or format_like(cell) for cell in first_cells)
-    if dates or has_unread_dates or line["time_format"] or not is_in_order(untimed):
+    if dates or has_unread_dates or line.time_format or not is_in_order(untimed):
         return line, None
     return line.changed(time=ROWS), read_with_times(line.changed(time=ROWS))
 
@@ -117,8 +117,8 @@ def _with_target(line: Line, table: Table, taken: list[str], hints: list[str]) -
     targets = likely_targets(table, taken)
     has_text = any(name not in taken for name in table.of(Kind.TEXT))
     is_wide = len(line.files) == 1 and not has_text and not holds_several(table, table.time)
-    is_wide = line["series"] == EACH_COLUMN or (is_wide and not line["series"])
-    if line["target"] or "y" in table.columns or len(targets) < 2 or is_wide:
+    is_wide = line.series == EACH_COLUMN or (is_wide and not line.series)
+    if line.target or "y" in table.columns or len(targets) < 2 or is_wide:
         return line
     named = [name for name in targets if names_a_target(name)]
     if len(named) == 1 and not _has_persons(table):
@@ -129,7 +129,7 @@ def _with_target(line: Line, table: Table, taken: list[str], hints: list[str]) -
 
 
 def _with_aggregation(line: Line, table: Table, taken: list[str], hints: list[str]) -> Line:
-    target = line["target"] or next(iter(likely_targets(table, taken)), None)
+    target = line.target or next(iter(likely_targets(table, taken)), None)
     if target is None:
         return line
     hints.append(
@@ -137,7 +137,7 @@ def _with_aggregation(line: Line, table: Table, taken: list[str], hints: list[st
         "time-mean for levels that are logged when they change, or count for the number of rows."
     )
     hints.append("--freq sets the period, such as D for days.")
-    if not line["series"] and (groups := likely_groups(table, [*taken, target])):
+    if not line.series and (groups := likely_groups(table, [*taken, target])):
         hints.append(f"--series makes a member of each value of a column, such as {some_columns(groups)}.")
     return line.changed(agg=_HOW)
 
@@ -147,9 +147,9 @@ def _has_persons(table: Table) -> bool:
 
 
 def _meaning(line: Line, time: str) -> str:
-    what = repr(line["target"]) if line["target"] else "the values"
-    if line["agg"] == "count":
+    what = repr(line.target) if line.target else "the values"
+    if line.agg == "count":
         what = "the number of rows"
-    elif line["agg"]:
-        what = f"the {line['agg']} of {what}"
+    elif line.agg:
+        what = f"the {line.agg} of {what}"
     return f"forecasts {what} in the order of the rows" if time == ROWS else f"forecasts {what} by {time!r}"

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from ledgerfed.cli.simulations.line import Line, UnsettledTableError, ask, some_columns
+from ledgerfed.cli.simulations.line import Line, ask, some_columns
+from ledgerfed.cli.simulations.unsettled import UnsettledTableError
 from ledgerfed.data.modalities.id_columns import find_ids
 from ledgerfed.data.modalities.labels import listed
 from ledgerfed.data.modalities.likely_roles import Evidence, LikelyRoles
@@ -26,14 +27,14 @@ def question_on_roles(
     """Return the question that ends in a completed `line`; `ids` are those that repeat, if any do."""
     hints = [*_on_outcomes(roles), *hints] if outcome is None else [*hints]
     others = [name for name, evidence in roles.outcomes.items() if evidence >= Evidence.CONDITION]
-    if outcome and not asked["target"] and (others := [name for name in others if name != outcome]):
+    if outcome and not asked.target and (others := [name for name in others if name != outcome]):
         hints.append(f"--target could also be {some_columns(others)}.")
-    if not line["predictors"] and not line["modality"]:
+    if not line.predictors and not line.modality:
         hints.append(
             "Which columns are known only after the outcome? Add those to --ignore, or they are predictors: "
             f"{some_columns(_free_columns(line, roles, outcome), _LISTED_PREDICTORS)}."
         )
-    has_time = line["time"] or (line["horizon"] and roles.source.find("ds"))
+    has_time = line.time or (line.horizon and roles.source.find("ds"))
     if not has_time and not any("--time" in hint for hint in hints):
         hints.append("A time to the event or to censoring belongs in --time, with --horizon.")
     question = "Which column is the outcome?" if outcome is None else "Please confirm its columns' roles."
@@ -45,8 +46,8 @@ def question_on_roles(
 def notes_on_roles(asked: Line, line: Line, source: Source, ids: str | None) -> list[str]:
     """Return a note on each role that was added to a line which runs at once."""
     texts = {
-        "target": f"{line['target']!r} is taken for the outcome; --target names another",
-        "member_col": f"each {line['member_col']!r} is a member; --member-col names another column",
+        "target": f"{line.target!r} is taken for the outcome; --target names another",
+        "member_col": f"each {line.member_col!r} is a member; --member-col names another column",
         "members": "no column of sites was found that would do; --member-col names one",
         "series": f"{ids!r} repeats with other values and no time, so each row is a case of its own",
     }
@@ -55,21 +56,21 @@ def notes_on_roles(asked: Line, line: Line, source: Source, ids: str | None) -> 
 
 
 def _meaning(asked: Line, line: Line, outcome: str | None, ids: str | None) -> list[str]:
-    event = " or ".join(line["event"] or ["1 or yes"])
+    event = " or ".join(line.event or ["1 or yes"])
     parts = [f"predicts {outcome!r} = {event}"]
-    if line["time"] and line["horizon"]:
-        parts.append(f"reads {line['time']!r} as the time to the event or to censoring")
+    if line.time and line.horizon:
+        parts.append(f"reads {line.time!r} as the time to the event or to censoring")
     if ids:
         parts.append(f"takes each row as a case though {ids!r} repeats")
-    if later := [name for name in line["ignore"] or () if name not in (asked["ignore"] or ())]:
+    if later := [name for name in line.ignore or () if name not in (asked.ignore or ())]:
         names = [name for text in later for name in text.split(",")]
         parts.append(f"leaves out {listed(names)} as known only afterwards")
     if "min_events" in line.changes_from(asked):
-        parts.append(f"lets an update rest on {line['min_events']} events")
-    if line["members"]:
-        parts.append(f"and splits the rows into {line['members']} members at random")
+        parts.append(f"lets an update rest on {line.min_events} events")
+    if line.members:
+        parts.append(f"and splits the rows into {line.members} members at random")
     else:
-        parts.append(f"and makes each {repr(line['member_col']) if line['member_col'] else 'site'} a member")
+        parts.append(f"and makes each {repr(line.member_col) if line.member_col else 'site'} a member")
     return parts
 
 

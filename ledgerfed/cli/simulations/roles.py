@@ -17,7 +17,7 @@ from __future__ import annotations
 from typing import Final
 
 from ledgerfed.cli.simulations.forecast_roles import has_regular_rows, read_with_times, read_without_times
-from ledgerfed.cli.simulations.line import OF_FORECASTS, OF_RISKS, Line
+from ledgerfed.cli.simulations.line import Line
 from ledgerfed.cli.simulations.risk_roles import open_likely_roles, settle_risk
 from ledgerfed.data.modalities.later_columns import find_later_columns
 from ledgerfed.data.modalities.likely_roles import EVENTS, PERSONS, Evidence, LikelyRoles
@@ -42,10 +42,11 @@ def settle_roles(line: Line) -> tuple[Line, list[str]]:
         UnsettledTableError: the user must confirm a command, or answer a question.
         InvalidValueError: the outcome is continuous.
     """
-    is_forecast = line["task"] == FORECAST or any(line.given(OF_FORECASTS).values())
-    if is_forecast or line["series"] == EACH_COLUMN or not line.has_files:
+    telling = line.changed(plot=None, by_modality=False)  # these two do not say which task is meant
+    is_forecast = line.task == FORECAST or telling.flags_only_of(FORECAST)
+    if is_forecast or line.series == EACH_COLUMN or not line.has_files:
         return line, []
-    if line["task"] == RISK or any(line.given(OF_RISKS).values()):
+    if line.task == RISK or telling.flags_only_of(RISK) or line.predictors or line.categories:
         roles = open_likely_roles(line)
         return (line.completed(task=RISK), []) if roles is None else settle_risk(line, roles)
 
@@ -60,7 +61,7 @@ def settle_roles(line: Line) -> tuple[Line, list[str]]:
 
 def _has_real_times(line: Line, table: Table) -> bool:
     """Return whether the times are dates or periods, or numbers that the user named."""
-    if line["time"] or table.time == "ds":
+    if line.time or table.time == "ds":
         return True
     return table.time is not None and table.columns[table.time].spelling is not Spelling.COUNT
 
@@ -68,14 +69,14 @@ def _has_real_times(line: Line, table: Table) -> bool:
 def _may_hold_cases(line: Line, table: Table) -> bool:
     """Return whether it is worth reading a table with times again, as one of patients."""
     has_signs = any(has_word(name, f"{EVENTS}|{PERSONS}|usubjid|redcap") for name in table.columns)
-    return has_signs or (line["series"] is None and not has_regular_rows(line, table))
+    return has_signs or (line.series is None and not has_regular_rows(line, table))
 
 
 def _holds_cases(line: Line, roles: LikelyRoles, table: Table | None) -> bool:
-    target = roles.source.find(line["target"] or "y")
-    if line["target"] and target is None:
+    target = roles.source.find(line.target or "y")
+    if line.target and target is None:
         return roles.has_persons and table is None
-    if line["time"] and not roles.has_persons:
+    if line.time and not roles.has_persons:
         return False
     if target is not None:
         evidence = LikelyRoles(roles.source).outcomes.get(target, 0)
@@ -110,7 +111,7 @@ def _are_series(line: Line, roles: LikelyRoles, table: Table | None, *, has_outc
         names_times = any(role_of(name) not in (None, Role.COUNTER) for name in unread)
         return names_times or is_in_order(untimed) or _has_few_columns(untimed)
     if _has_real_times(line, table):
-        return not has_signs or line["series"] is not None or has_regular_rows(line, table)
+        return not has_signs or line.series is not None or has_regular_rows(line, table)
     if holds_several(table, table.time):
         return not has_signs or (not roles.has_persons and has_regular_rows(line, table))
     if roles.has_persons or roles.evidence >= Evidence.LABEL:
