@@ -33,6 +33,8 @@ def require_same(found, said, tolerance=1e-9, where=""):
             assert key in found, f"{where}/{key} is gone"
             require_same(found[key], value, tolerance, f"{where}/{key}")
     elif isinstance(said, list):
+        if where.endswith("/parts"):  # further tables may follow the released ones, which keep their places
+            found = found[: len(said)]
         assert len(found) == len(said), where
         for index, pair in enumerate(zip(found, said, strict=True)):
             require_same(*pair, tolerance, f"{where}/{index}")
