@@ -1,9 +1,9 @@
-"""`make test-changed` chooses the tests that a change can reach, and no others."""
+"""`make test-changed` chooses the tests that a change can reach, and `make test-near` the nearest."""
 
 from __future__ import annotations
 
 import pytest
-from reached_tests import Tree, reached
+from reached_tests import Tree, nearest_first, reached
 
 FILES = {
     "pyproject.toml": """
@@ -59,3 +59,30 @@ def test_a_file_reaches_the_test_that_depends_on_it(tree, changed, test):
 
 def test_the_settings_reach_all_tests_and_no_change_reaches_none(tree):
     assert (len(reached(tree, ["pyproject.toml"])), reached(tree, [])) == (5, [])
+
+
+BY_DISTANCE = [
+    "tests/cli/test_read.py",
+    "tests/data/test_units.py",
+    "tests/data/tables/test_write.py",
+    "tests/data/tables/test_dates.py",
+    "tests/data/tables/test_read.py",
+    "tests/api/test_pages.py",
+    "tests/test_docs.py",
+]
+
+
+@pytest.mark.parametrize(
+    ("changed", "order"),
+    [
+        pytest.param(["ledgerfed/data/tables/read.py"], [4, 2, 3, 1, 0, 5, 6], id="folder, then name"),
+        pytest.param(["api/ledgerfed_api/routes/models.py"], [5, 0, 1, 2, 3, 4, 6], id="the API's folder"),
+        pytest.param(["ledgerfed/store/tables/rows.py"], [0, 1, 2, 3, 4, 5, 6], id="another parent"),
+        pytest.param(["tests/test_docs.py"], [6, 0, 1, 2, 3, 4, 5], id="a changed test"),
+        pytest.param(
+            ["ledgerfed/data/tables/read.py", "ledgerfed/cli/up.py"], [0, 4, 1, 2, 3, 5, 6], id="turns"
+        ),
+    ],
+)
+def test_the_nearest_tests_come_first_and_none_is_lost(changed, order):
+    assert nearest_first(BY_DISTANCE, changed) == [BY_DISTANCE[place] for place in order]
