@@ -21,6 +21,8 @@ from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.task import BUILT_IN
 
+pytestmark = pytest.mark.integration
+
 
 def _git(*arguments: str) -> str:
     environment = {"PATH": os.environ["PATH"], "GIT_CONFIG_NOSYSTEM": "1"}  # no ignore file of this machine

@@ -13,7 +13,9 @@ from aiosmtpd.smtp import AuthResult
 from support.harness.identity_provider import identity_provider
 from support.harness.installed_programs import program
 from support.harness.node_processes import called
+from support.harness.ports import reserved_port
 from support.harness.processes import finished
+from support.harness.waiting import PATIENCE
 from support.transport.authorities import Authority
 
 from ledgerfed.errors import StoreError
@@ -59,13 +61,13 @@ class Relay:
         self.context = Certificate(str(self.certificate), str(key)).context()
 
     def start(self, tls="none", **options):
-        with socket.create_server((HOST, 0)) as free:
-            self.port = free.getsockname()[1]
+        self.port = reserved_port()
         if tls != "none":
             options["ssl_context" if tls == "implicit" else "tls_context"] = self.context
         server = Controller(
             self, HOST, self.port, authenticator=self.admit, auth_require_tls=False, **options
         )
+        server.ready_timeout = PATIENCE
         server.start()
         self.stack.callback(server.stop)
 
@@ -93,6 +95,7 @@ def relay(tmp_path):
         yield Relay(tmp_path, stack)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("tls", "lacking"), [("implicit", "LOGIN"), ("starttls", "PLAIN")])
 def test_mail_passes_a_self_signed_relay_with_an_umlaut_in_the_password(relay, tls, lacking):
     relay.start(tls, auth_exclude_mechanism=[lacking])
@@ -105,6 +108,7 @@ def test_mail_passes_a_self_signed_relay_with_an_umlaut_in_the_password(relay, t
     assert relay.mails == [("A test from ledgerfed", [A, B])]
 
 
+@pytest.mark.integration
 def test_implicit_tls_is_known_by_its_port_or_recommended(relay, monkeypatch):
     relay.start("implicit")
     home = relay.declare(certificate="relay.pem")
@@ -115,6 +119,7 @@ def test_implicit_tls_is_known_by_its_port_or_recommended(relay, monkeypatch):
     assert check(home, "mail").startswith("ok")
 
 
+@pytest.mark.integration
 def test_each_mistake_in_mail_has_its_remedy(relay):
     relay.start()
     for settings, words in (
@@ -149,6 +154,7 @@ def look(relay, monkeypatch):
     return run
 
 
+@pytest.mark.integration
 def test_a_refused_recipient_gets_the_mail_later_and_nobody_twice(relay, look):
     relay.unknown = {B}
     for _ in range(2):
@@ -158,6 +164,7 @@ def test_a_refused_recipient_gets_the_mail_later_and_nobody_twice(relay, look):
     assert relay.mails == [(FINISHED, [A]), (FINISHED, [B])]
 
 
+@pytest.mark.integration
 def test_a_refusal_outlasts_its_event(relay, look):
     relay.unknown = {B}
     assert look() == look([]) is not None
@@ -165,6 +172,7 @@ def test_a_refusal_outlasts_its_event(relay, look):
     assert look([]) is None
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("damage", ["{", "[]", '{"sent": 3}', '{"reached": {"a": [1]}}'])
 def test_a_damaged_state_is_told_and_loses_no_mail(relay, look, damage):
     (relay.home / "mail.json").write_text(damage)
@@ -173,6 +181,7 @@ def test_a_damaged_state_is_told_and_loses_no_mail(relay, look, damage):
     assert [subject for subject, _ in relay.mails] == [mail._STATE_LOST, FINISHED]
 
 
+@pytest.mark.integration
 def test_unreadable_studies_are_a_failure(look):
     def unreadable():
         raise StoreError("torn")
@@ -200,6 +209,7 @@ def test_a_certificate_is_judged_by_name_dates_and_authority(tmp_path, monkeypat
     assert "does not trust" not in check(tmp_path, "certificate")
 
 
+@pytest.mark.integration
 def test_behind_a_proxy_its_certificate_is_tested(relay):
     relay.start("implicit")
     home = write(relay.home, url=f"https://{HOST}:{relay.port}/research")
@@ -208,6 +218,7 @@ def test_behind_a_proxy_its_certificate_is_tested(relay):
     assert "start the proxy" in check(home, "certificate")
 
 
+@pytest.mark.integration
 def test_the_provider_is_tested(tmp_path):
     with identity_provider() as provider:
         client = {"client_id": "ledgerfed", "client_secret_env": "MAIL_PASSWORD", "readers": "staff"}
@@ -265,6 +276,7 @@ def test_a_connection_string_is_not_printed(tmp_path, url):
     assert "no URL of a database" in check(tmp_path, "data.a", password="Secret99")
 
 
+@pytest.mark.integration
 def test_a_secret_in_place_of_its_variable_is_not_printed(tmp_path):
     with socket.create_server((HOST, 0)) as own:
         issuer = f"http://{HOST}:{own.getsockname()[1]}"

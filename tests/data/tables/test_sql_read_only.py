@@ -2,11 +2,13 @@
 
 import socket
 import threading
-import time
+from concurrent.futures import Future
 
 import pytest
 from sqlalchemy import create_engine
+from support.harness.waiting import PATIENCE
 
+from ledgerfed.data.tables import sql_limits
 from ledgerfed.data.tables.sql import run_query
 from ledgerfed.data.tables.sql_limits import VARIABLE
 from ledgerfed.errors import ConfigurationError, InvalidValueError
@@ -64,16 +66,30 @@ def test_the_database_stops_an_endless_query(url, monkeypatch):
         run_query(url, ENDLESS.format("max(n)"))
     for thread in threading.enumerate():
         if thread.name == "query":
-            thread.join(20)
+            thread.join(PATIENCE)
             assert not thread.is_alive()
 
 
+@pytest.mark.integration
 def test_a_silent_server_holds_nobody_up(monkeypatch):
     monkeypatch.setenv(VARIABLE, "0.2")
-    start = time.monotonic()
-    with socket.create_server(("127.0.0.1", 0)) as silent, pytest.raises(InvalidValueError, match="within"):
-        run_query(f"postgresql://me@127.0.0.1:{silent.getsockname()[1]}/a", "stays")
-    assert time.monotonic() - start < 20
+    waits = []
+
+    class NotedFuture(Future):
+        def result(self, timeout=None):
+            try:
+                return super().result(timeout)
+            finally:
+                waits.append((timeout, self.done()))
+
+    monkeypatch.setattr(sql_limits, "Future", NotedFuture)
+    earlier = set(threading.enumerate())
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        with pytest.raises(InvalidValueError, match="within"):
+            run_query(f"postgresql://me@127.0.0.1:{silent.getsockname()[1]}/a", "stays")
+        still_running = [thread.name for thread in set(threading.enumerate()) - earlier]
+    assert waits == [(0.2, False)]
+    assert "query" in still_running
 
 
 @pytest.mark.parametrize("seconds", ["0", "nan", "5 min"])

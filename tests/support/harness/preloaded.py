@@ -90,6 +90,7 @@ class Copy(subprocess.Popen):
         super().__init__(command, **options)
 
     def _execute_child(self, args, _executable, _preexec, _close, _passed, cwd, env, *further):
+        sys.audit("subprocess.Popen", args[0], args, cwd, env)  # as the method that this one replaces
         pipes = further[3:9]
         ends = pipes[0], pipes[3], pipes[5]
         status = Path("/proc/self/status").read_text()
