@@ -1,9 +1,10 @@
-"""The relay that the figures of slow lines rest on. Times have lower bounds only, which load cannot break."""
+"""The relay that the figures of slow lines rest on."""
 
+import asyncio
 import os
 import socket
-import time
 from contextlib import contextmanager
+from types import SimpleNamespace
 
 import pytest
 from support.harness.waiting import PATIENCE
@@ -42,17 +43,26 @@ def require_silence(endpoint):
     endpoint.settimeout(PATIENCE)
 
 
-def test_the_connections_of_a_site_share_its_uplink(relay):
+def test_the_connections_of_a_site_share_its_uplink(relay, monkeypatch):
+    pauses = []
+
+    async def note_pause(seconds):
+        pauses.append(seconds)
+
+    # The relay's clock stands at 0, so it pauses until each chunk is due.
+    monkeypatch.setattr("support.lines.relay.time", SimpleNamespace(monotonic=lambda: 0.0))
+    monkeypatch.setattr(
+        "support.lines.relay.asyncio", SimpleNamespace(**vars(asyncio) | {"sleep": note_pause})
+    )
     founder, first, second = relay.lines
     relay.throttle(mbit=1, round_trip_ms=100)
     data = os.urandom(12_500)
     with connection(first, founder) as to_first, connection(second, founder) as to_second:
-        began = time.monotonic()
         for _, far in (to_first, to_second):
             far.sendall(data)
             far.close()
         assert [read_to_end(near) for near, _ in (to_first, to_second)] == [data, data]
-    assert time.monotonic() - began >= 0.2 + 0.05
+    assert max(pauses) == pytest.approx(0.2 + 0.05)  # both messages on one uplink, and half a round trip
     assert [line.uplink.carried for line in relay.lines] == [25_000, 0, 0]
     assert [line.downlink.carried for line in relay.lines] == [0, 12_500, 12_500]
 

@@ -66,6 +66,7 @@ def test_a_database_that_went_away_is_not_ready(serve) -> None:
     assert [c["ok"] for c in ready.json()["checks"]] == [False]
 
 
+@pytest.mark.usefixtures("note_time")
 def test_a_monitor_learns_what_should_wake_somebody(serve) -> None:
     """Every name that the example of alerts watches is there."""
     served = serve()
@@ -99,6 +100,7 @@ def test_a_chain_that_is_away_fails_readiness_health_and_metrics(serve) -> None:
     assert "ledgerfed_chain_away 0.0" in served.client.get("/metrics").text
 
 
+@pytest.mark.usefixtures("note_time")
 def test_a_missing_quorum_fails_health_and_a_change_that_waits_is_listed(serve) -> None:
     served = serve(hosts="testserver")
     standing = LedgerSummary(3, True, 0, 5, "open", 4, (0, 1, 2, 3), (0, 1, 2, 3), 3, 3, None, announced=True)

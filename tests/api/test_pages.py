@@ -90,21 +90,22 @@ def test_of_many_updates_the_overview_shows_the_rejected_and_counts_the_others(s
     assert re.search(r"The round's page has \d more", text)
 
 
-def test_the_overview_names_whose_part_of_the_round_has_come_to_the_node_here(served, show):
+def test_the_overview_names_whose_part_of_the_round_has_come_to_the_node_here(served, show, note_time):
     note = served.workspace / "peers.json"
     phase = int(Phase.SEALED)
     try:
         for number, shown in ((5, True), (4, False)):
             under_way = {"round": number, "phase": phase, "heard": [0, 2]}
-            document = {"at": int(time.time()), "url": None, "peers": [], "under_way": under_way}
+            document = {"at": note_time, "url": None, "peers": [], "under_way": under_way}
             note.write_text(json.dumps(document))
             assert ("Came in so far: North, East." in str(show("/"))) is shown
-        note.write_text(json.dumps(document | {"at": int(time.time()) - 150}))
+        note.write_text(json.dumps(document | {"at": note_time - 150}))
         assert "This member's node last ran 2 minutes ago." in str(show("/"))
     finally:
         note.unlink()
 
 
+@pytest.mark.usefixtures("note_time")
 def test_only_the_member_reads_why_its_node_sits_out(served, show):
     at_home = TestClient(served.client.app, client=("127.0.0.1", 50_000), headers={"host": "localhost:8080"})
     note, under_way = served.workspace / "peers.json", {"sits_out": {"round": 5, "why": "<b> has no rows"}}

@@ -55,6 +55,7 @@ def test_on_contract_2_any_number_of_pauses_is_no_failure() -> None:
     assert failed_rounds(replace(paused, contract_version=2)) == ()
 
 
+@pytest.mark.usefixtures("note_time")
 @pytest.mark.slow
 def test_names_are_for_readers_and_the_reason_for_the_member_alone(serve) -> None:
     served = serve(hosts="testserver")
@@ -79,6 +80,7 @@ def test_names_are_for_readers_and_the_reason_for_the_member_alone(serve) -> Non
     assert "east" not in served.client.get("/v1/node/health").text + served.client.get("/metrics").text
 
 
+@pytest.mark.usefixtures("note_time")
 def test_to_await_a_batch_raises_no_alarm(serve) -> None:
     served, waits = serve(), {"round": 5, "why": "the next batch is complete in May", "waits": True}
     turnout = Turnout(1, dict.fromkeys(range(4), Attends.WAITING))

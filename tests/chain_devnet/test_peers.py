@@ -198,10 +198,8 @@ def test_a_peer_with_another_genesis_or_none_is_refused() -> None:
         for url in (other.url, alone.url):
             with pytest.raises(InvalidBlockError, match="another chain"):
                 pull(chain, Peer(url))
-        with socket.create_server(("127.0.0.1", 0)) as silent:
-            port = silent.getsockname()[1]
         with pytest.raises(PeerError, match="does not answer"):
-            pull(chain, Peer(f"http://127.0.0.1:{port}"))
+            pull(chain, Peer(f"http://127.0.0.1:{reserved_port()}"))
         assert chain.head.header.number == 0
 
 

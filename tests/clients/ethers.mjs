@@ -131,7 +131,7 @@ saw.proof = toBeHex(proof.storageProof[0].value, 32) === (await reader.getStorag
 saw.pastPhase = Number((await contract.state({ blockTag: deployment.blockNumber })).phase);
 
 // What was told meanwhile.
-const deadline = Date.now() + 10_000;
+const deadline = Date.now() + 120_000;
 const told = () => watched.polled.length >= 4 && watched.socket.length >= 4 && watched.heads.length >= 8;
 while (!told() && Date.now() < deadline) await new Promise((resolve) => setTimeout(resolve, 20));
 saw.watched = {

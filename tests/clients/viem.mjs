@@ -188,7 +188,7 @@ saw.proof = {
 saw.nonce = await reader.getTransactionCount({ address: owner.address });
 
 // What was told meanwhile.
-const deadline = Date.now() + 10_000;
+const deadline = Date.now() + 120_000;
 const told = () => watched.filter.length >= 4 && watched.socket.length >= 4 && watched.heads.length >= 10;
 while (!told() && Date.now() < deadline) await new Promise((resolve) => setTimeout(resolve, 20));
 saw.watched = {

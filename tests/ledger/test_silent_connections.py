@@ -4,6 +4,7 @@ import socket
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 
 import pytest
 from support.chain.keyed_endpoint import answering
@@ -66,16 +67,18 @@ def test_a_silent_stream_costs_seconds(remote_chain):
 )
 def test_a_server_that_turns_slow_gets_one_harmless_call_twice_at_most(monkeypatch, method, repeats):
     monkeypatch.setattr(providers, "SILENT_SECONDS", 0.05)
-    calls = []
+    calls, clock = [], SimpleNamespace(now=0.0)
+    monkeypatch.setattr(providers, "time", SimpleNamespace(monotonic=lambda: clock.now))
 
     def answer(_path, body):
         calls.append(body)
         if len(calls) > 1:
-            time.sleep(0.3)
+            time.sleep(0.3)  # long enough for a hedge
+            clock.now += PATIENCE / 8  # what the client measures, so that no real delay matters beside it
         return 200, {"result": "0x1"}
 
     with answering(answer) as origin:
-        rpc = JsonRpc(origin)
+        rpc = JsonRpc(origin, timeout=PATIENCE)
         assert [rpc.call(method) for _ in range(3)] == ["0x1"] * 3
     assert len(calls) <= 3 + repeats
 

@@ -16,7 +16,7 @@ def test_a_lane_without_requests_has_no_thread():
     answerers, answered = Answerers("quiet lane"), []
     for count in (1, 2):
         answerers.submit(0, lambda: answered.append("answer"))
-        until(lambda count=count: len(answered) == count and not threads_named("quiet lane"), seconds=20)
+        until(lambda count=count: len(answered) == count and not threads_named("quiet lane"))
 
 
 def test_threads_and_a_senders_places_are_bounded_and_requests_keep_their_order():

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 import requests
 from support.chain.keyed_endpoint import answering
+from support.harness.waiting import PATIENCE
 from support.transport.tls_endpoint import pinned_server
 
 from ledgerfed.errors import ConfigurationError, StoreError, WrongServerError, shown_url, without_secrets
@@ -20,14 +21,14 @@ KEY = "s3cretK3y"
 def test_only_the_server_with_the_pinned_key_is_sent_anything(tmp_path) -> None:
     with pinned_server(tmp_path) as (origin, pin, received):
         with session_for(origin + PIN) as session, pytest.raises(WrongServerError, match=origin):
-            session.post(origin, data=b"secret", timeout=30)
+            session.post(origin, data=b"secret", timeout=PATIENCE)
         with session_for(origin) as session, pytest.raises(requests.exceptions.SSLError):
-            session.post(origin, data=b"secret", timeout=30)
+            session.post(origin, data=b"secret", timeout=PATIENCE)
         assert received == []
         with session_for(origin + pin) as session:
-            assert session.post(origin + pin, data=b"{}", timeout=30).ok
+            assert session.post(origin + pin, data=b"{}", timeout=PATIENCE).ok
             with pytest.raises(requests.exceptions.InvalidSchema):
-                session.post(origin.replace("https", "http"), data=b"secret", timeout=30)
+                session.post(origin.replace("https", "http"), data=b"secret", timeout=PATIENCE)
         assert received == [b"{}"]
 
 
@@ -42,7 +43,7 @@ def test_proxy_variables_apply_to_every_host_but_loopback(monkeypatch) -> None:
             assert proxy_for(url) is None
         for url, path in ((f"{proxy}/a", "/a"), ("http://rpc.example/a", "http://rpc.example/a")):
             with session_for(url) as session:
-                assert session.post(url, json={}, timeout=30).json()["path"] == path
+                assert session.post(url, json={}, timeout=PATIENCE).json()["path"] == path
 
 
 def test_each_endpoint_of_a_list_keeps_its_secret_and_its_pin() -> None:
@@ -82,4 +83,4 @@ def test_a_pinned_connection_loads_none_of_the_systems_authorities(tmp_path, mon
     with pinned_server(tmp_path) as (origin, pin, _), session_for(origin + pin) as session:
         for loading in ("load_default_certs", "load_verify_locations"):
             monkeypatch.setattr(f"ssl.SSLContext.{loading}", lambda *_, **__: pytest.fail("it loads them"))
-        assert session.post(origin + pin, data=b"{}", timeout=30).ok
+        assert session.post(origin + pin, data=b"{}", timeout=PATIENCE).ok

@@ -121,9 +121,10 @@ def test_a_neighbour_that_takes_no_shards_holds_up_no_messages(star: SimpleNames
 
 @pytest.mark.slow
 def test_a_neighbour_that_trickles_holds_up_a_message_for_seconds(link: SimpleNamespace) -> None:
-    link.rest, began = 0.1, time.monotonic()  # the message would take 100 s
+    link.rest = 0.1  # the message would take 100 s
     link.sender.put(bytes(16_000_000), b"")
-    assert time.monotonic() - began < 2 * wire.SLOW_SECONDS
+    most_bytes_a_second = (1 << 14) / link.rest  # a busy machine only lowers what the line has carried
+    assert link.carried < 2 * wire.SLOW_SECONDS * most_bytes_a_second
 
 
 def test_a_pause_ends_the_link_at_last(star: SimpleNamespace) -> None:

@@ -695,14 +695,16 @@ def test_a_piece_of_another_length_ends_its_transfer(new_town, monkeypatch, leng
 
 
 @pytest.mark.parametrize("peer", [2, 3])
-def test_a_long_request_to_an_absent_member_ends_early(new_town, peer: int) -> None:
+def test_a_long_request_to_an_absent_member_ends_early(new_town, monkeypatch, peer: int) -> None:
+    """Neither the request's time limit nor a lease can end it within the test's patience."""
+    monkeypatch.setitem(wire._TIME_OUTS, "transport/link/tx/lease", int(4000 * PATIENCE))
     town = new_town(3, {0})
     asker = town.start_all()[1]
     town.stop(2)
-    began = time.monotonic()
-    with pytest.raises(WaitTimeoutError):
-        asker.request_bulk(peer, "blob", b"", 1, 80)
-    assert time.monotonic() - began < 15
+    pool = ThreadPoolExecutor(1)
+    request = pool.submit(asker.request_bulk, peer, "blob", b"", 1, 4 * PATIENCE)
+    pool.shutdown(wait=False)
+    assert isinstance(request.exception(PATIENCE), WaitTimeoutError)
 
 
 def test_a_published_message_arrives_once_whatever_names_are_subscribed(new_town, monkeypatch):

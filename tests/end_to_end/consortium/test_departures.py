@@ -110,6 +110,7 @@ STANDING = {
 }
 
 
+@pytest.mark.usefixtures("note_time")
 @pytest.mark.parametrize(
     ("facts", "state", "reason"),
     [

@@ -14,6 +14,7 @@ from ledgerfed.ledger.keys import demo_key
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.signature import address_of
 from support.chain.anvil_process import running_anvil
+from support.harness.waiting import PATIENCE
 from support.transport.plain_http import NO_AUTHORITIES
 
 NAMES = ("chain_devnet", "eth-tester", "anvil")
@@ -48,7 +49,7 @@ class Chain:
     def __init__(self, name: str, url: str) -> None:
         self.name = name
         self.url = url
-        self._client = httpx.Client(base_url=url, timeout=60, verify=NO_AUTHORITIES)
+        self._client = httpx.Client(base_url=url, timeout=PATIENCE, verify=NO_AUTHORITIES)
         self._ids = count(1)
 
     def exchange(self, *calls: tuple[str, tuple[object, ...]]) -> list[dict[str, Any]]:

@@ -10,6 +10,8 @@ from threading import Thread
 
 import httpx
 
+from support.harness.waiting import PATIENCE
+
 Answer = Callable[[str, bytes], tuple[int, object]]
 """(path with query, body) -> status and JSON document."""
 
@@ -56,5 +58,5 @@ def provider(chain: str, keys: set[str]) -> Iterator[str]:
             return 200, {"jsonrpc": "2.0", "id": 1, "error": {"code": -32000, "message": f"no key in {path}"}}
         return 200, client.post(chain, content=body, headers={"Content-Type": "application/json"}).json()
 
-    with httpx.Client(timeout=60, verify=False) as client, answering(answer) as origin:
+    with httpx.Client(timeout=PATIENCE, verify=False) as client, answering(answer) as origin:
         yield origin

@@ -21,6 +21,8 @@ from typing import Any
 
 import httpx
 
+from support.harness.waiting import PATIENCE
+
 Answer = dict[str, Any]
 _BY_TRANSACTION = ("eth_getTransactionByHash", "eth_getTransactionReceipt", "eth_getRawTransactionByHash")
 _STATE = ("eth_call", "eth_getCode", "eth_getBalance", "eth_getStorageAt", "eth_getProof")
@@ -96,7 +98,7 @@ class Provider:
         self.habits = habits
         self.odd = Counter[str]()
         self._target = target
-        self._client = httpx.Client(timeout=60, verify=False, trust_env=False)
+        self._client = httpx.Client(timeout=PATIENCE, verify=False, trust_env=False)
         self._lock = Lock()
         self._log: list[tuple[str, str, list[Any]]] = []
         self._turns = Counter[tuple[str, str]]()

@@ -11,6 +11,8 @@ from typing import Any
 
 import httpx
 
+from support.harness.waiting import PATIENCE
+
 Forward = Callable[[], dict[str, Any]]
 Rewrite = Callable[[str, list[Any], Forward], dict[str, Any]]
 """(method, parameters, forward) -> the response object; `forward()` is what the real chain answers."""
@@ -20,7 +22,7 @@ Rewrite = Callable[[str, list[Any], Forward], dict[str, Any]]
 def rewritten(target: str, rewrite: Rewrite) -> Iterator[str]:
     """Yield the URL of a proxy that answers each call, alone or in a batch, by `rewrite`."""
 
-    client = httpx.Client(timeout=60, verify=False)  # reading certificates for nothing takes long
+    client = httpx.Client(timeout=PATIENCE, verify=False)  # reading certificates for nothing takes long
 
     class Handler(BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"

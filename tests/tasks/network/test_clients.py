@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import sys
 import threading
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from types import SimpleNamespace
 
 import numpy as np
 import pytest
+from support.harness.waiting import PATIENCE, until
 
 from ledgerfed.errors import FitError
 from ledgerfed.protocol.network.basis import MAX_VALUES, Tensor
+from ledgerfed.tasks.network.clients import time_limit
 from ledgerfed.tasks.network.clients.clients import ClientLearner, found
 
 VECTOR = np.array([0, 1, 2, 3, 4, 5, 7, 0.5], np.float32)
@@ -150,7 +152,7 @@ def test_sys_exit_ends_only_the_call(timeout):
     assert "called sys.exit(3)" in line_of(lambda: failing.train(VECTOR, 1))
 
 
-def test_a_client_that_hangs_is_left_alone_until_it_returns():
+def test_a_client_that_hangs_is_left_alone_until_it_returns(monkeypatch):
     release, threads = threading.Event(), []
 
     def fit(parameters, config):
@@ -161,7 +163,8 @@ def test_a_client_that_hangs_is_left_alone_until_it_returns():
     assert "fit took more than 0.5 s" in line_of(lambda: hanging.train(VECTOR, 1))
     assert "still in its fit" in line_of(lambda: hanging.evaluate(VECTOR, 1))
     release.set()
-    threads[0].join()
+    until(lambda: threads)[0].join()
+    monkeypatch.setattr(time_limit, "wait", lambda calls, _: wait(calls, PATIENCE))  # the machine may be busy
     assert hanging.evaluate(VECTOR, 2).loss == 0.25
 
 

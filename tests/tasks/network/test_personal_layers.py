@@ -10,6 +10,7 @@ from types import SimpleNamespace
 import numpy as np
 import psutil
 import pytest
+from support.harness.waiting import PATIENCE
 
 from ledgerfed.errors import ConfigurationError, FitError
 from ledgerfed.membership.own_client import OwnClient
@@ -140,7 +141,7 @@ def test_a_second_worker_scores_only_from_the_first_ones_state(drift, earlier, s
     own.may_end.clear()
     with ThreadPoolExecutor() as pool:
         pool.submit(first.train, VECTOR, 2)
-        assert own.began.wait(60)
+        assert own.began.wait(PATIENCE)
         during = scoring.evaluate(VECTOR, 2)
         own.may_end.set()
     assert [*during.metrics] == [*scoring.evaluate(VECTOR, 2).metrics] == [scorer]

@@ -110,7 +110,7 @@ def test_a_removed_member_or_revoked_invitation_loses_an_open_connection(port, m
         assert not is_refused()
         port.members.clear()
         port.invitations.clear()
-        until(is_refused, seconds=20)
+        until(is_refused)
 
 
 @pytest.mark.ci

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 import requests
 from support.chain.bare_rounds import KEYS
+from support.harness.waiting import PATIENCE
 
 import ledgerfed
 from ledgerfed.membership.federation_file import FOUNDED, write_federation_file
@@ -38,7 +39,7 @@ MANAGING = (
 def post(members, caller=4, **body):
     session, url = session_at(members.port(1), CHAIN, TlsKey(KEYS[caller]))
     with session:
-        return session.post(url, timeout=30, **body)
+        return session.post(url, timeout=PATIENCE, **body)
 
 
 def call(method, *params, number=1):
@@ -65,7 +66,7 @@ def test_a_method_that_is_named_twice_reaches_the_validator_as_the_one_that_was_
 def test_a_contracts_refusal_comes_through_with_its_data(members):
     contract = "0x" + members.file.federation.contract.hex()
     asked = call("eth_call", {"to": contract, "data": "0xdeadbeef"}, "latest")
-    direct = requests.post(members.server.url, json=asked, timeout=30).json()["error"]
+    direct = requests.post(members.server.url, json=asked, timeout=PATIENCE).json()["error"]
     assert post(members, json=asked).json()["error"] == {"data": None} | direct
 
 
