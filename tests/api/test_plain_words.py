@@ -57,7 +57,7 @@ def app(home):
 
 
 @pytest.fixture(autouse=True)
-def running(home, monkeypatch):
+def running(home, monkeypatch, note_time):
     monkeypatch.setattr(rate_limit, "MOST_REQUESTS", 10_000)
     note_running(home)
 

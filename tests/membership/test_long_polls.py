@@ -2,13 +2,24 @@
 
 import asyncio
 
+import pytest
+from support.harness.waiting import PATIENCE
+
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership import long_polls
 from ledgerfed.membership.long_polls import LongPolls
 from ledgerfed.store.wakeups import notify
 
+pytestmark = pytest.mark.integration
 
-async def is_released(held, seconds=10.0):
+
+@pytest.fixture(autouse=True)
+def endless_hold(monkeypatch):
+    """No time limit releases a question within a test's patience."""
+    monkeypatch.setattr(long_polls, "HOLD_SECONDS", 4 * PATIENCE)
+
+
+async def is_released(held, seconds=PATIENCE):
     return bool((await asyncio.wait([held], timeout=seconds))[0])
 
 

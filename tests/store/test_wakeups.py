@@ -2,11 +2,13 @@
 
 import threading
 
+import pytest
 from support.harness.waiting import PATIENCE
 
 from ledgerfed.store.wakeups import HAS_SOCKETS, notify, watching
 
 
+@pytest.mark.integration
 def test_a_change_wakes_all_watchers_of_its_directory_and_no_other(tmp_path):
     first, second, stranger = (threading.Event() for _ in range(3))
     with (
