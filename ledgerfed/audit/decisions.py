@@ -33,6 +33,7 @@ from ledgerfed.protocol.replay.rounds import RoundTrace
 from ledgerfed.protocol.reputation import NEWCOMER, Reputation
 from ledgerfed.protocol.totals import progress_of
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
+from ledgerfed.released import initializer
 
 CHUNK = 50
 """Rounds per task of a process; a second process starts only for two tasks or more."""
@@ -246,7 +247,7 @@ def _replay_in_order(to_replay: Iterable[Decision], processes: int, chunk: int) 
     if processes < 2:
         yield from map(Decision.replay, to_replay)
         return
-    with ProcessPoolExecutor(processes, get_context("spawn"), _set_up_worker) as pool:
+    with ProcessPoolExecutor(processes, get_context("spawn"), initializer(_set_up_worker)) as pool:
         yield from pool.map(Decision.replay, to_replay, chunksize=chunk)
 
 

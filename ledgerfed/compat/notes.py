@@ -5,9 +5,12 @@ from __future__ import annotations
 import sys
 import warnings
 
+from ledgerfed.released import amend
+
 
 def note(old: str, instead: str) -> None:
     """Tell the user of the command line that `old` is deprecated, and what to use `instead`."""
+    amend()  # an old spelling runs as it did in its release
     sys.stderr.write(f"note: {_sentence(old, instead)}\n")
 
 

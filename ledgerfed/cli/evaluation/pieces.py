@@ -25,6 +25,7 @@ from typing import Any
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import write_whole
+from ledgerfed.released import initializer
 
 MOST_WORKERS = 61
 """Processes at once; Windows allows no more."""
@@ -74,7 +75,7 @@ def forget(directory: Path) -> None:
 def _compute(missing: Sequence[Piece], workers: int) -> Iterator[tuple[Piece, dict[str, Any]]]:
     if not missing:
         return
-    with ProcessPoolExecutor(min(workers, MOST_WORKERS), get_context("spawn"), begin) as pool:
+    with ProcessPoolExecutor(min(workers, MOST_WORKERS), get_context("spawn"), initializer(begin)) as pool:
         interrupted = signal.signal(signal.SIGINT, signal.SIG_IGN)  # new processes ignore it from the start
         try:
             waiting: dict[Future[dict[str, Any]], Piece] = {

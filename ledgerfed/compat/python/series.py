@@ -57,7 +57,7 @@ _SLOT = vars(Standardisation)["moments"]
 
 @amends(Standardisation)
 class _Standardisation:
-    moments: Any = property(_SLOT.__get__, lambda self, moments: _SLOT.__set__(self, _Moments(moments)))
+    moments: Any = property(lambda self: _Moments(_SLOT.__get__(self)), _SLOT.__set__)
 
     @besides(Standardisation.__init__, "Standardisation(columns, mean, sd)", "moments=", _names_columns)
     def __init__(

@@ -9,7 +9,7 @@ import socket
 from collections.abc import Collection
 from typing import Any
 
-from ledgerfed import cli
+from ledgerfed import cli, released
 from support.faults.machine import enter_network
 
 SETUP = "SITE_BEHIND_RELAY"
@@ -27,6 +27,7 @@ def main() -> None:
         _dial_from(setup["source"], setup["ports"])
     if "patch" in setup:
         file, name = setup["patch"]
+        released.amend()  # as for all code that is not ledgerfed's own
         runpy.run_path(file)[name]()
     cli.main()
 
