@@ -125,9 +125,9 @@ def defers():
 if __name__ == "__main__":
     if sys.argv[1] == "command":
         released.defer_amendments()
-    from ledgerfed.audit.decisions import _set_up_worker
+    from ledgerfed.tasks.forecast.families.family import family_names  # its package has released names
 
-    with ProcessPoolExecutor(1, get_context("spawn"), released.initializer(_set_up_worker)) as pool:
+    with ProcessPoolExecutor(1, get_context("spawn"), released.initializer(family_names)) as pool:
         print(pool.submit(defers).result(), flush=True)
     if sys.argv[1] == "program":
         released.defer_amendments()  # too late
