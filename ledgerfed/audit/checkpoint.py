@@ -15,12 +15,12 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 from ledgerfed.audit.round_checks import standing
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import NotFoundError, VerificationError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
@@ -88,14 +88,14 @@ class Checkpoint(Record):
         `validations` are the bundles of studies that have validated its model; the command verifies them too.
         """
         values = f"--genesis {to_hex(self.genesis)} --checkpoint {to_hex(self.transcript)}"
-        further = "".join(f" --validation {shlex.quote(str(file))}" for file in validations)
-        return f"ledgerfed audit verify {shlex.quote(str(bundle))}{further} {values}"
+        further = "".join(f" --validation {shell_words(file)}" for file in validations)
+        return f"ledgerfed audit verify {shell_words(bundle)}{further} {values}"
 
     def request(self, config: FederationConfig) -> str:
         """Return the command with which another member prints its own hashes of this round."""
         # A consortium's node runs several federations, so the command must say which; a study has a charter.
         is_in_consortium = config.charter is not None or config.task_name == CONSORTIUM
-        study = f" --study {shlex.quote(config.name)}" if is_in_consortium else ""
+        study = f" --study {shell_words(config.name)}" if is_in_consortium else ""
         return f"ledgerfed audit hashes{study} --round {self.round}"
 
 

@@ -8,6 +8,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import shlex
+import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
@@ -29,7 +30,8 @@ class Example:
         lines = [first]
         for number, option in enumerate(options, 1):
             room = width if number == len(options) else width - len(_CONTINUED)
-            if len(joined := f"{lines[-1]} {option}") <= room:
+            joined = f"{lines[-1]} {option}"
+            if len(joined) <= room or sys.platform == "win32":  # its shells continue no line after \
                 lines[-1] = joined
             else:
                 lines[-1] += _CONTINUED

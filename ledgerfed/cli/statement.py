@@ -14,6 +14,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, VerificationError
 from ledgerfed.files import read_toml, require_spared, write_whole
 from ledgerfed.node.runtime.storage.directory import own_signer, require_founded, require_home
@@ -172,7 +173,7 @@ def show(
 
 def read_answers(file: Path) -> dict[str, str]:
     """Return the answers that a person has written into a template."""
-    remedy = f"make one with: ledgerfed statement template > {file}"
+    remedy = f"make one with: ledgerfed statement template > {shell_words(file)}"
     written = dict.fromkeys(OPTIONAL, "") | read_toml(file, remedy)
     if unknown := written.keys() - ANSWERS.keys():
         raise InvalidValueError(f"{file}: {', '.join(sorted(unknown))} is no question of the template")

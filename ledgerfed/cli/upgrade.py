@@ -12,6 +12,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.process import private_files
+from ledgerfed.display.shell import shell_words
 from ledgerfed.protocol.hashing import to_hex
 
 if TYPE_CHECKING:
@@ -65,7 +66,7 @@ def upgrade(
     lines = _lines(document, directory)
     if bundle is not None and path is not None:
         copy = path.with_name(bundle.name)
-        then = f"each runs `ledgerfed upgrade --federation {path.name}` while the chain is up"
+        then = f"each runs `ledgerfed upgrade --federation {shell_words(path.name)}` while the chain is up"
         lines.append(
             f"give {path} and {copy} to every member; "
             + (then if done.kept is None else f"the old file is {done.kept} now")

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import json
-import shlex
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, Any, Final, Self, TypeVar
 
 from ledgerfed.display.remedies import in_study
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import write_whole
 from ledgerfed.membership.federation_file import (
@@ -169,7 +169,7 @@ class BallotBox:
             command, their_home = in_study(command, name), f"{DEFAULT_HOME}/{STUDIES}/{name}"
         if isinstance(motion, Amendment):
             theirs = f"{their_home}/{PROPOSALS}/{label(motion)}.json"
-            command += f" {theirs if count.own in cast else shlex.quote(str(self.proposal(motion)))}"
+            command += f" {theirs if count.own in cast else shell_words(self.proposal(motion))}"
         has_owner_voted = standing.owner in cast
         if not standing.quorum or (has_owner_voted and is_up_to_owner(motion, file, standing.owner)):
             deciders = {standing.owner}

@@ -11,11 +11,11 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.protocol.configuration import FederationConfig
@@ -115,7 +115,7 @@ def scoring_changes_in_words(before: FederationFile, after: FederationFile) -> I
         if loss == PLAIN and after.config.aggregation.rule == Rule.MEAN:
             yield f"the rule is {Rule.MEAN}; with a plain loss the default is --rule {Rule.CENTERED_CLIPPING}"
     for index in changed_exemptions(before, after):
-        name = shlex.quote(_name_at(index, before.names))
+        name = shell_words(_name_at(index, before.names))
         if index in new.exempt:
             yield f"--exempt {name}: {_consequence(after.config)}"
         else:

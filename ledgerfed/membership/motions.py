@@ -12,11 +12,11 @@ Rules:
 
 from __future__ import annotations
 
-import shlex
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import ClassVar, Final
 
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import ConflictError, InvalidValueError
 from ledgerfed.membership.epochs import change_to, require_holders, with_new_key, with_newcomer, without_place
 from ledgerfed.membership.exemptions import exempt_in, new_keys_exemption_in_words, scoring_changes_in_words
@@ -277,4 +277,4 @@ def _name(file: FederationFile, index: int) -> str:
 
 def _command(words: str, name: str) -> str:
     end_of_options = "-- " if name.startswith("-") else ""
-    return f"ledgerfed {words} {end_of_options}{shlex.quote(name)}"
+    return f"ledgerfed {words} {end_of_options}{shell_words(name)}"

@@ -5,12 +5,12 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.display.notes import Note
+from ledgerfed.display.shell import shell_words
 from ledgerfed.protocol.network.sizes import GIANT
 from ledgerfed.protocol.score import lower_median
 
@@ -121,7 +121,7 @@ def giants_in_words(members: Sequence[MemberSize]) -> Iterator[str]:
 
 def vote_for(name: str, size: int) -> str:
     """Return the remedy on nodes for a claim that counts for less than it says."""
-    return f"the members can agree to it: `ledgerfed config propose --size {shlex.quote(f'{name}={size}')}`"
+    return f"the members can agree to it: `ledgerfed config propose --size {shell_words(f'{name}={size}')}`"
 
 
 def _usual(members: Sequence[MemberSize]) -> int | None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -10,6 +9,7 @@ from typing import Any, Final
 
 from ledgerfed.audit.checkpoint import Checkpoint
 from ledgerfed.display.notes import kind_of, subject_of
+from ledgerfed.display.shell import shell_words
 from ledgerfed.display.text import visible
 from ledgerfed.display.wording import compose, error_wording
 from ledgerfed.errors import LedgerFedError
@@ -131,7 +131,7 @@ class StudyView:
         yield from section(_OWN_RULES, self.rules)
 
     def _hashes(self) -> list[str]:
-        command = f"ledgerfed audit hashes --study {shlex.quote(self.summary.name)}"
+        command = f"ledgerfed audit hashes --study {shell_words(self.summary.name)}"
         if self.checkpoint is not None:
             return [*self.checkpoint.lines(), f"For a report of another round: `{command} --round N`"]
         if (self.summary.folder / FOUNDED).exists():

@@ -28,6 +28,7 @@ from sqlalchemy.exc import ArgumentError, DBAPIError, NoSuchModuleError
 from sqlalchemy.exc import TimeoutError as PoolTimeoutError
 from sqlalchemy.pool import ConnectionPoolEntry
 
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import RESTORE as RESTORE
 from ledgerfed.errors import StoreError, shown_url, without_secrets
 from ledgerfed.files import disk_full, is_damage
@@ -50,9 +51,10 @@ def damaged_database(path: Path, finding: object) -> StoreError:
     home, what = consortium_home(path.parent), f"the database {path} is damaged ({finding})"
     if not (home / "key.json").exists():
         return StoreError(f"{what}; put a copy of it back, or move it away to begin with an empty one")
+    place = shell_words("--dir", home)
     return StoreError(
-        f"{what}; with the node stopped, run `ledgerfed backup FILE --dir {home}`, which leaves it out, move "
-        f"{home} away, and run {RESTORE} FILE --dir {home}`"
+        f"{what}; with the node stopped, run `ledgerfed backup FILE {place}`, which leaves it out, move "
+        f"{home} away, and run {RESTORE} FILE {place}`"
     )
 
 
@@ -159,7 +161,7 @@ def _engine(url: str | URL) -> Engine:
             f"{shown_url(str(url))!r} is not a database URL; write sqlite:///path or postgresql://host/name"
         ) from None
     except ImportError as error:
-        raise StoreError("PostgreSQL needs its driver: pip install 'psycopg[binary]'") from error
+        raise StoreError('PostgreSQL needs its driver: pip install "psycopg[binary]"') from error
     if engine.dialect.name == "sqlite":
         event.listen(engine, "connect", _prepare_sqlite)
         event.listen(engine, "begin", _begin_sqlite)

@@ -6,7 +6,6 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import os
-import shlex
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Final
@@ -15,6 +14,7 @@ from urllib.parse import quote
 from fastapi import Request
 from fastapi.responses import Response
 
+from ledgerfed.display.shell import shell_words
 from ledgerfed.display.wording import Wording
 from ledgerfed.errors import StoreError
 from ledgerfed.membership.studies.record import Stage, StudyRecord
@@ -225,7 +225,7 @@ def confirming_hashes(request: Request, view: View) -> dict[str, Any]:
     """Return the two hashes of the served study's newest round, and the command for those of any round."""
     folder = view.store.directory
     kept = kept_checkpoint(folder, view.record.federation)
-    option = f" --study {shlex.quote(study_name(folder))}" if is_study(folder) else ""
+    option = f" --study {shell_words(study_name(folder))}" if is_study(folder) else ""
     return {
         "hashes": {} if kept is None else kept.labelled(),
         "hashing": _command(f"ledgerfed audit hashes{option} --round N", request, consortium_home(folder)),
@@ -296,4 +296,4 @@ def _command(words: str, request: Request, home: Path) -> str:
     """Return a command as it can be pasted; only the member is told where its directory is."""
     whole = Path(os.path.abspath(home))
     needs_place = whole.name != _USUAL_DIRECTORY and person_of(request).sees_own
-    return f"{words} --dir {shlex.quote(str(whole))}" if needs_place else words
+    return f"{words} --dir {shell_words(whole)}" if needs_place else words

@@ -85,7 +85,7 @@ Nodes = dict[str, subprocess.Popen[bytes]]
 FOUNDING_SECONDS, ENDING_SECONDS = 600, 60
 """How long all nodes may take to start, and how long each may take to stop before it is killed."""
 _DATABASE_URL: Final = "sqlite:///../registry.db"
-_PROGRAM: Final = (sys.executable, "-c", "from ledgerfed.cli import main; main()")
+_PROGRAM: Final = (sys.executable, "-m", "ledgerfed")
 
 
 def run_consortium(workspace: Path, *, as_json: bool) -> None:
@@ -190,12 +190,11 @@ def running(workspace: Path, tell: Callable[[str], None], sites: Sequence[str] =
 
     def run_as_founder(*command: str) -> str:
         arguments = *_PROGRAM, *command, "--dir", str(homes[founder])
-        done = subprocess.run(arguments, cwd=file.parent, capture_output=True, text=True, check=False)
+        done = subprocess.run(arguments, cwd=file.parent, capture_output=True, check=False)
         if done.returncode:
-            raise ConfigurationError(
-                f"`ledgerfed {command[0]}` has failed at {founder}: {done.stderr.strip()}"
-            )
-        return done.stdout
+            reason = done.stderr.decode(errors="replace").strip()
+            raise ConfigurationError(f"`ledgerfed {command[0]}` has failed at {founder}: {reason}")
+        return done.stdout.decode(errors="replace")
 
     def wait_for(site: str, event: str) -> None:
         """Wait until a node has logged an event."""

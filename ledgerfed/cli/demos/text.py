@@ -9,13 +9,14 @@ Every command loads this module, so it imports the audit only where a function n
 from __future__ import annotations
 
 import re
-import shlex
 import shutil
 import sys
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
+
+from ledgerfed.display.shell import shell_words
 
 if TYPE_CHECKING:
     from ledgerfed.audit.report import AuditReport
@@ -89,7 +90,7 @@ def next_steps(workspaces: Mapping[str, Path], *, is_served: bool) -> Iterator[s
         is_served: the demo goes on to serve the dashboard itself.
     """
     ledgerfed = program()
-    dir_options = {task: f"--dir {shlex.quote(str(path))}" for task, path in workspaces.items()}
+    dir_options = {task: f"--dir {shell_words(path)}" for task, path in workspaces.items()}
     first_task, first_dir = next(iter(dir_options.items()))
     member_commands = {
         "forecast": ("forecast as a member", "forecast"),
@@ -118,4 +119,8 @@ def next_steps(workspaces: Mapping[str, Path], *, is_served: bool) -> Iterator[s
 
 def program() -> str:
     """Return how the user calls this program: by its name if that is on the PATH, else as it was started."""
-    return "ledgerfed" if shutil.which("ledgerfed") else sys.argv[0]
+    if shutil.which("ledgerfed"):
+        return "ledgerfed"
+    if Path(sys.argv[0]).name == "__main__.py":
+        return shell_words(sys.orig_argv[0], "-m", "ledgerfed")
+    return shell_words(sys.argv[0])

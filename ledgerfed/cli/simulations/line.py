@@ -7,7 +7,6 @@ Internal: it may change in any release.
 
 # ruff: noqa: RUF009 (`_flag` returns a dataclass's field)
 import re
-import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
 from inspect import Parameter, signature
@@ -20,6 +19,7 @@ from ledgerfed.cli import options
 from ledgerfed.cli.flags import Command, with_flags
 from ledgerfed.cli.simulations.inputs import Country, Jobs, Members
 from ledgerfed.cli.simulations.unsettled import UnsettledTableError
+from ledgerfed.display.shell import shell_words
 from ledgerfed.options import Scope
 from ledgerfed.sdk.task_options import HEADINGS, by_name, chosen_among
 
@@ -138,7 +138,7 @@ class Line:
 
     def __str__(self) -> str:
         files = (f"./{file}" if str(file).startswith("-") else str(file) for file in self.files)
-        return shlex.join(["ledgerfed", "simulate", *files, *self._words()])
+        return shell_words("ledgerfed", "simulate", *files, *self._words())
 
     @classmethod
     def read(cls, files: Sequence[Path], given: Mapping[str, Any]) -> Self:

@@ -5,7 +5,6 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Annotated
 
@@ -13,6 +12,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
+from ledgerfed.display.shell import shell_words
 from ledgerfed.display.text import visible
 from ledgerfed.errors import InvalidValueError
 
@@ -79,4 +79,4 @@ def _review(output: Output, directory: Path) -> Iterator[str]:
     names = [output.study, output.result.name]
     flags = ["--dir", str(directory), "--digest", output.digest]
     words = [*flags, "--", *names] if output.result.name.startswith("-") else [*names, *flags]
-    yield f"  ledgerfed study release {shlex.join(words)}"
+    yield f"  ledgerfed study release {shell_words(*words)}"

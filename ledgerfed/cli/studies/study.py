@@ -17,6 +17,7 @@ from ledgerfed.cli.flags import FoundingCommand, flag, value_of, with_flags
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.studies.text import NOT_TOLD, list_lines
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import ConfigurationError, without_secrets
 from ledgerfed.sdk.keywords import ApproveKeywords, ColumnKeywords, OfPropose
 
@@ -81,7 +82,7 @@ def study_propose(
     before = "" if made.predecessor is None else f" --from {made.predecessor}"
     status = "nothing is signed"
     if write:
-        command = f"ledgerfed study propose {name} --file {write}{before} --purpose TEXT"
+        command = f"ledgerfed study propose {name} --file {shell_words(write)}{before} --purpose TEXT"
         status += f"; edit {write}, and run `{command}`"
     emit(made.document(), as_json=as_json, lines=[*made.lines(), status])
 

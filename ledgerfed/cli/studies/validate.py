@@ -14,6 +14,7 @@ from ledgerfed.cli import options
 from ledgerfed.cli.flags import with_flags
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.studies.study import Ethics, Yes, confirm, tell_signed
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
 from ledgerfed.sdk.validation_keywords import LocalValidationKeywords, ValidationKeywords
@@ -64,7 +65,8 @@ def study_validate(
         if write is not None:
             site.draft(name, proposal.table, write=write, **keywords)
             lines.append(
-                f"edit {write}, and run `ledgerfed study propose {name} --file {write} --purpose TEXT`"
+                f"edit {write}, and run "
+                f"`ledgerfed study propose {name} --file {shell_words(write)} --purpose TEXT`"
             )
         if dry_run or write is not None:
             emit(document, as_json=as_json, lines=[*lines, "nothing is signed"])

@@ -14,7 +14,7 @@ from ledgerfed.data.tables.consistent_read import read_once
 from ledgerfed.data.tables.sql_limits import READ_ONLY_BACKENDS, VARIABLE, call_within, restrict, time_limit
 from ledgerfed.errors import InvalidValueError, NotFoundError, shown_url, without_secrets
 
-_REMEDY: Final = {"postgresql": "; pip install 'psycopg[binary]'"}
+_REMEDY: Final = {"postgresql": '; pip install "psycopg[binary]"'}
 _ESCAPED_COLON: Final = re.compile(r"\\(:\w*)(?![:\w])")
 
 

@@ -43,7 +43,7 @@ def read_statistics(
     program = STATISTICS[path.suffix.lower()]
     if not find_spec("pyreadstat"):
         raise InvalidValueError(
-            f"{path} is a file of {program}; to read it: pip install 'ledgerfed[statistics]'"
+            f'{path} is a file of {program}; to read it: pip install "ledgerfed[statistics]"'
         )
     require_size(str(path), path.stat().st_size)
     with _one_line(path, program):

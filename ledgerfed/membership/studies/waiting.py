@@ -13,13 +13,13 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from enum import StrEnum
 from typing import Final
 
+from ledgerfed.display.shell import shell_words
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.protocol.charter import FEWEST_IN_STUDY, LAST_TIME, Charter
 from ledgerfed.protocol.hashing import to_hex
@@ -298,7 +298,7 @@ class Waiting:
         usual = WAYS_OUT[awaits]
         way = way or usual
         (name,) = self._names([member])
-        values = {"study": self.record.name, "member": shlex.quote(name), "least": least}
+        values = {"study": self.record.name, "member": shell_words(name), "least": least}
         return Wait(
             awaits=awaits,
             awaited=self._names(awaited),

@@ -162,6 +162,6 @@ def test_without_the_extra_one_line_says_what_to_install(tmp_path, monkeypatch):
     monkeypatch.setattr(statistics_files, "find_spec", lambda name: None)
     (tmp_path / "t.sas7bdat").touch()
     with pytest.raises(
-        InvalidValueError, match=r"file of SAS; to read it: pip install 'ledgerfed\[statistics"
+        InvalidValueError, match=r'file of SAS; to read it: pip install "ledgerfed\[statistics'
     ):
         read_modality("t", tmp_path / "t.sas7bdat")

@@ -65,7 +65,7 @@ def test_without_opendp_there_is_one_line_with_the_remedy(monkeypatch):
     known = terms(1.0)
     monkeypatch.setitem(sys.modules, "opendp.prelude", None)
     for attempt in (lambda: noise_terms(1), lambda: require_guarantee(known)):
-        with pytest.raises(ConfigurationError, match=r"^[^\n]*pip install 'ledgerfed\[noise\]'$"):
+        with pytest.raises(ConfigurationError, match=r'^[^\n]*pip install "ledgerfed\[noise\]"$'):
             attempt()
 
 

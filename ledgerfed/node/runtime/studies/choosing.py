@@ -12,6 +12,7 @@ from __future__ import annotations
 from contextlib import suppress
 from pathlib import Path
 
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.node.runtime.storage.directory import require_founded
@@ -25,7 +26,7 @@ def require_no_study(directory: Path) -> None:
     if is_study(directory):
         raise ConfigurationError(
             f"{directory} is a study's folder, and this concerns the whole node; name its directory: "
-            f"--dir {consortium_home(directory)}"
+            f"--dir {shell_words(consortium_home(directory))}"
         )
 
 

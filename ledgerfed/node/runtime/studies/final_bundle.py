@@ -14,6 +14,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.files import write_whole
 from ledgerfed.node.runtime.storage.directory import require_founded
@@ -48,7 +49,7 @@ class FinalBundle(Document):
     def check(self, path: Path) -> str:
         """Return the command with which anybody verifies it."""
         known = f"--genesis {to_hex(self.genesis)} --transcript {to_hex(self.transcript)}"
-        return f"ledgerfed audit verify {path} {known}"
+        return f"ledgerfed audit verify {shell_words(path)} {known}"
 
 
 def read_final_note(folder: Path) -> FinalBundle | None:

@@ -14,7 +14,6 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-import shlex
 import time
 from collections.abc import Collection, Sequence
 from dataclasses import replace
@@ -22,6 +21,7 @@ from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from ledgerfed.display.shell import shell_words
 from ledgerfed.display.wording import Wording, compose, join
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import Stage, StudyRecord
@@ -143,7 +143,7 @@ def _proposing(record: StudyRecord, successor: Successor, without: str) -> Wordi
     name, staying = successor.name, successor.members
     purpose = f"The plan of {record.name}, without {without}"
     options = "--from", record.name, "--invite", ",".join(staying), "--purpose", purpose
-    command = shlex.join(["ledgerfed", "study", "propose", name, *options])
+    command = shell_words("ledgerfed", "study", "propose", name, *options)
     steps = Wording(
         f"One of {', '.join(staying)} runs `{command}`, and each other `ledgerfed study approve {name}`.",
         f"One of {', '.join(staying)} drafts it with “Draft a successor”, and the others approve it.",

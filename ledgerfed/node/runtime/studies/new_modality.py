@@ -6,13 +6,13 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Callable, Iterator
 from dataclasses import asdict
 from itertools import count
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.modality_tables import UnknownModalityError, toml_key
 from ledgerfed.membership.settings import Settings
@@ -66,7 +66,7 @@ def study_command(home: Path, *arguments: str) -> str:
     """Return a `study` command for the node in `home`, quoted for a shell."""
     is_default = home.resolve() == Path(DEFAULT_NODE).resolve()
     place = [] if is_default else ["--dir", str(home)]
-    return shlex.join(["ledgerfed", "study", *arguments, *place])
+    return shell_words("ledgerfed", "study", *arguments, *place)
 
 
 def _or_rename(error: UnknownModalityError) -> str:

@@ -143,7 +143,7 @@ def _import_opendp() -> Any:
         import opendp.prelude as dp
     except ImportError as error:
         raise ConfigurationError(
-            "differential privacy (epsilon) needs OpenDP; install it with: pip install 'ledgerfed[noise]'"
+            'differential privacy (epsilon) needs OpenDP; install it with: pip install "ledgerfed[noise]"'
         ) from error
     dp.enable_features("contrib")  # OpenDP's name for what has not finished its review, as its Gaussian
     return dp
