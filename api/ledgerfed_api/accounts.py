@@ -7,6 +7,7 @@ machine counts as the member.
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -22,6 +23,8 @@ def is_somebody_else(client_port: int, server_port: int) -> bool:
     Connections from several loopback addresses can have the same two ports, and a closed one is listed as
     root's; so one foreign account among them is enough. So is a connection whose client alone is not listed.
     """
+    if sys.platform == "win32":  # a file of that name is not the kernel's there
+        return False
     clients, servers = list[int](), list[int]()
     for table in map(Path, TABLES):
         with suppress(OSError):

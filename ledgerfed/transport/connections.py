@@ -21,7 +21,7 @@ from urllib.parse import urlsplit
 
 Address = tuple[str, int]
 _DESCRIPTORS: Final = Path("/dev/fd")
-CAN_END: Final = _DESCRIPTORS.is_dir()
+CAN_END: Final = sys.platform != "win32" and _DESCRIPTORS.is_dir()
 _BYTES_ACKED, _BYTES_RECEIVED = slice(120, 128), slice(128, 136)
 """`tcpi_bytes_acked` and `tcpi_bytes_received` in Linux's `struct tcp_info`."""
 _AS_IT_IS: Final = socket.SOCK_STREAM | getattr(socket, "SOCK_NONBLOCK", 0)

@@ -2,6 +2,7 @@
 
 import os
 import socket
+import sys
 from pathlib import Path
 
 import pytest
@@ -42,3 +43,12 @@ def test_a_closed_or_unlisted_connection_does_not_pass_for_the_members(
     for lines in ((head, server, closed, client), (head, server)):
         (tmp_path / "tcp").write_text("".join(lines))
         assert is_somebody_else(50_000, 8080)
+
+
+def test_on_windows_no_file_is_taken_for_the_kernels_table(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    (tmp_path / "tcp").write_text(TABLE)
+    monkeypatch.setattr(accounts, "TABLES", (tmp_path / "tcp",))
+    with monkeypatch.context() as windows:
+        windows.setattr(sys, "platform", "win32")
+        windows.delattr(os, "getuid")
+        assert not is_somebody_else(50_000, 8080)
