@@ -99,5 +99,6 @@ class AR:
         lags = sorted(range(basis.past), key=lambda column: basis.lags[column] if basis.lags else column)
         known = [*range(basis.past + len(basis.channels), basis.width)]
         X, y = design.sample()
-        used = nested_order(X[:, known + lags], y, len(known), design.later)
+        used = nested_order(X.take(known + lags, axis=1), y, len(known), design.later)
+        del X  # the fit makes its own copy, and a long series' rows take much memory
         return fit_linear(self.name, design, sorted(lags) + known, sorted(lags[:used]) + known)
