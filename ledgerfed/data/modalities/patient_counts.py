@@ -24,8 +24,8 @@ def count_patients(ids: npt.ArrayLike, chosen: npt.NDArray[Any] | None = None) -
         ids: each row's id [n]; None, NaN or a blank if it has none. To count often, pass `number_patients`.
         chosen: flags [n], or the rows' places; all rows by default.
     """
-    patients = number_patients(ids)
-    return len(np.unique(patients if chosen is None else patients[chosen]))
+    patients = np.sort(number_patients(ids)[slice(None) if chosen is None else chosen])
+    return len(patients) - int(np.count_nonzero(patients[1:] == patients[:-1]))  # `np.unique` is slower
 
 
 def number_patients(ids: npt.ArrayLike) -> npt.NDArray[np.int64]:

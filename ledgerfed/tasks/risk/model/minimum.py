@@ -54,11 +54,9 @@ class Minimum:
 
     def is_met(self, chosen: Flags) -> bool:
         """Return whether the chosen cases [n] are enough."""
-        subjects = self.subject[chosen]
-        if len(subjects) < self.cases:
-            return False
-        first_cases = subjects[: self.subjects].tolist()  # they mostly suffice, and are quickly counted
-        return len(set(first_cases)) >= self.subjects or count_patients(subjects) >= self.subjects
+        return bool(
+            np.count_nonzero(chosen) >= self.cases and count_patients(self.subject, chosen) >= self.subjects
+        )
 
     def is_met_in(self, columns: Flags) -> Flags:
         """Return for each column of [n, p] whether its cases are enough."""
