@@ -12,13 +12,8 @@ Only the weights of a neural network are not in the bundle; `audit.weights` repl
 
 from __future__ import annotations
 
-import os
-import signal
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass
-from multiprocessing import get_context, parent_process
-from threading import Thread
 
 from ledgerfed.audit.round_checks import RoundDocuments, in_round
 from ledgerfed.consensus.decide import decide
@@ -33,7 +28,7 @@ from ledgerfed.protocol.replay.rounds import RoundTrace
 from ledgerfed.protocol.reputation import NEWCOMER, Reputation
 from ledgerfed.protocol.totals import progress_of
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
-from ledgerfed.released import initializer
+from ledgerfed.worker_pool import WorkerPool
 
 CHUNK = 50
 """Rounds per task of a process; a second process starts only for two tasks or more."""
@@ -247,18 +242,5 @@ def _replay_in_order(to_replay: Iterable[Decision], processes: int, chunk: int) 
     if processes < 2:
         yield from map(Decision.replay, to_replay)
         return
-    with ProcessPoolExecutor(processes, get_context("spawn"), initializer(_set_up_worker)) as pool:
+    with WorkerPool(processes) as pool:
         yield from pool.map(Decision.replay, to_replay, chunksize=chunk)
-
-
-def _set_up_worker() -> None:
-    """Make a worker end with its parent process, and ignore interrupts, which the parent handles."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
-    Thread(target=_end_with_parent, daemon=True).start()
-
-
-def _end_with_parent() -> None:
-    parent = parent_process()
-    if parent is not None:
-        parent.join()
-        os._exit(1)  # `sys.exit` would end only this thread

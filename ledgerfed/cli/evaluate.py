@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
@@ -13,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from ledgerfed.cli import options
+from ledgerfed.cli.jobs import jobs_for
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
@@ -30,7 +30,7 @@ def evaluate(
     directory: Annotated[
         Path, typer.Option("--dir", help="Where results are kept.", file_okay=False)
     ] = DEFAULT_EVALUATION,
-    workers: Annotated[int, typer.Option(min=0, max=64, help="Processes; 0 for one per processor core.")] = 0,
+    workers: Annotated[int, typer.Option(min=0, max=64, help="Processes; 0 for one per usable core.")] = 0,
     quick: Annotated[bool, typer.Option("--quick", help="Forecast only four series of one table.")] = False,
     fresh: Annotated[bool, typer.Option("--fresh", help="Forget what an earlier run computed.")] = False,
     as_json: options.AsJson = False,
@@ -93,9 +93,7 @@ def run_cases(
     if fresh:
         forget(kept)
     with progress_bar(len(work.pieces)) as tell:
-        found = work.results(
-            compute(work.pieces, kept, workers or os.cpu_count() or 1, lambda p: tell(p.name))
-        )
+        found = work.results(compute(work.pieces, kept, jobs_for(asked=workers), lambda p: tell(p.name)))
     series = found["series"]
     folder, long = output_folder(directory, FILES, spare), rows(series)
     results, table, picture = (folder / name for name in FILES)

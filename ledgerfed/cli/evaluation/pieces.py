@@ -23,12 +23,10 @@ from multiprocessing import active_children, get_context
 from pathlib import Path
 from typing import Any
 
+from ledgerfed.cli.jobs import MOST_WORKERS
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import write_whole
 from ledgerfed.released import initializer
-
-MOST_WORKERS = 61
-"""Processes at once; Windows allows no more."""
 
 
 @dataclass(frozen=True, slots=True)

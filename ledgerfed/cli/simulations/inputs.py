@@ -36,7 +36,7 @@ Country = Annotated[
     ),
 ]
 Jobs = Annotated[
-    int | None, typer.Option(min=1, max=61, help="Processes that fit series; default: by the table's size.")
+    int | None, typer.Option(min=1, max=61, help="Worker processes; default: by table, cores and memory.")
 ]
 
 

@@ -106,7 +106,7 @@ class Line:
     country: Country = _flag(FORECASTS)
     sheet: options.Sheet = _flag(FORECASTS)
     members: Members = _flag(_ALL)
-    jobs: Jobs = _flag(FORECASTS)
+    jobs: Jobs = _flag(_TABLES)
     family: options.Families = _flag(FORECASTS)
     privacy: str | None = _flag(_TABLES, f"{options.PRIVACY_HELP} Default: open.")
     epsilon: float | None = None

@@ -43,10 +43,13 @@ def settle_roles(line: Line) -> tuple[Line, list[str]]:
         InvalidValueError: the outcome is continuous.
     """
     telling = line.changed(plot=None, by_modality=False)  # these two do not say which task is meant
+    is_risk = line.task == RISK or telling.flags_only_of(RISK) or line.predictors or line.categories
     is_forecast = line.task == FORECAST or telling.flags_only_of(FORECAST)
+    if line.jobs and not is_risk:  # released commands rely on `--jobs` alone saying that forecasts are meant
+        is_forecast = True
     if is_forecast or line.series == EACH_COLUMN or not line.has_files:
         return line, []
-    if line.task == RISK or telling.flags_only_of(RISK) or line.predictors or line.categories:
+    if is_risk:
         roles = open_likely_roles(line)
         return (line.completed(task=RISK), []) if roles is None else settle_risk(line, roles)
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final
@@ -15,6 +14,7 @@ from ledgerfed.cli.evaluation.attacks.summary import Record, as_csv, by_scenario
 from ledgerfed.cli.evaluation.attacks.tables import attack_table, summary_table, targets_table
 from ledgerfed.cli.evaluation.attacks.trials import NOBODY, Part, do
 from ledgerfed.cli.evaluation.check import output_folder
+from ledgerfed.cli.jobs import jobs_for
 from ledgerfed.node.simulation.progress import progress_bar
 
 FILES: Final = ("attacks.json", "attacks.csv")
@@ -47,7 +47,7 @@ def computed(wanted: Sequence[pieces.Piece], directory: Path, workers: int, *, f
     if fresh:
         pieces.forget(kept)
     with progress_bar(len(wanted)) as tell:
-        found = pieces.compute(wanted, kept, workers or os.cpu_count() or 1, lambda piece: tell(piece.name))
+        found = pieces.compute(wanted, kept, jobs_for(asked=workers), lambda piece: tell(piece.name))
     return list(found.values())
 
 

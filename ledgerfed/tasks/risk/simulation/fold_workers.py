@@ -1,4 +1,4 @@
-"""Lets other processes train the folds of a large table's cross-validations.
+"""Lets other processes train the folds of cross-validations.
 
 A fold gives the same risks wherever it is trained, since BLAS has one thread there too. Its warnings are
 raised again in the caller's process.
@@ -8,20 +8,18 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+import pickle
 import warnings
 from collections.abc import Callable, Iterator
-from concurrent.futures import BrokenExecutor, Executor
+from concurrent.futures import Executor, Future
 from contextlib import contextmanager
 from contextvars import ContextVar
-from functools import partial
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
 from threadpoolctl import threadpool_limits
 
-from ledgerfed.errors import LedgerFedError
-
 VALUES_PER_WORKER: Final = 150_000
-"""Cases times columns. With fewer for each worker, starting the workers takes longer than they save."""
+"""Cases times columns. With fewer for each worker, spawning the workers takes longer than they save."""
 _T = TypeVar("_T")
 _executor: ContextVar[Executor | None] = ContextVar("executor of folds", default=None)
 
@@ -36,24 +34,29 @@ def folds_on(executor: Executor | None) -> Iterator[None]:
         _executor.reset(token)
 
 
+def has_workers() -> bool:
+    """Return whether this thread's folds are trained elsewhere."""
+    return _executor.get() is not None
+
+
 def each_fold(train: Callable[[int], _T], folds: int) -> Iterator[_T]:
-    """Yield what `train` returns for each fold's number, in order; LedgerFedError: a worker has died."""
+    """Return what `train` gives for each fold's number, in order; workers begin at once."""
     executor = _executor.get()
     if executor is None:
-        yield from map(train, range(folds))
-        return
-    try:
-        for result, warned in executor.map(partial(_in_worker, train), range(folds)):
-            for warning in warned:
-                warnings.warn(warning, stacklevel=2)
-            yield result
-    except BrokenExecutor as error:
-        raise LedgerFedError(
-            "a worker has died, perhaps for lack of memory; give the command one core, as with `taskset -c 0`"
-        ) from error
+        return map(train, range(folds))
+    pickled = pickle.dumps(train, pickle.HIGHEST_PROTOCOL)  # once, and while no cohort's cache changes
+    return map(_result, [executor.submit(_in_worker, pickled, fold) for fold in range(folds)])
 
 
-def _in_worker(train: Callable[[int], _T], fold: int) -> tuple[_T, list[Warning | str]]:
+def _result(future: Future[tuple[_T, list[Warning | str]]]) -> _T:
+    result, warned = future.result()
+    for warning in warned:
+        warnings.warn(warning, stacklevel=2)
+    return result
+
+
+def _in_worker(pickled: bytes, fold: int) -> tuple[Any, list[Warning | str]]:
+    train = pickle.loads(pickled)
     with warnings.catch_warnings(record=True) as warned, threadpool_limits(1, "blas"):
         warnings.simplefilter("always", UserWarning)
         return train(fold), [warning.message for warning in warned]

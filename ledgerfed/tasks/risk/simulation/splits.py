@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
+from functools import cache
 from typing import Final
 
 import numpy as np
@@ -27,8 +28,9 @@ from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.tasks.risk.model.time_alone import TIME_ALONE
-from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated
+from ledgerfed.tasks.risk.simulation.comparison import HeldOut, begin_cross_validation
 from ledgerfed.tasks.risk.simulation.federation import FEDERATED, LOCAL, Attack, RiskFederation
+from ledgerfed.tasks.risk.simulation.fold_workers import has_workers
 from ledgerfed.tasks.risk.simulation.random_members import reassigned
 
 SPLITS: Final = 5
@@ -104,16 +106,23 @@ def further_splits(
     """Return the `first` split with further ones; one that gives no model is left out with a warning."""
     values = sum(map(len, federation.cohorts.values())) * len(federation.basis.columns)
     count = min(SPLITS, SPLITS_IF_LARGE) if values > LARGE else SPLITS
+
+    @cache
+    def begin(number: int) -> Callable[[Callable[[str], None]], HeldOut]:
+        rng, other = np.random.default_rng(number), federation
+        if has_random_members:
+            other = replace(federation, cohorts=reassigned(federation.cohorts, federation.basis, rng))
+        return begin_cross_validation(other, attacks, rng)
+
     splits = [first]
     for number in range(2, count + 1):
         if Splits(tuple(splits)).is_beyond_doubt():
             break
-        rng, name = np.random.default_rng(number), f"split {number} of {count}"
-        other = federation
-        if has_random_members:
-            other = replace(federation, cohorts=reassigned(federation.cohorts, federation.basis, rng))
+        finish, name = begin(number), f"split {number} of {count}"
+        if has_workers() and number < count:  # else some would be idle during this split's last fold
+            begin(number + 1)
         try:
-            held_out = cross_validated(other, attacks, _told(on_progress, name), rng)
+            held_out = finish(_told(on_progress, name))
             splits.append(held_out.of_measured_cases(federation.basis))
         except InvalidValueError as error:
             warn([decisive(f"the mean gain lacks random {name}: {error.__cause__}", "lost split")])
