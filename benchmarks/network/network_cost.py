@@ -13,6 +13,10 @@ node received. The disk's growth is that of all members' directories together.
 
 `--against` runs another commit or checkout after this one. `--flower` runs the same clients under Flower's
 gRPC server with FedAvg, on loopback and without telemetry. A table then gives the cost of all processes.
+
+`--images` relates the cost to an epoch of a real network: a LeNet in a `TorchClient`, on Fashion-MNIST. Its
+epochs and evaluations are timed in a simulation, which makes a node's calls. The round's own cost is the mean
+CPU of real nodes, with the trivial client and as many values. It needs PyTorch.
 """
 
 from __future__ import annotations
@@ -149,6 +153,21 @@ def measure_flower(python: str, members: int, values: int, rounds: int, rows: in
     return Cost(cpu / count, wall / count, 0.0)
 
 
+def tell_share_of_epoch(folder: Path, members: int, rounds: int, warm_up: int) -> None:
+    """Print what a round and its evaluations beyond FedAvg's one cost a member, as shares of an epoch."""
+    from network_cost_cnn import IMAGES, lenet, timed_calls
+
+    values = sum(weight.numel() for weight in lenet().parameters())
+    own = measure(members, values, rounds, warm_up).cpu / members
+    CONSOLE.print("\n| `validation` | epoch, s | evaluations | the further ones | the round itself | both |")
+    CONSOLE.print("|---|---|---|---|---|---|")
+    for name, held_out in {"a fifth of the images": IMAGES // 5, "none": 0}.items():
+        calls = timed_calls(folder, members, rounds, held_out)
+        epoch, further = calls["epoch"], calls["evaluate"] - calls["plain"]
+        shares = " | ".join(f"{100 * seconds / epoch:.0f} %" for seconds in (further, own, further + own))
+        CONSOLE.print(f"| {name} | {epoch:.2f} | {calls['evaluations']:.1f} | {shares} |")
+
+
 def tell(values: int, costs: Mapping[str, Cost]) -> None:
     """Print each cost, and the first one's as a multiple of it."""
     own = next(iter(costs.values()))
@@ -169,6 +188,7 @@ def main(arguments: Sequence[str]) -> None:
     parser.add_argument("--rounds", type=int, help="measured; default: 4, and 1 beyond a million values")
     parser.add_argument("--warm-up", type=int, default=1, help="rounds before those; default: 1")
     parser.add_argument("--rows", type=int, default=0, help="a real `evaluate`, on so many generated rows")
+    parser.add_argument("--images", type=Path, metavar="FOLDER", help="with Fashion-MNIST's training files")
     parser.add_argument("--full-windows", action="store_true", help="also with a member that waives none")
     parser.add_argument("--against", metavar="COMMIT", help="a commit, or the directory of a checkout")
     parser.add_argument(
@@ -180,6 +200,9 @@ def main(arguments: Sequence[str]) -> None:
     asked = parser.parse_args(arguments)
     if asked.warm_up < 1:
         parser.error(f"--warm-up {asked.warm_up} leaves no round to count from; give 1 or more")
+    if asked.images:
+        tell_share_of_epoch(asked.images, asked.members, asked.rounds or 4, asked.warm_up)
+        return
     with tempfile.TemporaryDirectory() as scratch:
         trees: dict[str, tuple[Path, Sequence[str]]] = {"this checkout": (HERE, ())}
         if asked.full_windows:
