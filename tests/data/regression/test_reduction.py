@@ -5,9 +5,10 @@ from importlib import import_module
 import numpy as np
 import pytest
 
+from ledgerfed.data.regression.design import Design
 from ledgerfed.data.regression.information import exact_noise, information, reduced
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tasks.forecast.families.least_squares import nested_order
+from ledgerfed.tasks.forecast.families.least_squares import nested_order, sample_of
 
 MODULE = import_module("ledgerfed.data.regression.information")
 
@@ -47,3 +48,15 @@ def test_a_combination_of_columns_still_needs_a_ridge(monkeypatch):
     X, y = rows(np.random.default_rng(0), is_collinear=True)
     with pytest.raises(InvalidValueError, match="column 2 is a combination"):
         information(X, y, y, 1.0, ridge=0)
+
+
+@pytest.mark.parametrize("is_weighted", [False, True])
+def test_a_sample_of_some_columns_is_that_of_all_and_leaves_the_design_alone(is_weighted):
+    rng = np.random.default_rng(0)
+    X, y = rows(rng, is_collinear=False)
+    X.flags.writeable = y.flags.writeable = False
+    weights = rng.uniform(0.1, 1, len(y)) if is_weighted else None
+    design = Design(None, None, X, y, rng.random(len(y)) < 0.8, weights)
+    some, target = sample_of(design, [3, 0, 2])
+    np.testing.assert_array_equal(some, design.sample()[0][:, [3, 0, 2]])
+    np.testing.assert_array_equal(target, design.sample()[1])

@@ -12,7 +12,7 @@ from ledgerfed.data.regression.design import Design
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import FitError
 from ledgerfed.tasks.forecast.families.iterated import columns_known, iterated_paths, system_of
-from ledgerfed.tasks.forecast.families.least_squares import Linear, fit_linear, nested_order
+from ledgerfed.tasks.forecast.families.least_squares import Linear, fit_linear, nested_order, sample_of
 from ledgerfed.tasks.forecast.families.orders import ROWS_PER_COEFFICIENT
 from ledgerfed.tasks.forecast.families.paths import FromPaths, numbered
 
@@ -98,7 +98,5 @@ class AR:
         basis = design.basis
         lags = sorted(range(basis.past), key=lambda column: basis.lags[column] if basis.lags else column)
         known = [*range(basis.past + len(basis.channels), basis.width)]
-        X, y = design.sample()
-        used = nested_order(X.take(known + lags, axis=1), y, len(known), design.later)
-        del X  # the fit makes its own copy, and a long series' rows take much memory
+        used = nested_order(*sample_of(design, known + lags), len(known), design.later)
         return fit_linear(self.name, design, sorted(lags) + known, sorted(lags[:used]) + known)
