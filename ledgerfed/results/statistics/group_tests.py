@@ -28,7 +28,9 @@ _FRACTION_DEPTH: Final = 200  # the continued fraction has converged long before
 
 def add_tests(result: AnalysisResult) -> AnalysisResult:
     """Return a Table 1 of several groups with its tests; each row names its method, or why it has none."""
-    slack = (result.plan.round_to or 1) // 2 if result.is_released else 0
+    slack = 0
+    if result.is_released and result.plan is not None:
+        slack = (result.plan.round_to or 1) // 2
     rows = tuple((column, *_test(groups, slack)) for column, groups in groups_by_column(result.rows).items())
     title = "Tests between the groups, not adjusted for site"
     if result.is_released:
