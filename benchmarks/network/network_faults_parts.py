@@ -175,6 +175,8 @@ KNOWN_MISSES: Final = {
     "plain: IST, unlike rates: honest rejected": 12.95,
     "plain: salaries: honest rejected": 18.25,
     "plain: salaries, reversed labels: honest rejected": 16.95,
+    "plain: salaries, sign flip: honest rejected": 21.45,
+    "plain: IST, unlike rates, sign flip: honest rejected": 9.25,
     "plain: four tables, small steps, reversed labels: honest rejected": 5.85,
     "refitted: tables: reversed median site named, % of runs": 66,
     "refitted: tables: reversed median site ends lowest, % of runs": 66,
