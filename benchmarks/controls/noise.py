@@ -33,6 +33,7 @@ from ledgerfed.tasks.risk.model.personal import own_comparison
 ABOVE_CHANCE: Final = 0.02
 MOST_PAYING: Final = 0.05
 MOST_CLAIMED: Final = 0.05
+MOST_REFUSED: Final = 0.05
 COMMAND, PYTHON, NODE, EXPORT = "command", "Python, new patients", "node", "export, validated"
 PAYS: Final = "Joining pays"
 RATIOS, CLAIMED, UNQUALIFIED = "odds ratios", "exclude 1", "without a note"
@@ -121,29 +122,39 @@ def _covers(note: str, feature: str) -> bool:
 
 
 def draw(privacy: str, layout: str, seed: int) -> dict[str, float]:
-    """Return the figures of all ways on one generated table."""
+    """Return the figures of all ways on one generated table; none if the command refuses to measure it."""
     study, new = draw_studies(layout, seed)
     with TemporaryDirectory() as folder:
-        return by_command(study, Path(folder), privacy) | by_python(study, new, Path(folder), privacy)
+        try:
+            of_command = by_command(study, Path(folder), privacy)
+        except RuntimeError as error:
+            if "cannot be held out" not in str(error):
+                raise
+            return {}
+        return of_command | by_python(study, new, Path(folder), privacy)
 
 
 def checks(privacy: str, draws: int, mapper: Mapper) -> Iterator[Check]:
     """Print each layout's mean AUROC above chance by way, and its claims; yield the checks."""
     ways = COMMAND, PYTHON, NODE, EXPORT
-    head(f"layout, {privacy}", *ways, f'"{PAYS}", of {draws}', RATIOS, CLAIMED, UNQUALIFIED)
-    by_layout = {}
+    head(f"layout, {privacy}", *ways, f'"{PAYS}", of {draws}', RATIOS, CLAIMED, UNQUALIFIED, "refused")
+    by_layout, is_refused = {}, []
     for layout in LAYOUTS:
-        figures = pd.DataFrame(mapper(partial(draw, privacy, layout), range(draws)))
+        drawn = [*mapper(partial(draw, privacy, layout), range(draws))]
+        is_refused += [not of_table for of_table in drawn]
+        figures = pd.DataFrame(filter(None, drawn))
         if layout == "drifting sensors":  # such a sensor does tell the time, so its odds ratio is not 1
             figures[[RATIOS, CLAIMED, UNQUALIFIED]] = 0
         means = (f"{figures[way].mean():+z.3f}" if way in figures else "" for way in ways)
-        say(layout, *means, *figures[[PAYS, RATIOS, CLAIMED, UNQUALIFIED]].astype(int).sum())
+        counts = figures[[PAYS, RATIOS, CLAIMED, UNQUALIFIED]].astype(int).sum()
+        say(layout, *means, *counts, draws - len(figures))
         for way in figures.columns.intersection(ways):
             if (layout, way) == ("patients at two sites", NODE):  # a node cannot see them, and always says so
                 continue
             name = f"{privacy}, {layout}, {way}: the AUROC above chance"
             yield mean_at_most(name, [*figures[way].dropna()], ABOVE_CHANCE)
         by_layout[layout] = figures
+    yield share_at_most(f"{privacy}: the share of refused tables", is_refused, MOST_REFUSED)
     for layout, figures in (by_layout | {"all layouts": pd.concat(by_layout.values())}).items():
         name = f"{privacy}, {layout}: the share"
         yield share_at_most(f"{name} for which joining pays", [*figures[PAYS]], MOST_PAYING)

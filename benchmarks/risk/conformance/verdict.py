@@ -9,7 +9,7 @@ from pathlib import Path
 from benchmarks.risk.conformance.checks import Check
 
 DRIFT = 0.005
-"""How far a known miss may fall below its listed figure, since other processors round differently."""
+"""How far a known miss may fall below its listed figure or rise above its limit, since other processors round differently."""
 
 
 def known_misses() -> dict[str, float]:
@@ -25,7 +25,7 @@ def failures(checks: Sequence[Check], known: Mapping[str, float]) -> list[str]:
         if check.name not in known:
             if not check.holds:
                 lines.append(f"MISS {figure}  # must be at least {check.least}")
-        elif check.holds:
+        elif check.value >= check.least + DRIFT:
             lines.append(f"MENDED {figure}  # delete it from the known misses")
         elif not check.value >= known[check.name] - DRIFT:
             lines.append(f"WORSE {figure}  # was {known[check.name]}")
