@@ -242,5 +242,12 @@ def _replay_in_order(to_replay: Iterable[Decision], processes: int, chunk: int) 
     if processes < 2:
         yield from map(Decision.replay, to_replay)
         return
+    decisions = [*to_replay]
+    chunks = [decisions[first : first + chunk] for first in range(0, len(decisions), chunk)]
     with WorkerPool(processes) as pool:
-        yield from pool.map(Decision.replay, to_replay, chunksize=chunk)
+        for replayed in pool.map(_replay_chunk, chunks):
+            yield from replayed
+
+
+def _replay_chunk(decisions: Sequence[Decision]) -> list[object]:
+    return [decision.replay() for decision in decisions]

@@ -7,6 +7,7 @@ import sys
 import threading
 import time
 from multiprocessing import active_children
+from multiprocessing.connection import Connection
 
 import numpy as np
 import pandas as pd
@@ -147,6 +148,28 @@ def test_a_worker_that_dies_before_a_large_message_is_one_line():
 
     with pytest.raises(LedgerFedError, match="a worker has died"):
         work()
+
+
+def die_while_answering():
+    """Leave half a message in the worker's pipe, as a kill in the middle of a large answer does."""
+    send = Connection._send
+    Connection._send = lambda pipe, data: (send(pipe, data[: len(data) // 2]), os._exit(1))
+    return bytes(1000)
+
+
+@on_linux
+@pytest.mark.slow
+def test_a_worker_that_dies_in_the_middle_of_its_answer_is_one_line():
+    with pytest.raises(LedgerFedError, match="a worker has died"), pool(2, forked=True) as workers:
+        workers.submit(die_while_answering).result(PATIENCE)
+
+
+@pytest.mark.slow
+def test_a_calls_error_is_raised_in_the_command_and_the_worker_goes_on():
+    with pool(2) as workers:
+        with pytest.raises(ValueError, match="invalid literal"):
+            workers.submit(int, "x").result()
+        assert [*workers.map(abs, range(-3, 0))] == [3, 2, 1]
 
 
 class Fatal:

@@ -9,7 +9,7 @@ from pathlib import Path
 from benchmarks.risk.conformance.checks import Check
 
 DRIFT = 0.005
-"""How far a known miss may fall below its listed figure or rise above its limit, since other processors round differently."""
+"""How far a known miss may fall below its listed figure or rise above its limit, by other rounding."""
 
 
 def known_misses() -> dict[str, float]:
