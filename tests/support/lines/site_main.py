@@ -27,7 +27,8 @@ def main() -> None:
         _dial_from(setup["source"], setup["ports"])
     if "patch" in setup:
         file, name = setup["patch"]
-        released.amend()  # as for all code that is not ledgerfed's own
+        if hasattr(released, "amend"):  # 0.4.0 and earlier releases always amend
+            released.amend()  # as for all code that is not ledgerfed's own
         runpy.run_path(file)[name]()
     cli.main()
 
