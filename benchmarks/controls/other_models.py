@@ -15,6 +15,7 @@ from benchmarks.controls.layouts import Study, draw_studies
 from benchmarks.controls.noise import ABOVE_CHANCE, above_chance
 from benchmarks.limits import Check, head, say
 from ledgerfed.data.metrics import auroc
+from ledgerfed.errors import FitError
 
 OWN, NEW = "the study's own patients", "new patients"
 Figures = dict[str, float]
@@ -30,7 +31,12 @@ def by_transformer(study: Study, new: Study) -> Figures:
 def by_linked(study: Study, new: Study) -> Figures:
     """A hospital's scores must not give back the outcomes from which the service's model has learned."""
     outcomes, predictors = study.outcomes[["unique_id", "member", "y"]], ["unique_id", "a", "b"]
-    linked = lf.simulate_linked(outcomes, users=study.outcomes[predictors])
+    try:
+        linked = lf.simulate_linked(outcomes, users=study.outcomes[predictors])
+    except FitError as error:
+        if "too few linked patients" not in str(error):
+            raise
+        return {}
     scored = pd.concat(linked.scores.values()).merge(outcomes, on="unique_id")
     on_new = new.outcomes.assign(score=linked.predict(new.outcomes[predictors]).score.to_numpy())
     return {OWN: _within_sites(scored) - 0.5, NEW: _within_sites(on_new) - 0.5}
@@ -44,7 +50,7 @@ WAYS: Final[dict[str, tuple[Callable[[Study, Study], Figures], Sequence[str]]]] 
 
 
 def draw(way: str, layout: str, seed: int) -> Figures:
-    """Return the AUROCs above chance on one generated table."""
+    """Return the AUROCs above chance on one generated table; none if it is refused."""
     return WAYS[way][0](*draw_studies(layout, seed))
 
 
@@ -54,7 +60,7 @@ def checks(way: str, draws: int, mapper: Mapper) -> Iterator[Check]:
         draws = max(2, draws // 2)
     head(way, OWN, NEW)
     for layout in WAYS[way][1]:
-        figures = pd.DataFrame(mapper(partial(draw, way, layout), range(draws)))
+        figures = pd.DataFrame(filter(None, mapper(partial(draw, way, layout), range(draws))))
         say(layout, *(f"{figures[on].mean():+z.3f}" for on in (OWN, NEW)))
         for on in (OWN, NEW):
             yield mean_at_most(f"{way}, {layout}, {on}: the AUROC above chance", [*figures[on]], ABOVE_CHANCE)

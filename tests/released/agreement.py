@@ -35,6 +35,8 @@ def require_same(found, said, tolerance=1e-9, where=""):
     elif isinstance(said, list):
         if where.endswith("/parts"):  # further tables may follow the released ones, which keep their places
             found = found[: len(said)]
+        if where.endswith("/notes"):  # a result may have gained notes
+            found = [note for note in found if note in said]
         assert len(found) == len(said), where
         for index, pair in enumerate(zip(found, said, strict=True)):
             require_same(*pair, tolerance, f"{where}/{index}")

@@ -111,6 +111,7 @@ def require_open_to_doubt(shown, rule):
 @pytest.mark.threat("T6")
 @given(seed=st.integers(0, 2**32), limits=RULES)
 @example(seed=2560, limits=(7, 5))  # 6 ages of 128 are missing
+@example(seed=39, limits=(5, 5))  # a test has two degrees of freedom, which are no count
 def test_no_released_table_figure_or_page_has_a_small_count_or_gives_one_by_subtraction(seed, limits):
     rule = Rule(*limits)
     study = replace(study_of(sparse(seed), min_cell=rule.min_cell, round_to=rule.round_to), is_released=True)
@@ -124,6 +125,7 @@ def test_no_released_table_figure_or_page_has_a_small_count_or_gives_one_by_subt
     if tables["table"].rows:
         require_open_to_doubt(tables["table"], rule)
     page = str(result_sections(study.results(str))).partition('id="sizes"')[0]
+    page = re.sub(r'aria-label="Tests between the groups.*?</table>', "", page, flags=re.DOTALL)
     untimed = re.sub(r"<td>\d+</td>(?=(<td>[^<]*</td>){3}<td>[^<]*</td></tr>)", "", _life_table(page))
     cells = re.findall(r"<td>(\d+)(?: \(\d+\.\d\))?</td>", page.replace(_life_table(page), untimed))
     assert not [cell for cell in cells if 0 < int(cell) < rule.min_cell]
