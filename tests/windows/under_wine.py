@@ -86,8 +86,11 @@ class Windows:
             try:
                 yield process, out, err
             finally:
+                is_running = process.poll() is None
                 kill(process)
                 for copier in copiers:
+                    if is_running:  # its children may hold the pipes until Wine ends
+                        copier.kill()
                     copier.wait(PATIENCE)
 
     def run(self, *command):
@@ -278,11 +281,12 @@ def test_three_nodes_on_windows_and_one_on_linux_fit_the_cox_model_of_the_pooled
             windows.run(*at(site, "audit", "export", "-o", f"{site}.zip"))
 
     on_windows, on_linux = (
-        {file.name: file.read_bytes() for file in (windows.folder / f"{site}-tables").iterdir()}
+        {file.name: pd.read_csv(file) for file in (windows.folder / f"{site}-tables").iterdir()}
         for site in (founder, "west")
     )
-    assert on_windows
-    assert on_windows == on_linux
+    assert on_windows.keys() == on_linux.keys() >= {"hazards.csv"}
+    for name, table in on_windows.items():  # a p-value's last bit is that of the system's C library
+        pd.testing.assert_frame_equal(table, on_linux[name], rtol=1e-13, atol=0)
     pooled = PHReg(patients["days"], patients[["age"]], patients["event"], strata=sites, ties="efron").fit()
     fitted = lf.open(windows.folder / "west", study="age").results["hazards"]
     np.testing.assert_allclose(fitted.params, pooled.params, rtol=1e-4)
