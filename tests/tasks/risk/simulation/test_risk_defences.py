@@ -201,7 +201,7 @@ def test_sums_in_one_pass_say_what_counts_and_what_cannot_be_known():
     assert note(public, "shared units").startswith(str(len(outcomes) - rounds.fit.cases))
     assert "not known" in note(public, "updates are hidden")
     noisy = fit(outcomes, table, epsilon=3)
-    assert "clipped" in note(noisy.notes, "differential privacy")
+    assert [line for line in noisy.notes if "differential privacy" in line and "clipped" in line]
     assert noisy.cases().counted.isna().all()
     assert noisy.coefficients().shrinkage.isna().all()
 
