@@ -49,9 +49,7 @@ def test_members_forecast_all_their_series_and_learn_how_far_off_they_were(tmp_p
         table.loc[table.index[-1], "riders"] *= 1.2  # a correction brings no round, and another forecast
         table.to_csv(members.table(0), index=False)
         until(lambda: newest_forecasts(members.home(0))["ledgerfed"].iloc[0] != before)
-        until(
-            lambda: _is_indexed(members.home(1))
-        )  # the nodes are killed next, and index after they forecast
+        until(lambda: _has_caught_up(members.home(1), first + 1))  # the nodes are killed next
     met = ledgerfed("accuracy", "--dir", str(members.home(1)), "--json")
     assert met.code == 0, met.err
     _holds_what_can_be_traced(members.home(1), first, tmp_path / "forecasts.csv")
@@ -60,9 +58,11 @@ def test_members_forecast_all_their_series_and_learn_how_far_off_they_were(tmp_p
     assert all(0 < error < 40 for name in ("ledgerfed", "alone", "naive") for error in found[name])
 
 
-def _is_indexed(home):
+def _has_caught_up(home, number):
+    """Whether the index and the forecasts have both reached a round; before it, they agree too."""
     member = lf.open(home)
-    return member.rounds()["model"].iloc[-1] == member.data.model
+    newest = member.rounds().iloc[-1]
+    return newest["round"] >= number and newest["model"] == member.data.model
 
 
 def _holds_what_can_be_traced(home, first, file):
