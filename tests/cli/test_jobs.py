@@ -7,7 +7,6 @@ import sys
 import threading
 import time
 from multiprocessing import active_children
-from multiprocessing.connection import Connection
 
 import numpy as np
 import pandas as pd
@@ -16,6 +15,7 @@ import pytest
 from support.harness.command_line import MAIN
 from support.harness.node_processes import called
 from support.harness.processes import PATIENCE, has_ended, started
+from support.harness.worker_calls import die_while_answering, exit_code_of_a_child
 
 from ledgerfed.audit.decisions import CHUNK, replay_all
 from ledgerfed.cli.jobs import MOST_WORKERS, jobs_for, pool
@@ -150,13 +150,6 @@ def test_a_worker_that_dies_before_a_large_message_is_one_line():
         work()
 
 
-def die_while_answering():
-    """Leave half a message in the worker's pipe, as a kill in the middle of a large answer does."""
-    send = Connection._send
-    Connection._send = lambda pipe, data: (send(pipe, data[: len(data) // 2]), os._exit(1))
-    return bytes(1000)
-
-
 @on_linux
 @pytest.mark.slow
 def test_a_worker_that_dies_in_the_middle_of_its_answer_is_one_line():
@@ -170,6 +163,13 @@ def test_a_calls_error_is_raised_in_the_command_and_the_worker_goes_on():
         with pytest.raises(ValueError, match="invalid literal"):
             workers.submit(int, "x").result()
         assert [*workers.map(abs, range(-3, 0))] == [3, 2, 1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("forked", [False, pytest.param(True, marks=on_linux)])
+def test_work_may_start_processes_of_its_own(forked):
+    with pool(2, forked=forked) as workers:
+        assert workers.submit(exit_code_of_a_child).result(PATIENCE) == 3
 
 
 class Fatal:
@@ -186,3 +186,17 @@ def test_an_audit_whose_worker_is_killed_gives_one_line_and_no_verdict():
         replay_all([Fatal()] * 2 * CHUNK, 2 * CHUNK, workers=2)
     assert raised.type is LedgerFedError
     assert not active_children()
+
+
+FIRST_WORKERS_MASK = """
+import signal
+from ledgerfed.worker_pool import WorkerPool
+with WorkerPool(1) as pool:
+    print(signal.SIGINT in pool.submit(signal.pthread_sigmask, signal.SIG_BLOCK, []).result())
+"""
+
+
+@on_linux
+@pytest.mark.slow
+def test_ctrl_c_cannot_reach_a_programs_first_worker_while_it_loads():
+    assert subprocess.check_output([sys.executable, "-c", FIRST_WORKERS_MASK], text=True) == "True\n"

@@ -15,18 +15,16 @@ import os
 import signal
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future, ProcessPoolExecutor, as_completed
-from concurrent.futures.process import BrokenProcessPool
+from concurrent.futures import BrokenExecutor, as_completed
 from dataclasses import dataclass
 from functools import cache
-from multiprocessing import active_children, get_context
 from pathlib import Path
 from typing import Any
 
 from ledgerfed.cli.jobs import MOST_WORKERS
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import write_whole
-from ledgerfed.released import initializer
+from ledgerfed.worker_pool import WorkerPool
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,26 +71,16 @@ def forget(directory: Path) -> None:
 def _compute(missing: Sequence[Piece], workers: int) -> Iterator[tuple[Piece, dict[str, Any]]]:
     if not missing:
         return
-    with ProcessPoolExecutor(min(workers, MOST_WORKERS), get_context("spawn"), initializer(begin)) as pool:
-        interrupted = signal.signal(signal.SIGINT, signal.SIG_IGN)  # new processes ignore it from the start
-        try:
-            waiting: dict[Future[dict[str, Any]], Piece] = {
-                pool.submit(piece.do, piece.part): piece for piece in missing
-            }
-        finally:
-            signal.signal(signal.SIGINT, interrupted)
+    with WorkerPool(min(workers, MOST_WORKERS), prepare=begin) as pool:
+        waiting = {pool.submit(piece.do, piece.part): piece for piece in missing}
         try:
             for done in as_completed(waiting):
                 yield waiting[done], done.result()
-        except BrokenProcessPool as error:
+        except BrokenExecutor as error:
             raise ConfigurationError(
                 "a worker process was killed (too little memory?); run again with fewer --workers, "
                 "what is done is kept"
             ) from error
-        except BaseException:
-            for worker in active_children():
-                worker.terminate()
-            raise
 
 
 def begin() -> None:

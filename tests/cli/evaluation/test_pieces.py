@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 import signal
-from concurrent.futures import ProcessPoolExecutor
-from multiprocessing import active_children, get_context
+from multiprocessing import active_children
 from pathlib import Path
 
 import pytest
+from support.harness.worker_calls import die_while_answering, threads_of_linear_algebra
 
-from ledgerfed.cli.evaluation.pieces import Piece, begin, compute
+from ledgerfed.cli.evaluation.pieces import Piece, compute
 from ledgerfed.errors import ConfigurationError
 
 pytestmark = pytest.mark.integration
@@ -77,11 +77,10 @@ def test_pieces_of_another_program_are_not_taken_for_its_own(tmp_path: Path) -> 
     assert list(compute(PIECES[:1], tmp_path, 1, quiet).values()) == DOCUMENTS[:1]
 
 
-def test_a_worker_computes_on_one_thread(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_worker_computes_on_one_thread(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("OPENBLAS_NUM_THREADS", raising=False)
-    threads = "(__import__('numpy'), len(__import__('os').listdir('/proc/self/task')))[1]"
-    with ProcessPoolExecutor(1, get_context("spawn"), initializer=begin) as pool:
-        assert pool.submit(eval, threads).result() == 1
+    piece = Piece("threads", None, threads_of_linear_algebra, independent=True)
+    assert compute([piece], tmp_path, 1, quiet) == {piece: {"further threads": 0}}
 
 
 def test_an_interrupt_ends_the_workers_and_what_is_done_stays(tmp_path: Path) -> None:
@@ -104,3 +103,11 @@ def test_a_killed_worker_is_reported_and_what_is_done_stays(tmp_path: Path) -> N
     with pytest.raises(ConfigurationError, match=r"a worker process was killed.*fewer --workers"):
         compute((PIECES[0], slow), tmp_path, 1, kill)
     assert [path.name.rpartition("-")[0] for path in tmp_path.iterdir()] == [PIECES[0].name]
+
+
+@pytest.mark.slow
+def test_a_worker_that_dies_in_the_middle_of_its_answer_is_reported(tmp_path: Path) -> None:
+    with pytest.raises(ConfigurationError, match="a worker process was killed"):
+        compute([Piece("torn", None, die_while_answering, independent=True)], tmp_path, 2, quiet)
+    assert not active_children()
+    assert not any(tmp_path.iterdir())
