@@ -41,8 +41,7 @@ def test_turnstiles_get_a_warning_as_levels_and_their_entries_as_increases(recwa
     totals.rename_axis("time").to_csv("gates.csv")
 
     _, as_levels = forecasts("simulate", "gates.csv")
-    # The garbage collector warns of other tests' open files whenever it runs.
-    warned = [str(warning.message) for warning in recwarn if warning.category is not ResourceWarning]
+    warned = [str(warning.message) for warning in recwarn]
     assert (as_levels.out.count("give --agg increase"), warned) == (1, [])
     counts, _ = forecasts("simulate", "gates.csv", "--agg", "increase", "--horizon", "6")
     np.testing.assert_allclose(counts.reshape(2, 6).sum(axis=1), [1_240, 1_270], rtol=0.05)
