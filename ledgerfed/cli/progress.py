@@ -79,6 +79,13 @@ def plain_warnings() -> Iterator[None]:
     """Meanwhile show warnings that are meant for users as plain lines, and log no control codes."""
     if logging.lastResort is not None:
         logging.lastResort.setFormatter(_PlainLines())
+    with warnings.catch_warnings(action="always", category=MissingFontWarning):
+        show_warnings_as_notes()
+        yield
+
+
+def show_warnings_as_notes() -> None:
+    """Let this process show the warnings that are meant for users as plain lines."""
     usual = warnings.showwarning
 
     def show(message: Warning | str, category: type[Warning], *where: Any, **more: Any) -> None:
@@ -87,9 +94,7 @@ def plain_warnings() -> Iterator[None]:
         else:
             usual(message, category, *where, **more)
 
-    with warnings.catch_warnings(action="always", category=MissingFontWarning):
-        warnings.showwarning = show
-        yield
+    warnings.showwarning = show
 
 
 def log_as_json() -> None:

@@ -6,7 +6,8 @@ import subprocess
 import sys
 import threading
 import time
-from multiprocessing import active_children
+import warnings
+from multiprocessing import active_children, util
 
 import numpy as np
 import pandas as pd
@@ -122,7 +123,8 @@ def test_an_ended_simulation_says_one_line_and_leaves_no_process(command, start,
     assert process.returncode != 0
     if ending != "killed command":
         (line,) = said.splitlines()
-        assert ("interrupted" if ending == "Ctrl-C" else "a worker has died") in line.lower()
+        died = "a worker has died, perhaps for lack of memory; use fewer workers (--jobs)"
+        assert line == f"ledgerfed: {'interrupted' if ending == 'Ctrl-C' else died}"
     psutil.wait_procs(workers, timeout=1)
     assert all(map(has_ended, workers))
 
@@ -182,7 +184,7 @@ class Fatal:
 @on_linux
 @pytest.mark.slow
 def test_an_audit_whose_worker_is_killed_gives_one_line_and_no_verdict():
-    with pytest.raises(LedgerFedError, match="a worker has died") as raised:
+    with pytest.raises(LedgerFedError, match=r"has died.*; free some, and run this again$") as raised:
         replay_all([Fatal()] * 2 * CHUNK, 2 * CHUNK, workers=2)
     assert raised.type is LedgerFedError
     assert not active_children()
@@ -200,3 +202,35 @@ with WorkerPool(1) as pool:
 @pytest.mark.slow
 def test_ctrl_c_cannot_reach_a_programs_first_worker_while_it_loads():
     assert subprocess.check_output([sys.executable, "-c", FIRST_WORKERS_MASK], text=True) == "True\n"
+
+
+@on_linux
+@pytest.mark.slow
+def test_ctrl_c_that_another_thread_receives_waits_until_a_worker_has_its_orders(monkeypatch, capfd):
+    spawn, spawned, ended = util.spawnv_passfds, [], threading.Event()
+    other = threading.Thread(target=ended.wait)  # as those of BLAS, it does not block the signal
+    other.start()
+
+    def spawn_and_interrupt(*arguments):
+        spawned.append(psutil.Process(spawn(*arguments)))
+        signal.pthread_kill(other.ident, signal.SIGINT)
+        ended.set()
+        other.join()
+        return spawned[0].pid
+
+    def work():
+        with pool(2) as workers:
+            monkeypatch.setattr(util, "spawnv_passfds", spawn_and_interrupt)
+            workers.submit(abs, -1).result(PATIENCE)
+
+    with pytest.raises(KeyboardInterrupt):
+        work()
+    assert not spawned[0].is_running()
+    assert capfd.readouterr().err == ""
+
+
+@pytest.mark.slow
+def test_a_workers_warning_is_a_note(capfd):
+    with pool(2) as workers:
+        workers.submit(warnings.warn, "a value is masked").result(PATIENCE)
+    assert capfd.readouterr().err == "note: a value is masked\n"

@@ -84,7 +84,7 @@ def _compute(missing: Sequence[Piece], workers: int) -> Iterator[tuple[Piece, di
 
 
 def begin() -> None:
-    """Let a worker compute on one core, show no progress, and leave interrupts to the program.
+    """Let a worker compute on one core, show notes but no progress, and leave interrupts to the program.
 
     Linear algebra reads these variables when it is loaded: this module must not import it.
     """
@@ -92,6 +92,9 @@ def begin() -> None:
         os.environ.setdefault(name, "1")
     os.environ["TTY_COMPATIBLE"] = "0"
     signal.signal(signal.SIGINT, signal.SIG_IGN)
+    from ledgerfed.cli.progress import show_warnings_as_notes
+
+    show_warnings_as_notes()
 
 
 def fingerprint(*parts: bytes | str) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+import warnings
 from multiprocessing import active_children
 from pathlib import Path
 
@@ -111,3 +112,8 @@ def test_a_worker_that_dies_in_the_middle_of_its_answer_is_reported(tmp_path: Pa
         compute([Piece("torn", None, die_while_answering, independent=True)], tmp_path, 2, quiet)
     assert not active_children()
     assert not any(tmp_path.iterdir())
+
+
+def test_a_workers_warning_is_a_note(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    compute([Piece("warned", "a value is masked", warnings.warn, independent=True)], tmp_path, 1, quiet)
+    assert capfd.readouterr().err == "note: a value is masked\n"
