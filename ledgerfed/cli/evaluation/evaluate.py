@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from importlib.metadata import distributions
@@ -92,14 +93,17 @@ def _risk_trial() -> Piece:
 
 def do(trial: Trial) -> dict[str, Any]:
     """Return ledgerfed's errors for each series of a table, with its line, and how the rounds went."""
+    from ledgerfed.data.tables.regular import CounterWarning
     from ledgerfed.sdk.simulate import simulate
 
     table, h = _table(trial)
     lines = {panel.name: line for line, own in table.items() for panel in own}
     panels, cutoffs = _tested(table, h)
     notes: list[str] = []
-    errors = forecast_errors(panels, cutoffs, h, lambda note: notes.append(f"{trial[0]}: {note}"))
-    played = simulate(known_at(panels, cutoffs[0]), h, rounds=convergence.ROUNDS).played
+    # A dryer that heats up rises as a counter does, and `evaluate` has no --agg.
+    with warnings.catch_warnings(action="ignore", category=CounterWarning):
+        errors = forecast_errors(panels, cutoffs, h, lambda note: notes.append(f"{trial[0]}: {note}"))
+        played = simulate(known_at(panels, cutoffs[0]), h, rounds=convergence.ROUNDS).played
     return {
         "series": [
             {"line": lines[name], "trial": trial[0], "series": name, **e} for name, e in errors.items()

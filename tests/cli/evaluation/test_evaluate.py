@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from ledgerfed.cli.evaluation import four_measures, pieces
-from ledgerfed.cli.evaluation.evaluate import plan, trials
+from ledgerfed.cli.evaluation.evaluate import do, plan, trials
 from ledgerfed.cli.evaluation.ratios import beside, tables
 from ledgerfed.cli.evaluation.tables import CASES
 
@@ -89,3 +89,9 @@ def test_the_pages_show_the_tables_of_the_committed_results() -> None:
     page = (DOCS / "measurements" / "forecasts.md").read_text("utf-8")
     assert "\n".join(tables(committed["series"])) in page
     assert "\n".join(four_measures.table(committed["measures"])) in page
+
+
+@pytest.mark.slow
+def test_a_dryer_that_heats_up_gets_no_advice_for_counters(recwarn) -> None:
+    assert len(do(("heating", "dryer-temperature", 1, None))["series"]) == 12
+    assert [*recwarn] == []
