@@ -60,11 +60,11 @@ def play_survival(program, clinics):
         hear(clinics, name, "converged", VALIDATION)
 
 
-def store_horizon(program, stored, scratch):
+def store_horizon(program, stored, scratch, play=play_survival):
     folder, port = stored.made_in, founder_port()
     with running(folder) as clinics:
         store_2e47c226.found_consortium(program, clinics, port)
-        play_survival(program, clinics)
+        play(program, clinics)
         clinics.stop()
     founder = "--dir", folder / FOUNDER
     for study in STUDIES:

@@ -92,6 +92,11 @@ FURTHER_STUDIES = Stored("177d5a9e", "studies")
 """The consortium that `stored_studies` describes."""
 WITH_HORIZON = Stored("4d1742ff", "horizon")
 """The consortium that `stored_horizon` describes."""
+CONSORTIUM_OF_326CF49C = Stored("326cf49c", "consortium")
+HORIZON_OF_326CF49C = Stored("326cf49c", "horizon")
+"""Its validation is under rules 12. It also has the closed network `short` of `stored_studies`."""
+MIDWAY, MIDWAY_TRANSFORMER = Stored("326cf49c", "midway"), Stored("326cf49c", "midway-transformer")
+"""The consortia that `stored_midway` describes."""
 ARCHIVE, ANSWERS = FIRST.archive, FIRST.answers
 
 

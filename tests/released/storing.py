@@ -35,8 +35,8 @@ def leave_copies(program, folder, scratch):
     return key
 
 
-def back_up(program, folder, scratch):
-    (scratch / "passphrase").write_text(PASSPHRASE)
+def back_up(program, folder, scratch, passphrase=PASSPHRASE):
+    (scratch / "passphrase").write_text(passphrase, "utf-8")
     locks = ("--no-passphrase",), ("--passphrase-file", scratch / "passphrase")
     for name, lock in zip(BACKED_UP, locks, strict=True):
         home = ("--dir", folder / name, "--file", folder / "federation.toml")
