@@ -5,7 +5,6 @@ Rules:
   `support/process_guard.py` work as for any process. That needs Linux; elsewhere each start is fresh;
 - a start is fresh, too, if its command is not `PROGRAM`, if it has further options of `Popen`, or if it
   changes a variable that Python or a library may read when it loads;
-- a copy runs without the amendments of `compat/`, as the command does;
 - copies share their modules and the seed of `hash`. Where the start is what you test, use `FRESH_PROGRAM`.
 """
 

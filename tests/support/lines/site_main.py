@@ -9,7 +9,7 @@ import socket
 from collections.abc import Collection
 from typing import Any
 
-from ledgerfed import cli, released
+from ledgerfed import cli
 from support.faults.machine import enter_network
 
 SETUP = "SITE_BEHIND_RELAY"
@@ -27,8 +27,6 @@ def main() -> None:
         _dial_from(setup["source"], setup["ports"])
     if "patch" in setup:
         file, name = setup["patch"]
-        if hasattr(released, "amend"):  # 0.4.0 and earlier releases always amend
-            released.amend()  # as for all code that is not ledgerfed's own
         runpy.run_path(file)[name]()
     cli.main()
 

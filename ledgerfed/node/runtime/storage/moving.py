@@ -37,7 +37,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.replay import FederationState, apply
 from ledgerfed.protocol.reputation import reputation_tree
-from ledgerfed.store import Store
+from ledgerfed.store.workspace import Store
 from ledgerfed.transport.peers_note import FILE as PEERS
 
 

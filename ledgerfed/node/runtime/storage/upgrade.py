@@ -29,9 +29,9 @@ from ledgerfed.node.runtime.storage.workspace import chain_of
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import NEWEST_CONTRACT
-from ledgerfed.store import open_store
 from ledgerfed.store.chain_place import OWN_CHAIN
 from ledgerfed.store.study_folders import consortium_home
+from ledgerfed.store.workspace import open_store
 
 DEFAULT_FEDERATION: Final = Path("federation.json")
 
