@@ -8,8 +8,6 @@ Rules:
   `?beat=SECONDS` asks for a longer time, up to LONGEST_BEAT;
 - of many blocks that come at once, only the newest MOST_AT_ONCE are told;
 - the stream of a reader that falls MOST_WAITING messages behind ends.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

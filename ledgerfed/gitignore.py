@@ -6,8 +6,6 @@ Rules:
    `.gitignore` of theirs, or if the command runs in it.
 3. Lines are only ever added to a `.gitignore`, and none below a folder that is hidden whole.
 4. A `.gitignore` that cannot be written gives a warning, and stops no node and no backup.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

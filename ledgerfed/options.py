@@ -3,8 +3,6 @@
 Its flags, its Python keyword with an entry in `help()`, its line in `federation.toml` and its row in the
 reference all follow from that field.
 `--help` imports this module and each task's `options.py`, so they import nothing that takes long.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The program's version, which the package's metadata also takes from here.
-
-Internal: it may change in any release.
-"""
+"""The program's version, which the package's metadata also takes from here."""
 
 from typing import Final
 

@@ -1,7 +1,4 @@
-"""Says on pages and over REST that the site lacks certified rounds, as the commands do.
-
-Internal: it may change in any release.
-"""
+"""Says on pages and over REST that the site lacks certified rounds, as the commands do."""
 
 from __future__ import annotations
 

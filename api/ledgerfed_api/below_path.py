@@ -1,7 +1,4 @@
-"""Serves the application below the path of a site's `url`, whether or not a proxy strips that path.
-
-Internal: it may change in any release.
-"""
+"""Serves the application below the path of a site's `url`, whether or not a proxy strips that path."""
 
 from __future__ import annotations
 

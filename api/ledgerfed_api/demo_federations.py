@@ -1,7 +1,4 @@
-"""The demo's federations on one server: one is served at the top, and the others under /studies/TASK/.
-
-Internal: it may change in any release.
-"""
+"""The demo's federations on one server: one is served at the top, and the others under /studies/TASK/."""
 
 from __future__ import annotations
 

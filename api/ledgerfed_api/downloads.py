@@ -6,8 +6,6 @@ Rules:
   same view is noted once in VIEW_SECONDS;
 - an entry has the path without the query, which may name a patient;
 - at a site with people, who may share a browser, no cache keeps anything that needs a sign-in.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

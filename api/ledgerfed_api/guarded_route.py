@@ -1,7 +1,4 @@
-"""A route that takes a body: it refuses a stranger before it reads any, and reads up to a limit.
-
-Internal: it may change in any release.
-"""
+"""A route that takes a body: it refuses a stranger before it reads any, and reads up to a limit."""
 
 from __future__ import annotations
 

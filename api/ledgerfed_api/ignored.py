@@ -2,8 +2,6 @@
 
 They are no error, since clients add some to get past caches. But one that a like resource honours, such as
 `round`, must not seem to have had an effect.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

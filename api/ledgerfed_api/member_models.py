@@ -1,7 +1,4 @@
-"""Finds a member's model family and modalities in its newest update that this server has.
-
-Internal: it may change in any release.
-"""
+"""Finds a member's model family and modalities in its newest update that this server has."""
 
 from __future__ import annotations
 

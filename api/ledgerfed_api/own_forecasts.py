@@ -4,8 +4,6 @@ Rules:
 - without `horizon`, `level` and `series`, the answer is what the node has stored, and nothing is fitted;
 - a request is refused before any fit if it asks for more than MOST_SERIES, MOST_ROWS or MOST_LEVELS;
 - one request is computed at a time, in this process, and at most MOST_WAITING wait for their turn.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The metrics that the member's own client has reported, from the file in the served directory.
-
-Internal: it may change in any release.
-"""
+"""The metrics that the member's own client has reported, from the file in the served directory."""
 
 from __future__ import annotations
 

@@ -6,8 +6,6 @@ The table of `rights` decides, whatever the credential. Three rules keep a perso
 - a service's key gives predictions to a program, which sends it as a bearer token, and never to a browser;
 - the node's own account is a custodian. It signs only where the directory allows that, since a forwarder of
   that account, or of root, lends it to every caller.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""A review in the words and the order in which a custodian, who has no terminal, reads it.
-
-Internal: it may change in any release.
-"""
+"""A review in the words and the order in which a custodian, who has no terminal, reads it."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Refuses forecasts and risks where a federation runs a plan or a plug-in task, without loading the task.
-
-Internal: it may change in any release.
-"""
+"""Refuses forecasts and risks where a federation runs a plan or a plug-in task, without loading the task."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""A member's forecasts and their models as pages, with the field names that the other resources have.
-
-Internal: it may change in any release.
-"""
+"""A member's forecasts and their models as pages, with the field names that the other resources have."""
 
 from __future__ import annotations
 

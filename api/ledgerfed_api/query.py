@@ -6,8 +6,6 @@ Rules:
 - a name that the route does not declare is not read, and `ignored` names it in the answer.
 
 Only this module reads a request's query, so no route can choose between values by itself.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

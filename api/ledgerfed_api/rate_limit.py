@@ -1,8 +1,6 @@
 """The limits on requests that change something: their size, and how many a sender makes in a minute.
 
 A person's requests count by name. Of a stranger's, only failed sign-ins count, by `sender_address`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

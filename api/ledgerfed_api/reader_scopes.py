@@ -1,7 +1,4 @@
-"""From the studies that a member names to the scope of a new reader key.
-
-Internal: it may change in any release.
-"""
+"""From the studies that a member names to the scope of a new reader key."""
 
 from __future__ import annotations
 

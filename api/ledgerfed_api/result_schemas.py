@@ -1,7 +1,4 @@
-"""What the API says of a federation's results.
-
-Internal: it may change in any release.
-"""
+"""What the API says of a federation's results."""
 
 from __future__ import annotations
 

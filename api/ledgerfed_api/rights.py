@@ -2,8 +2,6 @@
 
 `route_contents` says what each route gives, `guard` refuses by this table, and `downloads` records by it.
 `scripts/reference_page.py` prints it as docs/reference/rights.md.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

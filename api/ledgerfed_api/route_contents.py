@@ -2,8 +2,6 @@
 
 A route that gives more to some people, as `/results` gives exact figures to a custodian, is named with what
 everybody gets. It asks `Person.may` for the rest, and tells `downloads.mark_shown`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Reads the table of updates (`ledgerfed.results.updates`) from the index, a round at a time.
-
-Internal: it may change in any release.
-"""
+"""Reads the table of updates (`ledgerfed.results.updates`) from the index, a round at a time."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
 """The limits of the task `linked`'s conformance suite, and its known misses.
 
 The checks go through the cells that were measured, so a new row or size gets the limit of its table.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -14,8 +14,6 @@ it compares only what both documents state:
 4. Where rounds carry messages in place of updates, their plan declares the epsilon and delta of the settings.
 
 What else a task of messages or a plug-in makes of its settings is not known, and not checked.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -13,8 +13,6 @@ Rules:
    names another owner, only a quorum changes members or configuration (`protocol.replay.governance`).
 6. Later answers, such as a member's leaving, are signed by founders. No round covers them, so whoever exports
    the audit bundle can leave one out.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -9,8 +9,6 @@ Rules:
 - later blocks, changes of members and aborted rounds leave a checkpoint as it is, so all members of a
   finished study have the same;
 - it covers every step up to its certificate, and neither later ones nor any block, time or sender.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -11,8 +11,6 @@ Rules:
 - a claim is proved only if every step behind it has passed; a bundle that fails proves nothing;
 - what a step could have proved, had the reader or the chain given more, is "not checked", with the remedy;
 - before any verification, as at the export, what the steps will prove is "provable".
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

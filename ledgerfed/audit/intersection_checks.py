@@ -20,8 +20,6 @@ A hospital's differential privacy holds for one reply to a table with bounded ro
 
 Any other malformed message is only a finding in the report: its receivers leave it out, and no promise rests
 on it. So is the refusal of a table that holds. If the bundle lacks parts, only the body is judged.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

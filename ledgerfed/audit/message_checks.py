@@ -12,8 +12,6 @@ Rules:
    hospitals link their records. Of any other, only the hashes are.
 4. The report names each round that was sealed and has no certificate. Members may have read its messages, and
    no bundle holds them.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

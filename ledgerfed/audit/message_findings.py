@@ -7,8 +7,6 @@ who are their patients.
 
 Members are given by their index in the contract's registry; a method's `name` gives the name for an index.
 A refusal's reason is a member's own text. Sentences quote it, and pages print it without any markup.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

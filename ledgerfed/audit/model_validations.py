@@ -7,8 +7,6 @@ Rules:
 - a study counts for the model whose manifest its plan holds, and for no other;
 - figures are shown only of that model. A study of another round's model is named, with that round;
 - every study is named, also one that has no result, with the reason.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

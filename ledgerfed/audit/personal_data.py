@@ -3,8 +3,6 @@
 The bundle, the archive of a federation's history, holds no rows. But it holds the members' updates, or under
 secure aggregation their sums, and those can show something of the people behind the rows. `words_of` gives
 the phrases that depend on the task.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

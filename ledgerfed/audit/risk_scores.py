@@ -17,8 +17,6 @@ Rules, where f is the number of Byzantine validators that the protocol tolerates
 4. False vectors *moved* an update if its median differs once they are replaced by the computed ones.
 5. A round is refused if more than f vectors are false and moved an update. Up to f are only reported: they
    cannot raise a median above the best honest score.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 A time stamp (RFC 3161) is encoded in DER, where each element is a tag, a length and a content, and the
 elements of a set ascend by their bytes. Authorities send their X.509 certificates in the order of their chain
 instead. No signature covers that order (RFC 5652, 5.4), so sorting them leaves the stamp valid.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

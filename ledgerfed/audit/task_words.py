@@ -7,8 +7,6 @@ Rules:
 - `BY_TASK` has a row for every built-in task, and no default;
 - all plug-ins, the tasks of other packages, share one row, which assumes nothing about their data or models.
   No plug-in's code is loaded.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

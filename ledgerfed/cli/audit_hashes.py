@@ -1,7 +1,4 @@
-"""`ledgerfed audit hashes`: what a member tells an auditor, who has the report of another member.
-
-Internal: it may change in any release.
-"""
+"""`ledgerfed audit hashes`: what a member tells an auditor, who has the report of another member."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
 """The examples in a command's docstring, for `--help` and the generated reference.
 
 An example is a paragraph `Example: ledgerfed ...`. It may end with `  # what it is for`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ Rules:
 - it has the names of written files without their folders, and no other argument, which may name a patient;
 - if it cannot be written, the command warns and goes on. Its account can read the files anyway, and a full or
   read-only disk must not prevent a backup.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

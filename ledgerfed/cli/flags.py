@@ -1,7 +1,4 @@
-"""Gives a command a flag for each keyword that its `**given` names (`sdk.signature`).
-
-Internal: it may change in any release.
-"""
+"""Gives a command a flag for each keyword that its `**given` names (`sdk.signature`)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""What `ledgerfed models --history` does: it prints the metrics of the member's client, or exports them.
-
-Internal: it may change in any release.
-"""
+"""What `ledgerfed models --history` does: it prints the metrics of the member's client, or exports them."""
 
 from __future__ import annotations
 

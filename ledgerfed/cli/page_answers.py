@@ -1,7 +1,4 @@
-"""What the buttons on a proposal's page do: the same as `study show`, `study approve` and `study decline`.
-
-Internal: it may change in any release.
-"""
+"""What the buttons on a proposal's page do: the same as `study show`, `study approve` and `study decline`."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""What `ledgerfed models --export` does for the linear risk task: it writes a global model as JSON.
-
-Internal: it may change in any release.
-"""
+"""What `ledgerfed models --export` does for the linear risk task: it writes a global model as JSON."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""`ledgerfed terms`: what a member has agreed to disclose, and the changes that wait for its operator.
-
-Internal: it may change in any release.
-"""
+"""`ledgerfed terms`: what a member has agreed to disclose, and the changes that wait for its operator."""
 
 from __future__ import annotations
 

@@ -2,8 +2,6 @@
 
 They look at the member and its leaf (`protocol.leaf`), and not at the update itself. So they are the same for
 open updates and under secure aggregation.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 An update of either is a compact square root of a precision matrix, with a vector. The checks of its content
 and the aggregation work on its *information*: the same numbers as exact integers at one common scale.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -16,8 +16,6 @@ Rules:
 4. Each round that was aborted since the last certified one doubles that number.
 5. The verdict on a member that is not drawn repeats the measure LAPSED or STALLED, since the next round reads
    only the newest manifest.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -13,8 +13,6 @@ Rules:
   was certified `patience` + 1 rounds before the last;
 - honest members send no update once it is finished. An agreed change resumes it if it raises the setting
   that ended it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

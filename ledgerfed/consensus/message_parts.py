@@ -9,8 +9,6 @@ only once they have all parts of those who are still present. So a part may be l
 no message in the next certified step, and either has left or the plan has further steps.
 
 A blob of more than `MAX_PART_BYTES` is no part, and counts as lacking.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """The functions by which a scheme, a kind of update, judges and aggregates updates that validators can read.
 
 `consensus.secure.rules` is the counterpart for updates that secure aggregation hides.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -18,8 +18,6 @@ Rules:
 5. A member's verdict carries both probations to the next round, among its named numbers, unless they are 0.
 6. Where scores follow from the updates alone, a validator that held other updates than the round's available
    ones must deviate. It counts as absent; an audit still computes its scores again.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -11,8 +11,6 @@ round:
 rules of the federation's scheme, which say how an entry is bounded and what follows from a total. They depend
 on the state before the sum (`before_of`). `given` is the round's input: the configuration, the global model,
 and the evidence.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

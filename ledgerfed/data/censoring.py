@@ -2,8 +2,6 @@
 
 A case has the outcome `y`, and was `followed` for a share of the horizon, both float64 [n]. It is censored if
 it had no event and was not followed to the end. At equal times, an event comes before a censoring.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

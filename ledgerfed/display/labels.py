@@ -1,7 +1,4 @@
-"""What a plan or a site's codebook calls a study's columns, and the places in a text that name one.
-
-Internal: it may change in any release.
-"""
+"""What a plan or a site's codebook calls a study's columns, and the places in a text that name one."""
 
 from __future__ import annotations
 

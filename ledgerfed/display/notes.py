@@ -5,8 +5,6 @@ Rules:
 - code asks for a note's kind or weight, and never searches its words;
 - a plain `str` among notes has no kind, and the weight `ORDINARY`;
 - an f-string or a method of `str` drops kind and weight; `reworded` and `prefixed` keep them.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ Rules:
 3. notes of one kind take one place: the weightiest stands for the rest, with their number;
 4. a last line counts what is not printed, and says if some of that is decisive or concerns the data;
 5. with `details`, every note is printed, in the order given.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The commands that take `--study`, and messages whose remedies name one of them.
-
-Internal: it may change in any release.
-"""
+"""The commands that take `--study`, and messages whose remedies name one of them."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Quotes for suggested commands: single ones for a POSIX shell, double ones for cmd.exe and PowerShell.
-
-Internal: it may change in any release.
-"""
+"""Quotes for suggested commands: single ones for a POSIX shell, double ones for cmd.exe and PowerShell."""
 
 import os
 import re

@@ -8,8 +8,6 @@ Rules:
 - an `abridged` text also has a short form, for the five lines of a page. That page has the rest in a fold;
 - an f-string or a method of `str` drops the plain form, so texts are put together by `compose` and `join`;
 - an error's message may quote a path, so a site's people get it only if it was raised with `plain=`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ are independent (JSON-RPC 2.0, section 6).
 So the replay is compared with the contract's *standing*, four values that it can be asked for: its transcript
 (`protocol.transcript`), and the three that this hash does not cover: the owner, the successor that may take
 over as owner, and the announced change of members or rules.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

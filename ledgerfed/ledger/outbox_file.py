@@ -1,8 +1,6 @@
 """Keeps an outbox in one file, for a deployment: its sender has no federation yet, and may have no database.
 
 Each entry is a line of JSON. Other lines stay as they are, since release 0.3.0 wrote its own into the file.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

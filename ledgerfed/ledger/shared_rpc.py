@@ -17,8 +17,6 @@ Rules:
 6. A thread waits for another's call only briefly, since that may hang with the chain.
 
 To its readers it is an endpoint that lags a little.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

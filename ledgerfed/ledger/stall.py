@@ -1,7 +1,4 @@
-"""What to do about a chain that makes no blocks.
-
-Internal: it may change in any release.
-"""
+"""What to do about a chain that makes no blocks."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
 """The two files of a Besu validator that its operator may edit: Besu's settings, and the compose file.
 
 Names of settings are those of Besu 26.8.0.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
   (`membership.owner_limits`);
 - an acceptance names its offer by a hash, so it never covers a change that came after the operator looked;
 - a change that is undone needs no acceptance.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Says in words how a network's rounds go under `fraction`, `rounds` and `patience`.
-
-Internal: it may change in any release.
-"""
+"""Says in words how a network's rounds go under `fraction`, `rounds` and `patience`."""
 
 from __future__ import annotations
 

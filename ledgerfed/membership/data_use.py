@@ -1,7 +1,4 @@
-"""What a task says of a member's data: which parts it reads, and which patients stand behind them.
-
-Internal: it may change in any release.
-"""
+"""What a task says of a member's data: which parts it reads, and which patients stand behind them."""
 
 from __future__ import annotations
 

@@ -10,8 +10,6 @@ Rules:
 - from rules 10, a risk model that is fitted by descent has agreed sizes as a network has;
 - a member that leaves gets size 0, and keeps what it has said on a restart;
 - a member with a new key keeps its declared size.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""What an update discloses under each scheme. No task can change that, so no task is asked.
-
-Internal: it may change in any release.
-"""
+"""What an update discloses under each scheme. No task can change that, so no task is asked."""
 
 from __future__ import annotations
 

@@ -5,8 +5,6 @@ Rules:
 - only a quorum changes the scoring loss, or passes an exemption on to a member's new key;
 - a member that leaves loses its exemption. Among two or three, so does one with a new key: they have no
   quorum without the lost key, so the owner must be able to replace it alone.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The names that `init` suggests for a federation and for its founder.
-
-Internal: it may change in any release.
-"""
+"""The names that `init` suggests for a federation and for its founder."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""A founder's `federation.toml` as values, and the parts of it that a task reads and writes.
-
-Internal: it may change in any release.
-"""
+"""A founder's `federation.toml` as values, and the parts of it that a task reads and writes."""
 
 from __future__ import annotations
 

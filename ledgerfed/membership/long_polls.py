@@ -1,8 +1,6 @@
 """Holds a waiting invitee's question until its state changes, so that it need not ask again and again.
 
 One thread reads all states after a change of the inviter's directory, however many invitees wait.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

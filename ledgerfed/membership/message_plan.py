@@ -1,7 +1,4 @@
-"""The founder's settings of a federation whose members exchange messages (`protocol.messages`).
-
-Internal: it may change in any release.
-"""
+"""The founder's settings of a federation whose members exchange messages (`protocol.messages`)."""
 
 from __future__ import annotations
 

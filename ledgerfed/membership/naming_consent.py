@@ -1,8 +1,6 @@
 """A site's consent to appear by name beside its own estimates: the option, and what it opens.
 
 It holds for one study. The member signs it with its size, and the roster records it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """The agreed sizes of a network or a risk model: how a member checks them, and how a vote changes them.
 
 `membership.declared_sizes` has the rules from joining to leaving.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

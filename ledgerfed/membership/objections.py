@@ -1,7 +1,4 @@
-"""How long members have to object on the embedded chain, whose blocks are fast.
-
-Internal: it may change in any release.
-"""
+"""How long members have to object on the embedded chain, whose blocks are fast."""
 
 from __future__ import annotations
 

@@ -1,6 +1,5 @@
-"""A server optimiser and FedProx as people write them: a name and plain numbers, of which any may be missing.
-
-Internal: it may change in any release.
+"""A server optimiser and FedProx as people write them: a name and plain numbers, of which any may
+be missing.
 """
 
 from __future__ import annotations

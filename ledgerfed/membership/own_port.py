@@ -1,7 +1,4 @@
-"""How a founder's node listens: the settings of its ports under `[own]` in `federation.toml`.
-
-Internal: it may change in any release.
-"""
+"""How a founder's node listens: the settings of its ports under `[own]` in `federation.toml`."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The rules of a federation whose rounds do not matter: a consortium, or a trial deployment.
-
-Internal: it may change in any release.
-"""
+"""The rules of a federation whose rounds do not matter: a consortium, or a trial deployment."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""What the task of a risk model hands to the task that validates it.
-
-Internal: it may change in any release.
-"""
+"""What the task of a risk model hands to the task that validates it."""
 
 from __future__ import annotations
 

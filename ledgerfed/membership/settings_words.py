@@ -1,7 +1,4 @@
-"""Settings as a member reads and compares them: a line for each subject.
-
-Internal: it may change in any release.
-"""
+"""Settings as a member reads and compares them: a line for each subject."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Says what a network's agreed sizes are and whose is a giant's.
-
-Internal: it may change in any release.
-"""
+"""Says what a network's agreed sizes are and whose is a giant's."""
 
 from __future__ import annotations
 

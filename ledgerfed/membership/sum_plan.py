@@ -1,7 +1,4 @@
-"""The founder's settings and the default configuration of a federation on the scheme `sum`.
-
-Internal: it may change in any release.
-"""
+"""The founder's settings and the default configuration of a federation on the scheme `sum`."""
 
 from __future__ import annotations
 

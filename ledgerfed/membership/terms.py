@@ -2,8 +2,6 @@
 
 An epoch can change some of them, and the contract cannot tell which way. So each member compares them with
 the terms that it has accepted (`membership.consent`).
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Where a member lets MLflow record its client's metrics.
-
-Internal: it may change in any release.
-"""
+"""Where a member lets MLflow record its client's metrics."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""How the rounds of the scheme `vector` go; members may change that between epochs.
-
-Internal: it may change in any release.
-"""
+"""How the rounds of the scheme `vector` go; members may change that between epochs."""
 
 from __future__ import annotations
 

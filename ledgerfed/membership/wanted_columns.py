@@ -1,7 +1,4 @@
-"""The columns that a study reads at a site, and how well a site's table has them.
-
-Internal: it may change in any release.
-"""
+"""The columns that a study reads at a site, and how well a site's table has them."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Reads a configuration's basis for each scheme: its lags and columns, or its plan of sums.
-
-Internal: it may change in any release.
-"""
+"""Reads a configuration's basis for each scheme: its lags and columns, or its plan of sums."""
 
 from __future__ import annotations
 

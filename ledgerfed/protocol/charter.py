@@ -8,8 +8,6 @@ Rules:
 - an approval holds for as many members as the proposal asks, unless it `lowers` that. A guest, whom the
   proposal does not invite, is in a charter only if every approval `invites` it;
 - times are Unix seconds by the author's own clock. Only the block of the deployment is on the chain.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Checks the fields of a configuration against each other, so that an invalid one cannot be made.
-
-Internal: it may change in any release.
-"""
+"""Checks the fields of a configuration against each other, so that an invalid one cannot be made."""
 
 from __future__ import annotations
 

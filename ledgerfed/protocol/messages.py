@@ -9,8 +9,6 @@ Rules:
 
 A message is the length of its refusal and the number of its parts, two bytes each and big-endian, then the
 refusal in ASCII, the parts' hashes and the body.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

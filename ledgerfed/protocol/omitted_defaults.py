@@ -1,7 +1,4 @@
-"""Gives a configuration one spelling as JSON: a later field is left out while it has its default.
-
-Internal: it may change in any release.
-"""
+"""Gives a configuration one spelling as JSON: a later field is left out while it has its default."""
 
 from __future__ import annotations
 

@@ -14,8 +14,6 @@ Rules:
 - a threshold follows from the number of seats, and stays when members lose their right to count.
 
 A member is a registry index, a seat or an address. The caller checks that it has said what it is counted for.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """The parts of a configuration that limit a round: the windows of its phases, and the gates' thresholds.
 
 A *window* is the number of blocks that a phase of a round may last.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 Members are told once: when they found it, join it, or become so few. Simulations, `status` and the audit
 report say it too. Like notes, the sentences begin in lower case and have no full stop.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

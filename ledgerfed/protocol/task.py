@@ -3,8 +3,6 @@
 A task is settings, files, training and results. No round is decided by it: that is the scheme's part, which
 the configuration calls `exchange`. A configuration names its task in the key `task`. The documents of the
 first four tasks have no such key, and their task follows from what they hold.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

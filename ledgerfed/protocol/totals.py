@@ -5,8 +5,6 @@ Rules:
   result;
 - a model holds the plan's `Progress`, so its certified hash covers the totals, the next question and the
   tables (`consensus.totals.plan`).
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

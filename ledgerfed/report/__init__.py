@@ -9,6 +9,4 @@ Nothing here decides an audit's verdict. Read in this order:
 4. `plot`, and `figures` and `risk_plots` on top of it: the drawings. `figure_files` makes files of them.
 5. `prose` and `page_reader`: the wording of a page.
 6. `pdf/` sets the page on paper, and `provenance` describes the models for programs.
-
-Internal: it may change in any release.
 """

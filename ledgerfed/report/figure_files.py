@@ -2,8 +2,6 @@
 
 The file is cut out of the page's own markup, so it holds nothing that the page lacks. Its styles are
 attributes with plain colours, which word processors and drawing programs read too.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

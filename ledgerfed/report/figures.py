@@ -1,8 +1,6 @@
 """Draws the figures of a task's results as SVG: curves with their intervals, calibration and forest plots.
 
 A figure arrives as data only. This module chooses its axes and colours, and a `Plot` collects the shapes.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 The report is that of an audit, which has verified a federation's history from its bundle. A finding names a
 few members and counts the others (`some_of`), so that it stays short; the numbered sections of the report's
 body have them all. A function's `name` gives a member's name for its index.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

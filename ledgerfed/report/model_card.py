@@ -2,8 +2,6 @@
 
 Numbers and order are those of the checklist (Collins, Moons, Dhiman and others, BMJ 2024;385:e078378). The
 card states only what a bundle holds, so it is no completed checklist.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""For whom the dashboard words results; a report has no such reader, and keeps the names of the CSV files.
-
-Internal: it may change in any release.
-"""
+"""For whom the dashboard words results; a report has no such reader, and keeps the names of the CSV files."""
 
 from __future__ import annotations
 

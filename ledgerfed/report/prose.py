@@ -1,7 +1,4 @@
-"""Filters for templates, which set sentences and commands that were written for a terminal.
-
-Internal: it may change in any release.
-"""
+"""Filters for templates, which set sentences and commands that were written for a terminal."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Renders a task's `Results`, its tables with their figures and notes, as sections of the audit report.
-
-Internal: it may change in any release.
-"""
+"""Renders a task's `Results`, its tables with their figures and notes, as sections of the audit report."""
 
 from __future__ import annotations
 

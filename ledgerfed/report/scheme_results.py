@@ -3,8 +3,6 @@
 They come from certified documents alone, so members and auditors get the same. `results.study` builds those
 of a study with a fixed plan. `compose` and `Wording` make texts that also have a plain wording for a site's
 people.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

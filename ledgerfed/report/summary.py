@@ -7,8 +7,6 @@ The lines come in this order, so that the answer is the last thing on the screen
 3. the verdict, which alone says that scores were taken as given, and how to rule out an invented history.
 
 `--details` prints `AuditReport.lines` instead, which has every round and every limit.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ reputation before and after, in units of 1/ONE. The row of an aborted round has 
 Rules:
 - marks and dashes tell everything apart that colours do;
 - however long the history is, no rejection vanishes from the grid: a column of several rounds counts them.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ Rules:
 2. That manifest and that configuration are in the risk study's history, byte for byte.
 3. The key of one of the risk study's members has approved the validation. Anybody can put a model into a
    plan, and invent sites that praise it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

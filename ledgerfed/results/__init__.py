@@ -9,6 +9,4 @@ results. Read in this order:
 3. For some tasks: `sums` under secure aggregation, `study` with a fixed plan, and `message_progress` where
    rounds carry messages.
 4. For one task each: `statistics/`, `risk/` and `network/`.
-
-Internal: it may change in any release.
 """

@@ -3,8 +3,6 @@
 Results hold texts that users chose, such as the names of analyses, columns and levels. A spreadsheet runs a
 cell that starts like a formula, so such a text gets an apostrophe in front (a guard against CSV injection).
 And an analysis's name becomes that of a file, so it must not hold a path or name a device.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

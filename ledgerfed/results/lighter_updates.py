@@ -2,8 +2,6 @@
 
 The input is the manifests of certified rounds, with the `weight` and the `measures` of each verdict
 (`protocol.manifest`). In a weight or a factor, ONE stands for 1.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

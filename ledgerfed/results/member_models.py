@@ -10,8 +10,6 @@ Rules:
    of a modality that the member lacks is 0 in every row, so R has only the ridge on its diagonal there.
 4. A risk model's update lists the modalities that it lacks. All members fit the same kind of model.
 5. Hidden updates, and those of other tasks, tell neither.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ member leaves, unless that is its proposer.
 All of this follows from the certified model, which here is only a record of the steps. Nothing here reads a
 message, so a member's refusal counts as one; `audit.message_checks` reads them. Members are given by their
 index in the contract's registry; a method's `name` gives the name for an index.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

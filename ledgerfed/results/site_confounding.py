@@ -6,8 +6,6 @@ in either of two cases:
 1. the shift is above the pooled standard error, above a tenth of the coefficient, and above what chance
    explains (Hausman's test);
 2. only the pooled 95 % interval excludes no effect, and that is not by a hair.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

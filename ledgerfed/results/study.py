@@ -7,8 +7,6 @@ steps in which members exchange messages.
 
 Each member declares a *size*, the limit of its rows. If one leaves before the end, the same sums without it
 would show its own figures. So the plan restarts only if the leaver has allowed that, and is otherwise halted.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

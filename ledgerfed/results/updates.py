@@ -14,8 +14,6 @@ Rules:
 - an idle pause and a round under way have none;
 - a row holds only what the chain and the certified documents hold. Under secure aggregation the update hash
   is that of the member's public entry, its commitments and proofs, and its weight is 1 or 0.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ Rules:
   task may add what only its own member knows;
 - the command line, REST, the dashboard and the report render them, and never ask which task made them;
 - names stay as users gave them. Whoever prints them makes them safe (`display.text`).
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

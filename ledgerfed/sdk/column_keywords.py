@@ -1,7 +1,4 @@
-"""The keywords of a proposal or an approval that name columns, held against a codebook.
-
-Internal: it may change in any release.
-"""
+"""The keywords of a proposal or an approval that name columns, held against a codebook."""
 
 from __future__ import annotations
 

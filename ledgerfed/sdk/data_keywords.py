@@ -7,8 +7,6 @@ Rules:
 - a proposal is mapped only by a confirmed codebook: a plan's columns as a partner's would be, and all columns
   of a new risk study under their names and levels. That study names its event and its units, and calls its
   times `ds`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Brings a draft, which speaks in its codebook's names, together with its data set.
-
-Internal: it may change in any release.
-"""
+"""Brings a draft, which speaks in its codebook's names, together with its data set."""
 
 from __future__ import annotations
 

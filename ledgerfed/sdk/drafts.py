@@ -4,8 +4,6 @@ Rules:
 - a draft is checked without any row being read: a refusal could quote a patient's value;
 - one that a custodian has returned waits for its author, and cannot be signed until it is saved again;
 - a field that release 0.2.0 lacks is stored and hashed only if it is set, so its drafts keep their digests.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ Rules:
 2. IT's codes stay, unless the mapping reads the same value otherwise.
 3. IT's factor and offset stay, unless the mapping has its own conversion, which replaces both.
 4. Only the chosen column is read under the study's name, with any that IT has joined to it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

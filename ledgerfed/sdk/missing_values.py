@@ -1,7 +1,4 @@
-"""Counts the values in a site's tables, for a study that has no ranges to hold them against.
-
-Internal: it may change in any release.
-"""
+"""Counts the values in a site's tables, for a study that has no ranges to hold them against."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
 """What a custodian reads before signing: the same for the site that proposes and for those that approve.
 
 A review signs nothing. All of it comes from one `consistent_read`, whose hash the signature takes.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Turns a data set with a codebook into the keywords of a study that forecasts.
-
-Internal: it may change in any release.
-"""
+"""Turns a data set with a codebook into the keywords of a study that forecasts."""
 
 from __future__ import annotations
 

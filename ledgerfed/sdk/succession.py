@@ -1,7 +1,4 @@
-"""Sentences that lead the members of a study into its successor.
-
-Internal: it may change in any release.
-"""
+"""Sentences that lead the members of a study into its successor."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Writes a JSON document as TOML, in which users' text stays text.
-
-Internal: it may change in any release.
-"""
+"""Writes a JSON document as TOML, in which users' text stays text."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The keywords of `ledgerfed validate` and `ledgerfed study validate`.
-
-Internal: it may change in any release.
-"""
+"""The keywords of `ledgerfed validate` and `ledgerfed study validate`."""
 
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Any, TypedDict

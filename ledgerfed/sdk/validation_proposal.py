@@ -1,7 +1,4 @@
-"""Turns a finished risk study into the arguments of `study propose` that validate its model.
-
-Internal: it may change in any release.
-"""
+"""Turns a finished risk study into the arguments of `study propose` that validate its model."""
 
 from __future__ import annotations
 

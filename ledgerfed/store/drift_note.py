@@ -1,7 +1,4 @@
-"""What a node has found of its model's drift, for status, dashboard and metrics. It names no patient.
-
-Internal: it may change in any release.
-"""
+"""What a node has found of its model's drift, for status, dashboard and metrics. It names no patient."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
 """The file in which a node keeps which certified rounds its chain must have, and which it gave up.
 
 The node writes it. A command only sets `may_give_up`, and only while the node has stopped for `lacking`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 It is a file beside the database, since the journal's table never forgets a row. Its entries are separated by
 empty lines, so a torn one spoils no other. They are signed, and whoever reads them checks that.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 A file turns that off. A new directory gets it before it has a federation, one of an earlier release lacks it,
 and a backup keeps either state.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

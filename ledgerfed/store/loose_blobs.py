@@ -2,8 +2,6 @@
 
 It is the text file `loose` among the blobs, a line for each. A line that a crash loses leaves a blob behind,
 and nothing more: whoever deletes a blob of the list first checks that nothing needs it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""What a node has mailed, and why it last failed to.
-
-Internal: it may change in any release.
-"""
+"""What a node has mailed, and why it last failed to."""
 
 from __future__ import annotations
 

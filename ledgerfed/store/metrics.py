@@ -4,8 +4,6 @@ Rules:
 - the first line names the format; each further one is appended whole, and is on disk before the next;
 - a line that a crash cut short is left out, and costs no other. So is a damaged one, which is counted;
 - only its owner may read the file. Backups have it, and audit bundles do not.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The record of the rounds whose shards a member has moved into audit bundles, and where those are.
-
-Internal: it may change in any release.
-"""
+"""The record of the rounds whose shards a member has moved into audit bundles, and where those are."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""What a node's directory remembers of its one port, and of the way to those of others.
-
-Internal: it may change in any release.
-"""
+"""What a node's directory remembers of its one port, and of the way to those of others."""
 
 from __future__ import annotations
 

@@ -8,8 +8,6 @@ Rules:
 3. the stored head names the newest linked line. It may lag behind the lines, and is never ahead of them;
 4. a new line follows the stored head even if that line is gone, so no later entry hides a cut;
 5. after a break the check goes on from the next linked line, so an old break hides no new one.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

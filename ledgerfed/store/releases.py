@@ -1,7 +1,4 @@
-"""What this site's custodian has decided of a study's results, by their hashes.
-
-Internal: it may change in any release.
-"""
+"""What this site's custodian has decided of a study's results, by their hashes."""
 
 from __future__ import annotations
 

@@ -5,8 +5,6 @@ Rules:
 - `fit` counts in the round in which the training began, also if that round was aborted or the update refused;
 - `evaluate` is that of the model which the round certified. Scores of the others' updates are not kept;
 - of two entries for the same member, round and stage, as after a restart, the later one stands.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

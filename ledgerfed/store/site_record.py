@@ -5,8 +5,6 @@ Rules:
 - lines are chained by hashes (`record_chain`). Writers take turns, and store the head after the line. Readers
   and backups take no lock, and read the head before the lines;
 - who acts is said by `acting`. Otherwise it is the account that runs the command or the node.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

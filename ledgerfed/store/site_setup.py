@@ -4,8 +4,6 @@ Rules:
 - without the file, a node's page listens on loopback and nobody needs to sign in there;
 - a data set is a file, a folder of modalities, or a database's query. Relative paths start at the directory;
 - the file holds no secret: it names the environment variables that do.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 A study's folder is a node's directory without key, lock, join endpoint, outbox and chain: those are the
 consortium's.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

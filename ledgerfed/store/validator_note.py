@@ -1,6 +1,5 @@
-"""What a node's directory remembers of the validator that its member runs; `ledgerfed chain key` writes it.
-
-Internal: it may change in any release.
+"""What a node's directory remembers of the validator that its member runs; `ledgerfed chain key`
+writes it.
 """
 
 from __future__ import annotations

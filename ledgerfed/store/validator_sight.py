@@ -1,7 +1,4 @@
-"""How the members' validators stood when a directory's node last asked them.
-
-Internal: it may change in any release.
-"""
+"""How the members' validators stood when a directory's node last asked them."""
 
 from __future__ import annotations
 

@@ -3,8 +3,6 @@
 A thread waits on an event that `watching` sets. Who changes the directory calls `notify`, which sends a
 datagram to a socket that is named after the directory, in Linux's abstract namespace. It carries nothing: the
 threads read the files. Nothing announces an edit by hand, so a thread also looks after LONGEST_WAIT.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Opens a directory whose federation predicts risks, with the linear model or with the Transformer.
-
-Internal: it may change in any release.
-"""
+"""Opens a directory whose federation predicts risks, with the linear model or with the Transformer."""
 
 from __future__ import annotations
 

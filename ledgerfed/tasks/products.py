@@ -1,7 +1,4 @@
-"""What a federation gives its members: forecasts, risks, or the results of another task.
-
-Internal: it may change in any release.
-"""
+"""What a federation gives its members: forecasts, risks, or the results of another task."""
 
 from __future__ import annotations
 

@@ -11,8 +11,6 @@ Rules:
   other names the spelling, and keeps its rows;
 - every study that has, or is promised, the site's data gets an answer, and one that fails stops no other;
 - the site's record names a withdrawal by its reference, the beginning of a keyed hash, and never by the id.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The patients of a member that brings one table with a row for each patient or visit.
-
-Internal: it may change in any release.
-"""
+"""The patients of a member that brings one table with a row for each patient or visit."""
 
 from __future__ import annotations
 

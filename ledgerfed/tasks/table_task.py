@@ -1,7 +1,4 @@
-"""What the tasks share whose members bring a table, and no code of their own.
-
-Internal: it may change in any release.
-"""
+"""What the tasks share whose members bring a table, and no code of their own."""
 
 from __future__ import annotations
 

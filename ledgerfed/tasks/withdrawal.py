@@ -1,7 +1,4 @@
-"""A withdrawn patient or machine as its member is told of it, and the federations that withdraw none.
-
-Internal: it may change in any release.
-"""
+"""A withdrawn patient or machine as its member is told of it, and the federations that withdraw none."""
 
 from __future__ import annotations
 

@@ -7,8 +7,6 @@ Rules:
 - a source may begin BURST connections, and RATE more in each second. One that is admitted does not count;
 - a crowd's port gives more time, and more places to one source: members may share an address;
 - a source is an IPv4 address, or the first 64 bits of an IPv6 address.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The certificate that a one port shows on its outer layer, from files that may be renewed meanwhile.
-
-Internal: it may change in any release.
-"""
+"""The certificate that a one port shows on its outer layer, from files that may be renewed meanwhile."""
 
 from __future__ import annotations
 

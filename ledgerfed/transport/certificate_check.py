@@ -1,7 +1,4 @@
-"""Judges a dashboard's certificate as a browser would: by its names, its dates and its authority.
-
-Internal: it may change in any release.
-"""
+"""Judges a dashboard's certificate as a browser would: by its names, its dates and its authority."""
 
 from __future__ import annotations
 

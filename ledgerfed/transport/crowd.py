@@ -4,8 +4,6 @@ Rules:
 - from CROWD members on, nodes say to all only what all need, and their timers grow with the `crowd_factor`;
 - a session ends with the program's version and a tag. Releases before 0.2.0 take both for random, and theirs
   have no tag. So every introduction says whether its sender understands light members and a resting chain.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
   MAX_OF_INVITEE of an invitation;
 - every CHECK_SECONDS it asks again whether a caller may stay, and ends the connection after the second no.
   So a removed member's node can still read of its removal.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ Rules:
 - the topic of an envelope names the lane. Whatever comes on a lane that is not open here is dropped unread;
 - each lane has its own queue of messages to send, and the lanes take turns;
 - each lane has its own threads and places for requests, so a slow answer in one delays none in another.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

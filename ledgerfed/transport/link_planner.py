@@ -1,7 +1,4 @@
-"""Decides which links a node should have, and with which TLS settings and tunnels.
-
-Internal: it may change in any release.
-"""
+"""Decides which links a node should have, and with which TLS settings and tunnels."""
 
 from __future__ import annotations
 

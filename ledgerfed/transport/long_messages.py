@@ -5,8 +5,6 @@ Rules:
 - a member's long messages are pulled one at a time, in their order, so one that trickles delays only its own.
   Short messages overtake them;
 - like any message, a long one may be lost with its link.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

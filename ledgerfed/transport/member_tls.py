@@ -1,7 +1,4 @@
-"""Mutual TLS for a web server that only members may use, while the members change.
-
-Internal: it may change in any release.
-"""
+"""Mutual TLS for a web server that only members may use, while the members change."""
 
 from __future__ import annotations
 

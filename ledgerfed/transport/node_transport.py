@@ -1,7 +1,4 @@
-"""What a running node asks of its network besides messages: who the members are, and who is there.
-
-Internal: it may change in any release.
-"""
+"""What a running node asks of its network besides messages: who the members are, and who is there."""
 
 from __future__ import annotations
 

@@ -8,8 +8,6 @@ that link after some seconds. So receivers keep the links from filling. Rules:
 - the transfers to one node share WINDOW_BYTES, for which a router's queue has room;
 - both sides keep an unfinished transfer for KEPT_SECONDS, and the same request continues it;
 - each side keeps at most KEPT_BYTES for a member.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

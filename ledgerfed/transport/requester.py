@@ -1,7 +1,4 @@
-"""Asks other members, and collects their answers; a long one is pulled in pieces, and can be continued.
-
-Internal: it may change in any release.
-"""
+"""Asks other members, and collects their answers; a long one is pulled in pieces, and can be continued."""
 
 from __future__ import annotations
 

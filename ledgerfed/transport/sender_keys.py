@@ -6,8 +6,6 @@ Rules:
 - a reader fetches the key when a message names it. Until it must have it, messages carry a sealed content
   key for it too; nodes of 2e47c226 never ask;
 - a message that comes before its key waits for it, within the limits of an inbox.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,6 +1,5 @@
-"""Signs and checks the answer to a request. The signature covers the request's digest, so it fits no other.
-
-Internal: it may change in any release.
+"""Signs and checks the answer to a request. The signature covers the request's digest, so it fits
+no other.
 """
 
 from __future__ import annotations

@@ -14,8 +14,6 @@ Rules:
 A sealed message is the number of readers (2 bytes, big-endian), for each its address and the sealed content
 key (20 + 80 bytes), and the ciphertext with its tag. A sender's key takes the first place: 20 zero bytes, its
 name (16) and the salt (64).
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

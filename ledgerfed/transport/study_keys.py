@@ -5,8 +5,6 @@ Rules:
 - a node asks a member for its pass when it first has something to encrypt for it, and a crowd all at
   once. Each request in a study
   carries the asker's pass, so a node that starts late is known at once.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

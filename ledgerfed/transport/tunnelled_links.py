@@ -2,8 +2,6 @@
 
 zenoh speaks its mutual TLS as ever, but with ports of loopback. There a certificate cannot have the name that
 was dialled, so names are not checked; who may link is decided by keys alone, as on other links.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 It trusts the same certificate authorities and takes the same proxies as the calls of a chain (`pins`). Unlike
 those it follows redirects, and chooses the proxy anew for each of them.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

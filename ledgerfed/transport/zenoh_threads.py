@@ -11,8 +11,6 @@ Rules:
 - tokio lets another thread of `net` take over the polling only when a task arrives, so `wake` makes one;
 - each time-out behind a large message holds a thread. With NET_THREADS of them nobody polls, until zenoh
   gives the link up after `wire.SLOW_SECONDS`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

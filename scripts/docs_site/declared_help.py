@@ -1,8 +1,6 @@
 """Prints as JSON, by import path, what `help()` shows of each function whose keywords are declared elsewhere.
 
 The site's environment cannot import ledgerfed, so `make docs` runs this in the project's own.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

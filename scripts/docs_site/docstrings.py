@@ -2,8 +2,6 @@
 
 Griffe reads the source, so it cannot see the entries that decorators add to a docstring. `make docs` writes
 those docstrings into a file first (`declared_help.py`), and they replace the source's here.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

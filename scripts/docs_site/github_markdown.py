@@ -5,8 +5,6 @@ Rules:
 - a list or a table may follow a line of text directly;
 - what belongs to a list's item may be indented by two or three spaces;
 - in a table, code may have an escaped `|`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 A table row that begins with a link is an entry, and a second-level heading begins a group. A page that no
 such row names is missing from the navigation, which fails the build.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

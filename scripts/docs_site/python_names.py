@@ -1,7 +1,4 @@
-"""A MkDocs hook that appends every name that `ledgerfed` exports to a page, for mkdocstrings to describe.
-
-Internal: it may change in any release.
-"""
+"""A MkDocs hook that appends every name that `ledgerfed` exports to a page, for mkdocstrings to describe."""
 
 from __future__ import annotations
 

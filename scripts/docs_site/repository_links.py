@@ -3,8 +3,6 @@
 The project has no public address to send such links to. So a linked page or picture is copied below
 `repository/`, a source file becomes a page that shows it, and a folder its README or a list of its files.
 A link to nothing stays as it is, and fails the build.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

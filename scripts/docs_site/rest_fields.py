@@ -1,7 +1,4 @@
-"""A MkDocs hook that appends the REST API's parameters and fields to a page, from its OpenAPI document.
-
-Internal: it may change in any release.
-"""
+"""A MkDocs hook that appends the REST API's parameters and fields to a page, from its OpenAPI document."""
 
 from __future__ import annotations
 

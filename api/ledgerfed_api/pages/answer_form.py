@@ -1,7 +1,4 @@
-"""The ways on from a waiting study: a custodian's buttons, and whose press is still awaited.
-
-Internal: it may change in any release.
-"""
+"""The ways on from a waiting study: a custodian's buttons, and whose press is still awaited."""
 
 from __future__ import annotations
 

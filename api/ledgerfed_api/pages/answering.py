@@ -5,8 +5,6 @@ Rules:
 - the request's `Person` may sign;
 - it has a bearer key, or comes from the page's own script, which names the page's origin;
 - the check of a file returns its hash, and an approval with that hash takes no other rows.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The form on which a custodian confirms a codebook, beside what each column holds.
-
-Internal: it may change in any release.
-"""
+"""The form on which a custodian confirms a codebook, beside what each column holds."""
 
 from __future__ import annotations
 

@@ -4,8 +4,6 @@ Rules:
 - what a statistics plan says holds; the site's codebook only fills its gaps;
 - a name that two modalities share gets no label, since the entry may be of the other;
 - codes are put into words only if the codebook has other, different words for all of a column's levels.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""A draft in words, for its page.
-
-Internal: it may change in any release.
-"""
+"""A draft in words, for its page."""
 
 from __future__ import annotations
 

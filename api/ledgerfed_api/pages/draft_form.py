@@ -2,8 +2,6 @@
 
 A choice that a list lacks, as after a change of the data set, stays in it with a remark. So nothing that was
 chosen vanishes, and sending the form marks it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

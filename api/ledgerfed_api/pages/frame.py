@@ -1,7 +1,4 @@
-"""What every page of a federation shows, and which pages it has: all follows from its configuration.
-
-Internal: it may change in any release.
-"""
+"""What every page of a federation shows, and which pages it has: all follows from its configuration."""
 
 from __future__ import annotations
 

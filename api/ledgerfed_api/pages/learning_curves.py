@@ -1,7 +1,4 @@
-"""The member's learning curves: a chart for each metric that its client reports.
-
-Internal: it may change in any release.
-"""
+"""The member's learning curves: a chart for each metric that its client reports."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The rows in which a custodian sees, and corrects, how the codebook maps a data set to a study's columns.
-
-Internal: it may change in any release.
-"""
+"""The rows in which a custodian sees, and corrects, how the codebook maps a data set to a study's columns."""
 
 from __future__ import annotations
 

@@ -1,6 +1,5 @@
-"""What stands above a page: the site's name and its row of links, and a study's three tabs with their pages.
-
-Internal: it may change in any release.
+"""What stands above a page: the site's name and its row of links, and a study's three tabs with
+their pages.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """A study's steps for its Progress tab: which are done, which is current, and for whom that waits.
 
 It reads the study's folder, and opens no index. Its sentences name no command, so everybody can read them.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Any task's tables and figures as sections of a page, with the answer first and the method folded away.
-
-Internal: it may change in any release.
-"""
+"""Any task's tables and figures as sections of a page, with the answer first and the method folded away."""
 
 from __future__ import annotations
 

@@ -1,6 +1,5 @@
-"""The form of the review page, on which a custodian checks the site's data and signs a draft or an approval.
-
-Internal: it may change in any release.
+"""The form of the review page, on which a custodian checks the site's data and signs a draft or an
+approval.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The demo's title and forecasts on its overview, and the links between its federations.
-
-Internal: it may change in any release.
-"""
+"""The demo's title and forecasts on its overview, and the links between its federations."""
 
 from __future__ import annotations
 

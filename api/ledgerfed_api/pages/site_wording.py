@@ -2,8 +2,6 @@
 
 None of them has a terminal. Templates print the plain form of every `display.wording.Wording` by themselves,
 and the macros of wording.html add what a custodian can pass on to IT.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

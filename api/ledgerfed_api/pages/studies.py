@@ -1,7 +1,4 @@
-"""The pages of a consortium: its studies, and each study's own. They need no study's index.
-
-Internal: it may change in any release.
-"""
+"""The pages of a consortium: its studies, and each study's own. They need no study's index."""
 
 from __future__ import annotations
 

@@ -1,6 +1,5 @@
-"""The page of the audit trail: the ledger's events, with each round's updates under the event that ended it.
-
-Internal: it may change in any release.
+"""The page of the audit trail: the ledger's events, with each round's updates under the event that
+ended it.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""What a risk study's page says of its model's validation, and the form that proposes one.
-
-Internal: it may change in any release.
-"""
+"""What a risk study's page says of its model's validation, and the form that proposes one."""
 
 from __future__ import annotations
 

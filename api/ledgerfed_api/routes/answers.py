@@ -1,7 +1,4 @@
-"""A member's answer to a proposal, with the path of its table.
-
-Internal: it may change in any release.
-"""
+"""A member's answer to a proposal, with the path of its table."""
 
 from __future__ import annotations
 

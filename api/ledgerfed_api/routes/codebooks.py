@@ -2,8 +2,6 @@
 
 The *custodian* is the person who answers for a site's data. `ledgerfed.sdk.codebook` says what a codebook
 holds.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

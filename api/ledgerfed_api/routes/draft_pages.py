@@ -1,8 +1,6 @@
 """The pages on which a study is drafted, and its draft is read and previewed.
 
 The form's lists follow from its choices, so its script sends them and gets the page anew.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The drafts of a site's researchers. A custodian checks and signs one in `routes.site`.
-
-Internal: it may change in any release.
-"""
+"""The drafts of a site's researchers. A custodian checks and signs one in `routes.site`."""
 
 from __future__ import annotations
 

@@ -5,8 +5,6 @@ Flower. Its `fit` and `evaluate` return metrics, which the node keeps in its dir
 chain, so the path names no federation: `desk.newest` opens a `view` of the one that this server shows.
 
 The docstrings of the route and of the schemas are their descriptions in the OpenAPI document.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

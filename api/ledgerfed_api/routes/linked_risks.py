@@ -1,8 +1,6 @@
 """The risks by the model of a service in the task `linked`, for the callers who get a member's own risks.
 
 They have no certified round, interval or reasons, so they do not fit the answers of `/v1/risks`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""A custodian reads why results wait, and releases them to the site's researchers and readers.
-
-Internal: it may change in any release.
-"""
+"""A custodian reads why results wait, and releases them to the site's researchers and readers."""
 
 from __future__ import annotations
 

@@ -7,8 +7,6 @@ Rules:
 - a document has nothing that a task adds from the member's own rows.
 
 The routes' docstrings are their descriptions in the OpenAPI document.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@
 `results_of` gives the newest certified round, its tables as the caller may see them, and for statistics the
 `study`, the state of its plan of analyses. The routes' docstrings are their descriptions in the OpenAPI
 document.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """A browser signs in with the link of `ledgerfed key link`, a key or its site's provider, and signs out.
 
 The link has its secret in the fragment, which reaches no proxy's log; the page's script sends it in a body.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

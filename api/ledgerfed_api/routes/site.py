@@ -2,8 +2,6 @@
 
 Each route is in the router of the least role that it takes, and is a thin call of the SDK. A directory
 without a `site.toml` has none of them.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

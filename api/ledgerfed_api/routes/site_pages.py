@@ -1,7 +1,4 @@
-"""The pages of a site's researchers and custodians; their forms send the requests of `routes.site`.
-
-Internal: it may change in any release.
-"""
+"""The pages of a site's researchers and custodians; their forms send the requests of `routes.site`."""
 
 from __future__ import annotations
 

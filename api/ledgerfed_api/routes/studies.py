@@ -1,7 +1,4 @@
-"""The studies of a consortium: proposals, answers, and where each one's resources are.
-
-Internal: it may change in any release.
-"""
+"""The studies of a consortium: proposals, answers, and where each one's resources are."""
 
 from __future__ import annotations
 

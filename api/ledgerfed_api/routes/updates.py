@@ -8,8 +8,6 @@ made from it a round at a time, and only until the page is full. A page ends wit
 key of its last row: the round, and the member's index in the contract's registry.
 
 The route's docstring is its description in the OpenAPI document.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,6 +1,5 @@
-"""A custodian proposes the validation of a risk study's model; it takes no path, so it needs no `site.toml`.
-
-Internal: it may change in any release.
+"""A custodian proposes the validation of a risk study's model; it takes no path, so it needs no
+`site.toml`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""A custodian lets a waiting study go on: with fewer members, or under changed terms.
-
-Internal: it may change in any release.
-"""
+"""A custodian lets a waiting study go on: with fewer members, or under changed terms."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""A custodian withdraws a patient from the site's studies. The id is only in bodies, so no log has it.
-
-Internal: it may change in any release.
-"""
+"""A custodian withdraws a patient from the site's studies. The id is only in bodies, so no log has it."""
 
 from __future__ import annotations
 

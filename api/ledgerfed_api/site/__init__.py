@@ -8,6 +8,4 @@ Read in this order:
 4. Approving it: `site_desk`.
 
 The modules whose names end in `_schemas` have the requests and answers.
-
-Internal: it may change in any release.
 """

@@ -4,8 +4,6 @@ Rules:
 - a person gets the highest role of which the provider names a group, and without one is not signed in;
 - only the claim that IT has named counts, and groups are compared whole: /a/office is not /b/office;
 - a refusal says what the provider has sent, so that IT can correct either side.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""A data set's codebook, as researchers get it and as a custodian confirms it.
-
-Internal: it may change in any release.
-"""
+"""A data set's codebook, as researchers get it and as a custodian confirms it."""
 
 from __future__ import annotations
 

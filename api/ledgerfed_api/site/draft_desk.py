@@ -1,7 +1,4 @@
-"""Keeps a site's drafts for the person of one request.
-
-Internal: it may change in any release.
-"""
+"""Keeps a site's drafts for the person of one request."""
 
 from __future__ import annotations
 

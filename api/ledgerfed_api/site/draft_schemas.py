@@ -1,7 +1,4 @@
-"""What a site's people send and get about drafts.
-
-Internal: it may change in any release.
-"""
+"""What a site's people send and get about drafts."""
 
 from __future__ import annotations
 

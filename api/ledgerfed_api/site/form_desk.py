@@ -1,7 +1,4 @@
-"""Opens, redraws and sends the form of a draft, for the person of one request.
-
-Internal: it may change in any release.
-"""
+"""Opens, redraws and sends the form of a draft, for the person of one request."""
 
 from __future__ import annotations
 

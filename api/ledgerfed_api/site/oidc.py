@@ -7,8 +7,6 @@ Rules:
   A token whose `auth_time` lies before the sign-in is refused;
 - Authlib checks the ID token's signature, issuer, audience, nonce and time. If it lacks the name or the
   groups, the user info is asked. If that lacks the groups too, they are read from a signed access token.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

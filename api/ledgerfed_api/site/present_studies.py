@@ -1,7 +1,4 @@
-"""From a consortium's studies to the schemas of the API.
-
-Internal: it may change in any release.
-"""
+"""From a consortium's studies to the schemas of the API."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Tests a site's OpenID Connect settings, as far as that is possible without a person who signs in.
-
-Internal: it may change in any release.
-"""
+"""Tests a site's OpenID Connect settings, as far as that is possible without a person who signs in."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""What the API says of the hash chain of the site's record.
-
-Internal: it may change in any release.
-"""
+"""What the API says of the hash chain of the site's record."""
 
 from __future__ import annotations
 

@@ -9,8 +9,6 @@ Rules:
 - the files are hidden, which keeps them out of backups: a restored node has nobody signed in.
 
 Times are seconds since 1970. Every function raises StoreError if the directory refuses.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ Rules:
   unless the data that it names have changed;
 - a signature with the hash of a check takes only the plan, mapping and rows of that check;
 - only a running node signs, and never for a study that runs a member's code.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

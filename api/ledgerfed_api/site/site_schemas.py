@@ -1,7 +1,4 @@
-"""What a site's people send and get: data sets, signatures, answers to studies, and the record.
-
-Internal: it may change in any release.
-"""
+"""What a site's people send and get: data sets, signatures, answers to studies, and the record."""
 
 from __future__ import annotations
 

@@ -6,8 +6,6 @@ Rules:
   reach another study, and a damaged study fails alone;
 - a study that a request may not read is treated as one that does not exist;
 - once a folder is erased or replaced, its application is closed, and nothing in it is made again.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

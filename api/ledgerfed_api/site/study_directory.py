@@ -1,7 +1,4 @@
-"""The studies of the served directory, as far as a reader may know them. It opens no study's index.
-
-Internal: it may change in any release.
-"""
+"""The studies of the served directory, as far as a reader may know them. It opens no study's index."""
 
 from __future__ import annotations
 

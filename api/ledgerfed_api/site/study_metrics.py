@@ -1,7 +1,4 @@
-"""The metrics of a consortium's studies, from what their folders say; no study's index is opened for them.
-
-Internal: it may change in any release.
-"""
+"""The metrics of a consortium's studies, from what their folders say; no study's index is opened for them."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""What the API answers about a consortium's studies. Times are in UTC, by the signer's clock.
-
-Internal: it may change in any release.
-"""
+"""What the API answers about a consortium's studies. Times are in UTC, by the signer's clock."""
 
 from __future__ import annotations
 

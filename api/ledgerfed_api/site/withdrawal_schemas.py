@@ -1,7 +1,4 @@
-"""The request that withdraws a patient, and its answer.
-
-Internal: it may change in any release.
-"""
+"""The request that withdraws a patient, and its answer."""
 
 from __future__ import annotations
 

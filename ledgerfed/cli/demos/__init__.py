@@ -7,6 +7,4 @@
    its record.
 3. `member` and `showcase` leave what the dashboard shows, and `serving` starts the dashboard.
 4. `consortium` runs real nodes instead.
-
-Internal: it may change in any release.
 """

@@ -6,8 +6,6 @@ Both show that a lie about the history is caught:
    confirms a member's true reputation by its Merkle proof, and refuses a better one with the same proof.
 2. An audit bundle, the archive of the whole history, stores each update under the hash that its member
    committed to. With one bit of an update flipped, the audit rejects the bundle.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

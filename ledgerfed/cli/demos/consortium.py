@@ -9,8 +9,6 @@ one in a browser, signed in as each clinic's custodian.
 2. `running` starts a process for each node. On the first run, the first clinic founds the consortium, and
    invites and approves the others, by the commands that people would type.
 3. `run_consortium` prints a sign-in link for each clinic's dashboard, and waits.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

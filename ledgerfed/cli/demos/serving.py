@@ -1,7 +1,4 @@
-"""`ledgerfed demo --serve`: one dashboard for the demo's federations, whose chains run meanwhile.
-
-Internal: it may change in any release.
-"""
+"""`ledgerfed demo --serve`: one dashboard for the demo's federations, whose chains run meanwhile."""
 
 from __future__ import annotations
 

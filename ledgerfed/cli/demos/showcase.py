@@ -1,7 +1,4 @@
-"""What the dashboard shows of the demo's forecast federation: a title, a sentence, and a chart a member.
-
-Internal: it may change in any release.
-"""
+"""What the dashboard shows of the demo's forecast federation: a title, a sentence, and a chart a member."""
 
 from __future__ import annotations
 

@@ -3,8 +3,6 @@
 Four clinics fit the model by rounds of sums, of which only the totals are opened. The rounds run on a chain,
 and their history is written as an audit bundle. The table that is printed does not come from the fit itself:
 the audit computes it again from the certified totals in that bundle.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

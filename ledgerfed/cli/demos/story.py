@@ -9,8 +9,6 @@ A round is told by two of its events:
 
 Nothing is taken from the running nodes' own state, so a run that goes on in an earlier workspace tells the
 earlier rounds in the same words.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

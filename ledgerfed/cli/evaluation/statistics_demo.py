@@ -1,7 +1,4 @@
-"""The demonstration of multi-centre statistics: a Cox model of the liver trial under secure aggregation.
-
-Internal: it may change in any release.
-"""
+"""The demonstration of multi-centre statistics: a Cox model of the liver trial under secure aggregation."""
 
 from __future__ import annotations
 

@@ -7,6 +7,4 @@
 3. Patients or machines: `risk_roles` and `risk_questions`, then `risk`, then `risk_report`.
 4. Networks: `flower_app`.
 5. `text` prints the verdict and the notes of any task.
-
-Internal: it may change in any release.
 """

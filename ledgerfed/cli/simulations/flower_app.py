@@ -1,7 +1,4 @@
-"""`ledgerfed simulate --client APP`: a Flower app among simulated members.
-
-Internal: it may change in any release.
-"""
+"""`ledgerfed simulate --client APP`: a Flower app among simulated members."""
 
 from __future__ import annotations
 

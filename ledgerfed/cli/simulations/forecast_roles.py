@@ -4,8 +4,6 @@ Rules:
 - rows without any times are counted if they resemble their neighbours;
 - a target is proposed if one heading alone names something that is forecast, such as `sales`;
 - rows that no column tells apart, or that have irregular times, are aggregated. The user says how.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """The command line of `ledgerfed simulate` as a value, whose typed fields declare its flags.
 
 The command's signature, the refusal of another task's flag and the printed commands follow from the fields.
-
-Internal: it may change in any release.
 """
 
 # ruff: noqa: RUF009 (`_flag` returns a dataclass's field)

@@ -1,7 +1,4 @@
-"""What `ledgerfed simulate` asks and notes about the roles in a table of patients or machines.
-
-Internal: it may change in any release.
-"""
+"""What `ledgerfed simulate` asks and notes about the roles in a table of patients or machines."""
 
 from __future__ import annotations
 

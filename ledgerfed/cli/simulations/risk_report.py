@@ -1,7 +1,4 @@
-"""What `ledgerfed simulate --task risk` prints of a trained federation.
-
-Internal: it may change in any release.
-"""
+"""What `ledgerfed simulate --task risk` prints of a trained federation."""
 
 from __future__ import annotations
 

@@ -5,8 +5,6 @@ Rules:
 - a guessed outcome, its event and a follow-up time are only ever proposed, as a command to run;
 - with `--task risk`, so are random members;
 - what is not clear is asked for at once, by a command with words in capitals and the likely columns.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ Rules:
 - a table that shows neither is read as series, whose reader then says what it lacks.
 
 Nothing is trained to find this out.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""What `ledgerfed simulate` prints for any task: the verdict, then a few rows, then the weightiest notes.
-
-Internal: it may change in any release.
-"""
+"""What `ledgerfed simulate` prints for any task: the verdict, then a few rows, then the weightiest notes."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The error that ends in a command, apart from `line`, since every command imports it.
-
-Internal: it may change in any release.
-"""
+"""The error that ends in a command, apart from `line`, since every command imports it."""
 
 from collections.abc import Sequence
 

@@ -1,7 +1,4 @@
-"""`ledgerfed study cross-site`: a member's part in a cross-site evaluation, and its result.
-
-Internal: it may change in any release.
-"""
+"""`ledgerfed study cross-site`: a member's part in a cross-site evaluation, and its result."""
 
 from __future__ import annotations
 

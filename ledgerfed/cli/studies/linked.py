@@ -1,7 +1,4 @@
-"""What `ledgerfed predict` and `ledgerfed models` do for the service of the task `linked`.
-
-Internal: it may change in any release.
-"""
+"""What `ledgerfed predict` and `ledgerfed models` do for the service of the task `linked`."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
 """Gives `--study` to every command that concerns a study, and keeps the others out of a study's folder.
 
 A study's folder is a node's directory, so such a command only gets another `directory`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

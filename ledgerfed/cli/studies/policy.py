@@ -1,7 +1,4 @@
-"""`ledgerfed policy`: checks the limits within which a site takes part in studies.
-
-Internal: it may change in any release.
-"""
+"""`ledgerfed policy`: checks the limits within which a site takes part in studies."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""`ledgerfed study release`: a custodian reads why results wait, and releases them.
-
-Internal: it may change in any release.
-"""
+"""`ledgerfed study release`: a custodian reads why results wait, and releases them."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""`ledgerfed site`: the commands of a site's IT.
-
-Internal: it may change in any release.
-"""
+"""`ledgerfed site`: the commands of a site's IT."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""`ledgerfed site check`: tests what a site's IT has set up.
-
-Internal: it may change in any release.
-"""
+"""`ledgerfed site check`: tests what a site's IT has set up."""
 
 from __future__ import annotations
 

@@ -3,8 +3,6 @@
 Rules:
 - a part that fails keeps no other from being tested, and every failure or warning has a remedy;
 - nothing is written, and the node need not run.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""`ledgerfed site record`: whether the site's record is intact.
-
-Internal: it may change in any release.
-"""
+"""`ledgerfed site record`: whether the site's record is intact."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""`ledgerfed study`: propose a consortium's studies, read them, and answer them.
-
-Internal: it may change in any release.
-"""
+"""`ledgerfed study`: propose a consortium's studies, read them, and answer them."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The studies of a consortium as lines for people, in `study list` and in `status`.
-
-Internal: it may change in any release.
-"""
+"""The studies of a consortium as lines for people, in `study list` and in `status`."""
 
 from __future__ import annotations
 

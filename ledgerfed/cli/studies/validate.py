@@ -1,7 +1,4 @@
-"""`ledgerfed study validate` and `ledgerfed validate`: a risk model in its consortium, or on one table.
-
-Internal: it may change in any release.
-"""
+"""`ledgerfed study validate` and `ledgerfed validate`: a risk model in its consortium, or on one table."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""`ledgerfed withdraw`: takes a patient or machine out of a member's training and predictions.
-
-Internal: it may change in any release.
-"""
+"""`ledgerfed withdraw`: takes a patient or machine out of a member's training and predictions."""
 
 from __future__ import annotations
 

@@ -12,8 +12,6 @@ So the results are those of float32, but no compiler, processor or flush-to-zero
 
 A quotient or a root is computed to a few more bits than are kept, and gets a last *sticky* bit, which is 1
 if anything remained. So the rounding can tell an exact half from a little more.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The natural logarithm in integers, to about five decimals.
-
-Internal: it may change in any release.
-"""
+"""The natural logarithm in integers, to about five decimals."""
 
 from __future__ import annotations
 

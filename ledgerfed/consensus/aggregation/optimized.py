@@ -10,8 +10,6 @@ Rules:
 2. Running statistics, such as batch normalisation's, are no parameters: they move by the plain step, and
    their moments stay zero. So do those of the tensors that rounds do not change, whose step is zero.
 3. Weights are cut to what their types can hold, as without an optimiser. The moments do not depend on that.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -12,8 +12,6 @@ float32, computed in integers (`Floats`). With the learning rate r, and as in Fl
 
 The step and the move are fixed-point integers, like the weights. Moments are floating-point, so they are as
 precise for the smallest step as for the largest that a round admits.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -10,8 +10,6 @@ variance. Information adds up, so the global model is the solution of the weight
 - `sums.py` makes the model under secure aggregation, where nobody sees a single update.
 
 The retired scheme `predictions` has the same gates and decision, on a model's predictions for agreed inputs.
-
-Internal: it may change in any release.
 """
 
 from functools import partial

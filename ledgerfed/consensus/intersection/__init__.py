@@ -1,4 +1,1 @@
-"""What anybody can check of a private intersection sum (docs/protocol/linked.md); it needs no secret.
-
-Internal: it may change in any release.
-"""
+"""What anybody can check of a private intersection sum (docs/protocol/linked.md); it needs no secret."""

@@ -1,7 +1,4 @@
-"""The scheme `newton`: updates are Newton steps of a ridge logistic regression.
-
-Internal: it may change in any release.
-"""
+"""The scheme `newton`: updates are Newton steps of a ridge logistic regression."""
 
 from functools import partial
 from typing import Final

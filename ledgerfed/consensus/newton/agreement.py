@@ -11,8 +11,6 @@ Rules:
   others' level is the median: a minority that agrees with itself would raise a higher quantile;
 - those that fail by at least half as much as the worst are rejected together. The rest may only seem to
   fail because the sum has the worst in it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

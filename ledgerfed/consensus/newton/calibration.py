@@ -8,8 +8,6 @@ Rules:
 - two modalities are *apart* if some updates with weight have each, and none has both;
 - an update *bridges* two modalities if no other has both. The others' model then counts the evidence that the
   two share twice, and its calibration on that update says nothing against the author.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -19,8 +19,6 @@ Rules:
   a step cut the pull of a member with another event rate, so these give the global model an `offset`;
 - the sum after that begins the next fit, and so does one under another configuration. Members decide whether
   they take part (`risk.model.fit_patients`).
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

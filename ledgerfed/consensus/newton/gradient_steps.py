@@ -13,8 +13,6 @@ for each interval of the horizon if these have their own intercepts. Rules:
 - the ridge is the founder's, shrunk as the gradients were by clipping, or else RIDGE for each feature;
 - with a whitening, gradients are sent and steps taken in the whitened columns. RIDGE is then multiplied by
   the variance of each column that the others leave unexplained.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

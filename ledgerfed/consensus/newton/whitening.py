@@ -10,8 +10,6 @@ A *sketch* is the members' sum of k random draws from their columns' second mome
   W W' is the inverse of the sketch's second moments plus the inverse squared weights;
 - nothing here raises, whatever the bounded sketches were. A false one makes the steps slower or the ridge
   weaker, and cannot move the gradients' bounds.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 |2x - S|^2 = |S|^2 - 4 <x, S - x>. So a bound on that norm is a lower bound on the inner product of x with
 the sum of the others, and shows nothing else, not even the length of x. Commitments add: anybody derives the
 commitment to 2x - S from the one to x, and `norm_proof` bounds it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,4 +1,1 @@
-"""Secure sums: the roster, the proofs, and the outcome of an opened sum, for any scheme that has them.
-
-Internal: it may change in any release.
-"""
+"""Secure sums: the roster, the proofs, and the outcome of an opened sum, for any scheme that has them."""

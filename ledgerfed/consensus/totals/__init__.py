@@ -1,4 +1,1 @@
-"""The scheme `sum`: bounded integer vectors whose total is certified, again and again over one roster.
-
-Internal: it may change in any release.
-"""
+"""The scheme `sum`: bounded integer vectors whose total is certified, again and again over one roster."""

@@ -1,8 +1,6 @@
 """The rules of a plan of messages (`protocol.messages`): a round records the hash of each member's entry.
 
 Nothing here reads what a message says. Its receivers do, and an audit does if it knows the plan's protocol.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The scheme `vector`: updates are differences of one long vector, in shards.
-
-Internal: it may change in any release.
-"""
+"""The scheme `vector`: updates are differences of one long vector, in shards."""
 
 from typing import Final
 

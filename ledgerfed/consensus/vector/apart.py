@@ -6,8 +6,6 @@ learning its class. Rules:
   HOSTILE (`consensus.vector.course`). Under `top_k` none does: error feedback makes any response negative;
 - a small member's update **stands apart** if it descends, and is the only doubtful one
   (`consensus.vector.doubts`) or, where there is none, far longer than all others.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
 - it is **doubtful** if it is reversed or longer than its limit (`consensus.vector.measures`). That of a
   major member (`consensus.vector.sizes`) counts as reversed only while it climbs;
 - it is **large** if its examples count for more than `sample_cap` times the usual number.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

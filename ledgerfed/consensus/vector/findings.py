@@ -1,7 +1,4 @@
-"""What the gates V7 and V8 of a network hand to the weighing.
-
-Internal: it may change in any release.
-"""
+"""What the gates V7 and V8 of a network hand to the weighing."""
 
 from __future__ import annotations
 

@@ -11,8 +11,6 @@ A score is minus the harm that a validator measured (`tasks.network.clients.harm
 7. Rejected updates are fewer than half, have less than half of the influence, and leave one that is new; the
    worst go first. So the gates abort no round, and reject neither of a pair.
 8. A member that sends no update keeps its record.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

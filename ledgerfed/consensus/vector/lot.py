@@ -2,8 +2,6 @@
 
 The lot favours the updates that would move the model most, and whose authors have waited longest. It follows
 from the sealed leaves, so no author knows it in time.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

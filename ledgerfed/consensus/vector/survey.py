@@ -1,8 +1,6 @@
 """What a round's updates of a network show before anybody has scored them.
 
 A validator needs that twice: to choose what it scores, and to decide.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

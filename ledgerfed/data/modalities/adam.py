@@ -2,8 +2,6 @@
 
 ADSL has a row for each subject. ADTTE has one for each subject and endpoint (`PARAMCD`), with the time in
 `AVAL`, and in `CNSR` 0 for an event and a positive number for censoring.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

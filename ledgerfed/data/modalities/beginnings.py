@@ -1,7 +1,4 @@
-"""Where each case's log begins in a table, and how densely it is written from there on.
-
-Internal: it may change in any release.
-"""
+"""Where each case's log begins in a table, and how densely it is written from there on."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
 """Tells a table of events, where a row says that something occurred, from one of measurements or attributes.
 
 That is decided once, on the founder's table, and pinned as the encoder.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

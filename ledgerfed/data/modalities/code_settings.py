@@ -6,8 +6,6 @@ in training, and whatever other units or later rows hold.
 
 A member may use a code that the founder does not. So a risk federation also pins `codes_outside`: for each
 variable, the bounds beyond which any usual code is one. A code that neither setting covers is only named.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -16,8 +16,6 @@ Rules:
 5. All else is a number, and a word in it a typing error. Up to 5 whole numbers are levels too: a table
    counts them, and a model computes with them.
 6. Spellings that differ only in letter case are one level, named by the first in sorted order.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

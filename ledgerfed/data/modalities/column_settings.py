@@ -1,8 +1,6 @@
 """A member's own settings for the columns of its tables: other names, units and levels, codes, rows to keep.
 
 They are applied when a table is opened, stay on the member's machine, and each is named in a note.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 It encodes as "static" does. Such a table was rarely made for a model, so where the founder chooses no
 predictors, the columns that cannot be one are left out and named.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

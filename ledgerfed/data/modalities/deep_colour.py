@@ -2,8 +2,6 @@
 
 Pillow keeps one byte of each sample. So the file is decoded again as if it had the other byte order, which
 gives the other byte.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

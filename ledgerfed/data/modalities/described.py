@@ -2,8 +2,6 @@
 
 An encoder settles on a table, though its features follow from the settings alone. This table has the
 variables' names and the kind of times; its values reach no setting and no unit.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 An enhanced file keeps both in functional groups (C.7.6.16). Those of the frame come first, then the shared
 ones, then the file's own attributes.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

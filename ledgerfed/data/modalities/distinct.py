@@ -1,8 +1,6 @@
 """Finds the few different cells among millions of rows, without hashing a text for each row.
 
 The readers hold each text once, so equal cells are mostly one object, and a unit's rows stand together.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -10,8 +10,6 @@ peaks, a single impulse, and any sample of a channel that is flat or has two val
 
 Only the stretch itself is read, so nothing after a case's time decides. Federations pin these rules by the
 setting `dropouts`: other rules need another value of it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

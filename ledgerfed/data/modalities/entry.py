@@ -5,8 +5,6 @@ Rules:
 - without one, it is the unit's first observation in any modality, or 0 if no modality has times and the
   times are numbers;
 - a case without a time is at its unit's newest observation, or at entry if there is none.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

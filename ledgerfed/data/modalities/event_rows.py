@@ -1,7 +1,4 @@
-"""Any table of events as rows with a code, and perhaps a number or a text: MEDS, a list, or a long table.
-
-Internal: it may change in any release.
-"""
+"""Any table of events as rows with a code, and perhaps a number or a text: MEDS, a list, or a long table."""
 
 from __future__ import annotations
 

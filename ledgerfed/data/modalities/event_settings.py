@@ -1,8 +1,6 @@
 """What a federation pins of a table of events: which codes are flags, measurements, attributes or categories.
 
 The settings are published, so only codes that several of the founder's units have are pinned.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ Rules:
 - a code with a few texts is a category;
 - MEDS's birth gives the age, and its death is never a feature;
 - a list of codes alone is known for every case. In a table with values, a case without any row lacks it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ least-squares interpolation of Janssen, Veldhuis and Vries (1986) continues the 
 a draw around it has the signal's spectrum. Where gaps are too close for a direct fit, fits and draws
 alternate (stochastic EM). A model reaches only a few samples back, so the slow part of longer gaps is filled
 again at a lower sample rate.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
   differs from the median of its 3 by 3 neighbourhood by more than three quarters of the range of all these
   medians, and by more than three times as much as 99 % of the pixels do. So at most 1 % are clipped, and
   neither noise nor a small bright object is.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ Rules:
   values each stand in one block of rows, as records do. Away from the event, it must also repeat;
 - the first field goes before a usual heading that is only a field of the records: one that is empty in some
   of their rows, or differs between them.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

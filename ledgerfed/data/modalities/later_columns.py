@@ -9,8 +9,6 @@ Rules:
 - ADaM names such columns by its standard, and REDCap by the event at which they are first filled in.
 
 Most of the known headings are English. `risk.model.follow_up_leakage` also looks at the values alone.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ Rules:
 - sites are known by their headings, if their values fit.
 
 Nothing here changes a table.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

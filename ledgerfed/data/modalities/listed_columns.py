@@ -4,8 +4,6 @@ Rules:
 - a column that is not listed is gone, with every note and doubt about it;
 - a long table keeps its columns of names and values, and only the rows of listed variables;
 - a value that a category has gained since the signature is missing, and a note counts its rows.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

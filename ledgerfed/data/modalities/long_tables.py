@@ -1,8 +1,6 @@
 """Tells a long table, which has a row for each measurement, from a wide one.
 
 The headings decide, not the rows, so that the table of a single case is read like the one for training.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

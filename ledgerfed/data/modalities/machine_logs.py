@@ -8,8 +8,6 @@ others. A table is a log if its rows have an order in which both of these hold:
 
 The orders are those of each column of times and of the file; within each member, and within the values of
 each column that may name machines. The file's order does not count if it is that of a measurement.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

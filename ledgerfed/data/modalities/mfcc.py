@@ -2,8 +2,6 @@
 
 Band energies average a clip's power, so its loudest moment decides them. MFCCs describe each short frame, and
 their spreads and deltas say how the sound changes. Only coefficient 0 depends on the gain.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -10,8 +10,6 @@ Rules:
   with abbreviations in capitals are missing too.
 
 Other rows decide only whether a column is refused. They never change a cell's number.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

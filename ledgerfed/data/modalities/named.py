@@ -1,7 +1,4 @@
-"""What the settings of a modality name. `study show` and the encoders read them with the same functions.
-
-Internal: it may change in any release.
-"""
+"""What the settings of a modality name. `study show` and the encoders read them with the same functions."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Reads an outcome by the values that the user names as the event, such as `dead`, or the grades 1 to 4.
-
-Internal: it may change in any release.
-"""
+"""Reads an outcome by the values that the user names as the event, such as `dead`, or the grades 1 to 4."""
 
 from __future__ import annotations
 

@@ -5,8 +5,6 @@ In the folder of networks:
 - `NAME/revisions/COMMIT/` has what was downloaded, after it was checked;
 - `NAME/refs/BRANCH` has the commit for which a branch or tag stood at its first download, so that the Hub is
   asked only once.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

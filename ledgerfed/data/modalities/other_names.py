@@ -1,7 +1,4 @@
-"""Guesses which of a member's names means one of the federation's. A guess is only ever proposed.
-
-Internal: it may change in any release.
-"""
+"""Guesses which of a member's names means one of the federation's. A guess is only ever proposed."""
 
 from __future__ import annotations
 

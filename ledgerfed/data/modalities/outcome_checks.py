@@ -1,7 +1,4 @@
-"""Finds what makes the outcome of a table of patients wrong as it stands, and says what fits instead.
-
-Internal: it may change in any release.
-"""
+"""Finds what makes the outcome of a table of patients wrong as it stands, and says what fits instead."""
 
 from __future__ import annotations
 

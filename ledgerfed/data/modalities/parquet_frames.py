@@ -1,7 +1,4 @@
-"""Reads a Parquet file as a frame, column by column, so that millions of rows take little memory.
-
-Internal: it may change in any release.
-"""
+"""Reads a Parquet file as a frame, column by column, so that millions of rows take little memory."""
 
 from __future__ import annotations
 

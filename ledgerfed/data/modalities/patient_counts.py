@@ -3,8 +3,6 @@
 - A patient counts once, however many rows they have.
 - All spellings of an id are one patient (`same_ids.plain`).
 - A row without an id counts as a patient of its own.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

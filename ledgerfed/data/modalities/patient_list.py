@@ -4,8 +4,6 @@ Rules:
 - the ids are those of the first column with a usual heading, or else REDCap's (`modalities.id_columns`);
 - without one, a row is named by a digest of all its cells, and by its number among identical rows. So the
   order of rows and columns does not matter, and any further column or corrected cell does.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

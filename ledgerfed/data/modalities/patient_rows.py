@@ -7,8 +7,6 @@ Rules:
 - a column's own visit counts whatever other rows hold. A patient without that visit has no value;
 - a visit is named as the table has it, in any letter case, or by the code of its label. REDCap's raw and
   labelled names match each other, and a name without an arm matches all arms.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -9,8 +9,6 @@ Rules:
   with no events and one row for each record: a node that has known its patients by their rows must go on
   doing so (`risk.model.row_identity`). That field is left out;
 - with survival times, the attributes are those at entry. Otherwise a time is that of the row's prediction.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ Rules:
 - without times, a record's rows become one. Of different values the first counts, which is the least likely
   to follow the outcome, and a note says so. Two values for the same event and instance are an error;
 - with times, the record's first row is known from the start if it has none and does not repeat.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ spelling count as one wherever values are spent, clipped or counted towards a le
 joined, and predictions made, by the ids as they are written.
 
 Two sites also group an id's digits differently, so ids are linked between sites by their `compact` spelling.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

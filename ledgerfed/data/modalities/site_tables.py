@@ -5,8 +5,6 @@ Rules:
 - columns are matched by name, whatever their order, letter case and spaces, and ids under any usual
   heading;
 - a column that a site lacks is missing there, and a note says so.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

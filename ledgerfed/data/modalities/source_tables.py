@@ -1,7 +1,4 @@
-"""The tables that a member's `Source` stands for, as the readers of modalities take them.
-
-Internal: it may change in any release.
-"""
+"""The tables that a member's `Source` stands for, as the readers of modalities take them."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
 """The headings that MEDS and REDCap give to ids, times and outcomes.
 
 They count only where a table has no column of the name that the user gave, or of the default one.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

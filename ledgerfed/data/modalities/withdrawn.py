@@ -1,7 +1,4 @@
-"""The patients or machines that a member has withdrawn, known by keyed hashes of their ids.
-
-Internal: it may change in any release.
-"""
+"""The patients or machines that a member has withdrawn, known by keyed hashes of their ids."""
 
 from __future__ import annotations
 

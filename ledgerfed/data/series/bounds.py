@@ -5,8 +5,6 @@ Rules:
   values next to it. A series that merely has not passed a value yet has no bound there;
 - at 1 or 100, three values are enough. Elsewhere it takes five, on three occasions, and three times as many
   as next to it, since counts repeat by chance and a sensor may stick.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

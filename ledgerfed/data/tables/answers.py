@@ -2,8 +2,6 @@
 
 Only what says yes or no is read. Which of two other words is the event, such as of dead and alive or of good
 and poor, is never guessed.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 The cells are those that `csv` gives, without the spaces around them. A file for which that is not certain has
 no spans: one with a quote inside a cell without quotes, with a carriage return alone, or with a huge cell.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ Rules, within `consistent_read`:
   step has read what was hashed.
 
 Outside it, nothing is kept or watched.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -12,8 +12,6 @@ Rules:
    replaced.
 
 A *high* rise is one that few rises of the series exceed in that time.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The public holidays of a country or region, from the `holidays` package.
-
-Internal: it may change in any release.
-"""
+"""The public holidays of a country or region, from the `holidays` package."""
 
 from __future__ import annotations
 

@@ -11,8 +11,6 @@ Rules:
 - a row with much of both is unclear.
 
 Only the different rows count, so a table says the same however often its rows are repeated.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Matches headings by their words: `DEATH_EVENT`, `deathEvent` and `death.event2` have the same two.
-
-Internal: it may change in any release.
-"""
+"""Matches headings by their words: `DEATH_EVENT`, `deathEvent` and `death.event2` have the same two."""
 
 from __future__ import annotations
 

@@ -10,8 +10,6 @@ Rules:
 - such a value is missing unless its label has a number, as "99 years" has. "888. Unknown" has none;
 - any labelled value is missing if it lies 3 times their range away from at least 3 unlabelled ones;
 - 0, an end of a scale whose other end has a label too, and a bound such as "90 or older" never are.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

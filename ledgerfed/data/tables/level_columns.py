@@ -2,8 +2,6 @@
 
 The founder's table decides the levels. Their names, such as `promotion=tv`, are then the federation's
 columns, which a partner has either as they are or as the text.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ Rules:
 - the most frequent one is the reference, and each other gets an indicator, such as `promotion=tv`;
 - an empty cell is missing, unless over a twentieth are empty: then that is a level;
 - a level that training has not seen counts as the reference, and a note says so.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ Rules:
 - the likeliest target is a column with a heading such as `sales`, and then one with many different values.
 
 These are for questions to the user. Nothing here changes a table.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ Rules:
 - the clock times beside a date have no entry of their own, and stay;
 - names and levels change before the cells get a type, and numbers afterwards. Each change has a note;
 - a value that a category has gained since the signature is missing. If it names a series, its rows are gone.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

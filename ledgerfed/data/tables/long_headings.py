@@ -1,7 +1,4 @@
-"""The headings under which a long table has the names and the values of its variables.
-
-Internal: it may change in any release.
-"""
+"""The headings under which a long table has the names and the values of its variables."""
 
 from __future__ import annotations
 

@@ -2,8 +2,6 @@
 
 Earlier releases took the first line of a file without a header for its names. A stored study may therefore
 ask for the column `3`, and mean the one that begins with 3. Whoever writes that today may mean the third.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Reads columns of dates that some or most rows lack, such as the dates of death.
-
-Internal: it may change in any release.
-"""
+"""Reads columns of dates that some or most rows lack, such as the dates of death."""
 
 from __future__ import annotations
 

@@ -11,8 +11,6 @@ Rules:
    than the series' others;
 5. a covariate is aggregated as in `tables.resample`. But beside a level it is weighted by time too, and
    beside a counter, one that hardly ever falls is a counter.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
   other periods do. For transactions, those of all series tell that, and a busy series' own for its first;
 - a metered series *fills* its periods if most have a row for each step. Then a first or last period needs
   its first or last step whatever outages others have, and a note names the others whose sum lacks many.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

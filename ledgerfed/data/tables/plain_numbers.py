@@ -3,8 +3,6 @@
 Nothing here decides what a column means. `tables.numbers` does, from its `examples`: the first number of each
 shape, and every other cell. Numbers have one shape if they differ only in their digits, and the first digit
 is zero in both or in neither.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

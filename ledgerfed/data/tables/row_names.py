@@ -7,8 +7,6 @@ A lost last name or a decimal comma makes rows as long. So the first cells are r
 and if the names of times then stand above times. Where no name tells, R's quotes do, or a single name, or
 first cells that count the rows under a name that is not one of ids.
 Any other such table stays as it is, and `Body.require_widths` refuses it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

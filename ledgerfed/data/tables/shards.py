@@ -1,7 +1,4 @@
-"""A table that is stored as a folder of Parquet files, as MEDS stores its data and labels.
-
-Internal: it may change in any release.
-"""
+"""A table that is stored as a folder of Parquet files, as MEDS stores its data and labels."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
 """Where a member's rows are, and what its columns mean.
 
 Every node has a `Source`, whatever its task, so the readers of tables are imported only when one is read.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 Rules:
 - PostgreSQL and SQLite refuse to write, and stop the query themselves. Any other database is rolled back;
 - the caller waits no longer than the limit, whatever the database, the driver or the network does.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

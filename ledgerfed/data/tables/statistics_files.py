@@ -1,7 +1,4 @@
-"""Reads the files of Stata, SPSS and SAS with pyreadstat, with what they declare about their columns.
-
-Internal: it may change in any release.
-"""
+"""Reads the files of Stata, SPSS and SAS with pyreadstat, with what they declare about their columns."""
 
 from __future__ import annotations
 

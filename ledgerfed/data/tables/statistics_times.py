@@ -1,8 +1,6 @@
 """Dates and times as Stata, SPSS and SAS store them: numbers, whose display format says what they count.
 
 pyreadstat converts only some formats. It leaves Stata's months as numbers, and cuts a duration at 24 hours.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

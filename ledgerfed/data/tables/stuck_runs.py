@@ -6,8 +6,6 @@ Rules:
   demand have none;
 - a run that came a year before or after too, or that a flag marks, is a closure;
 - rows of more than a day have none.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

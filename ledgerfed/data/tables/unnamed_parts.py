@@ -7,8 +7,6 @@ Rules:
 - a column of years that repeat must stand beside one of months, quarters or weeks; days may follow months;
 - the names of months count under any heading that means no time; all else only in a column without one;
 - plain numbers must have all of 1 to 4, to 12, or to 52 or 53, and go through them from row to row.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

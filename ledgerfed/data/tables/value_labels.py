@@ -6,8 +6,6 @@ Rules:
 - labels that say yes and no give 1 and 0, whatever their codes;
 - if every value has a label, and two are defined, the column is a category of `Labelled` cells;
 - otherwise it holds numbers, as a scale does whose ends alone have labels.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

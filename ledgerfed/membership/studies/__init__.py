@@ -1,4 +1,1 @@
-"""The studies of a consortium: who has proposed and answered what, and the configuration that follows.
-
-Internal: it may change in any release.
-"""
+"""The studies of a consortium: who has proposed and answered what, and the configuration that follows."""

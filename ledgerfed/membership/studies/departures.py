@@ -5,8 +5,6 @@ Rules:
 - until they are out, the study waits, unless it tolerates their absence;
 - a study is paused at a site if fewer members stay than the site's approval asks for, or if the others
   cannot be removed. Then the site sends nothing from its data.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
 - where the approvers can go on without somebody, the state has that `Remainder` and whose consent it lacks;
 - a proposal that has lapsed waits for nobody, and a further approval revives it;
 - it is all pure: the caller says what the rounds lack, and what time it is.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ for the blob. There are two requests:
   the asker picks one of those that did;
 - `blobs` is many hashes in a row. The answer has each blob after its length, and leaves out those that are
   not here. The asker tells them apart by hashing them.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -13,8 +13,6 @@ Rules:
 2. The same holds while the federation breaks the site's own policy, its `limits`.
 3. A member with no consent on file has accepted the terms of the epoch in which its key joined. Where those
    of its own federation file are stricter, they count, since no chain endpoint can forge that file.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -9,8 +9,6 @@ manifest.
   have not fallen for so many rounds. The manifest says whose have not.
 
 In a task that trains no network, all members are drawn and nothing is finished here.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

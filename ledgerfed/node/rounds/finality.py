@@ -8,8 +8,6 @@ counts as a signature for every round from the new epoch's first. A validator
 1. gives it only if it has signed none of these rounds in an earlier epoch;
 2. gives it to one committee only, for each number of an epoch;
 3. afterwards signs none of these rounds in an earlier epoch.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -13,8 +13,6 @@ that no round belongs to both. Rules:
 
 A node keeps all handovers in its journal, and asks its peers for those that it lacks. So the signers may all
 have left. Running nodes also pass them on in their announcements, the only way known to 0.4.0 and earlier.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

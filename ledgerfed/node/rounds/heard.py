@@ -3,8 +3,6 @@
 It keeps the statements of which a member may sign only one: leaves, commitments to scores, receipts and
 signatures of outcomes. They are written as lines. The first is a fragment of evidence with the leaves and
 commitments, and each further one a receipt or a signature. Peers' answers and the journal have that form.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

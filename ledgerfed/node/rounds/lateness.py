@@ -5,8 +5,6 @@ that have come. An update is late if its opening arrives after that, or after th
 validators are sure to receive the openings, so only they report.
 
 The reports help an operator to find the slow member. They decide nothing.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -17,8 +17,6 @@ Rules:
 4. A node whose directory was copied by hand does not know that it is old. But a message leaves only after a
    seal. So a node without its irreplaceable message also refuses if a sealed round of the step was aborted,
    or if the chain's number of certified rounds is not the number of steps that the node has read.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

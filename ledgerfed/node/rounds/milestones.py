@@ -3,8 +3,6 @@
 Most messages change nothing that a member could act on: the fifth opening of sixteen is only stored. A
 *milestone* is a set of messages that one of the node's roles waits for. The relayer of the round has none,
 since it answers every message.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ Such a study, as of statistics, has a plan that asks for a series of sums over a
 batch is here the sum that the present round carries. A member's update is an `Entry` with its vector in
 clear. Validators do not rate entries. Their scores are receipts, which say whose entry has arrived and is
 valid.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

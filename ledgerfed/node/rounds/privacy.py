@@ -11,8 +11,6 @@ proposes the evidence, for the validators to compute the outcome from.
 The configuration in force says which mode applies. A node's roles ask the `Mode`, and never the
 configuration's `privacy`. `node.rounds.secure` is imported when the first secure federation needs it, so an
 open one runs without the library that encrypts shares (HPKE).
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

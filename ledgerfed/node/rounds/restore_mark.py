@@ -14,8 +14,6 @@ last round *in doubt*: the last in which the lost node may have signed there. Ru
 3. Otherwise the lost node may have followed the upgrade, so it is the successor's round under way.
 4. An earlier release left only the mark. That is the predecessor's if the successor has not reached its
    round, and the node has signed nothing there.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

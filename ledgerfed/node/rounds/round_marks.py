@@ -4,8 +4,6 @@ The contract records a round only by hashes. The node fetches its *documents*: t
 evidence and the updates. Its task then takes the member's results from them. A mark is a blob: one of these
 texts, followed by the hash of the round's manifest. The store finds blobs by their hash, so the texts must
 never change.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

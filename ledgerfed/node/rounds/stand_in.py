@@ -2,8 +2,6 @@
 
 A *stand-in* makes neither updates nor scores. The node goes on with all that needs no data: it follows the
 chain, checks and signs the outcomes of rounds, and votes.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

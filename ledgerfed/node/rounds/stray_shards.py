@@ -14,8 +14,6 @@ Rules:
 2. An update can name any blob as its shard, even to have it deleted. So a candidate stays if a certified
    round holds it, if the first model or a kept one names it, or if it is no shard but a document.
 3. The certified rounds are read once after a start, a few at a time. Nothing is deleted before that is done.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 The member's side, its `Summands`, is the same in both modes: it turns the member's data into a vector. Under
 secure aggregation `NodeSums` hides that vector, and otherwise `OpenSums` publishes it. Each is imported only
 when a node needs it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -12,8 +12,6 @@ cannot be told from a member that trickles on purpose, so both get time, and bot
 5. If the wait of rule 1 is too short to sit out an OUTAGE, a member that has long been silent gets no time.
 
 OUTAGE and the pauses are in sixteenths of the commit window. By default a sixteenth is 2.5 s.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,6 +1,5 @@
-"""The base class of a task whose members exchange messages: a subclass writes them, and this does the rest.
-
-Internal: it may change in any release.
+"""The base class of a task whose members exchange messages: a subclass writes them, and this does
+the rest.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""A member's one port: what its options and settings say of it, and opening it.
-
-Internal: it may change in any release.
-"""
+"""A member's one port: what its options and settings say of it, and opening it."""
 
 from __future__ import annotations
 

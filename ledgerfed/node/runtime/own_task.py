@@ -5,8 +5,6 @@ Rules:
   is told and noted, and the task is tried again after a pause that grows;
 - an error that comes with the stand-in too is not the task's, and ends the rounds. So does a failed proof;
 - the results of rounds that are certified meanwhile are recorded when the task is back.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The line in which a node says who learns what of its member's data.
-
-Internal: it may change in any release.
-"""
+"""The line in which a node says who learns what of its member's data."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""What `init` asks of a task, and how the task's answer becomes a founder's `federation.toml`.
-
-Internal: it may change in any release.
-"""
+"""What `init` asks of a task, and how the task's answer becomes a founder's `federation.toml`."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Opens a node's directory for its member, and gives its `Results`, whatever the task.
-
-Internal: it may change in any release.
-"""
+"""Opens a node's directory for its member, and gives its `Results`, whatever the task."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""What one member brings to a task.
-
-Internal: it may change in any release.
-"""
+"""What one member brings to a task."""
 
 from __future__ import annotations
 

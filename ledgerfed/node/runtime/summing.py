@@ -1,7 +1,4 @@
-"""The base classes of tasks on the scheme `sum`: a subclass answers questions, and these do the rest.
-
-Internal: it may change in any release.
-"""
+"""The base classes of tasks on the scheme `sum`: a subclass answers questions, and these do the rest."""
 
 from __future__ import annotations
 

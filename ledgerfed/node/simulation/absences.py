@@ -1,7 +1,4 @@
-"""Notes on who took no part in simulated rounds.
-
-Internal: it may change in any release.
-"""
+"""Notes on who took no part in simulated rounds."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Reads the argument `byzantine`, which maps members to their attacks.
-
-Internal: it may change in any release.
-"""
+"""Reads the argument `byzantine`, which maps members to their attacks."""
 
 from __future__ import annotations
 

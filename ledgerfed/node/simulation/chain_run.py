@@ -1,7 +1,4 @@
-"""Plays a simulation's rounds among nodes, on a chain of their own in a workspace.
-
-Internal: it may change in any release.
-"""
+"""Plays a simulation's rounds among nodes, on a chain of their own in a workspace."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Follows a simulation's rounds until a network's training is finished, as nodes do on the ledger.
-
-Internal: it may change in any release.
-"""
+"""Follows a simulation's rounds until a network's training is finished, as nodes do on the ledger."""
 
 from __future__ import annotations
 

@@ -6,8 +6,6 @@ Rules:
 - the answer to one of `_READS` is told again from memory, unless it is null or an error;
 - any other call may have moved the chain, so it empties the memory;
 - so does the end of FRESH_SECONDS, since a chain may also make blocks by itself.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

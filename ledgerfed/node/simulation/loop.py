@@ -7,8 +7,6 @@ Rules:
 - on a chain the same members are nodes, so the same models are certified. Only a network's lot
   (`consensus.vector.lot`) falls differently there, which can change a verdict or a weight;
 - nodes wait for ever for a batch that too few have, so secure sums are first counted in memory.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Turns a simulation's notes into warnings that point at the user's own line.
-
-Internal: it may change in any release.
-"""
+"""Turns a simulation's notes into warnings that point at the user's own line."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The record of a simulation's rounds, which is the same for every task, in memory and on a chain.
-
-Internal: it may change in any release.
-"""
+"""The record of a simulation's rounds, which is the same for every task, in memory and on a chain."""
 
 from __future__ import annotations
 

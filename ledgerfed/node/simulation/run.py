@@ -1,7 +1,4 @@
-"""What the loop asks of a federation, and what the runs without a chain have in common.
-
-Internal: it may change in any release.
-"""
+"""What the loop asks of a federation, and what the runs without a chain have in common."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Keeps the shards of a simulation's models and updates in memory, and measures them.
-
-Internal: it may change in any release.
-"""
+"""Keeps the shards of a simulation's models and updates in memory, and measures them."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The tables `verdicts()` and `rounds()`, which share their columns in every simulation.
-
-Internal: it may change in any release.
-"""
+"""The tables `verdicts()` and `rounds()`, which share their columns in every simulation."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The directory in which a simulation leaves its chain and its nodes' stores.
-
-Internal: it may change in any release.
-"""
+"""The directory in which a simulation leaves its chain and its nodes' stores."""
 
 from __future__ import annotations
 

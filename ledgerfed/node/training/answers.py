@@ -14,8 +14,6 @@ Rules:
 - nothing is clipped: an answer beyond its bound is an error, and the member sends nothing;
 - a member declares its agreed size, from which its bounds follow, and never its number of rows;
 - the same rows, secret and question give the same integers.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

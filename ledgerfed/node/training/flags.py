@@ -9,8 +9,6 @@ their total reaches `least`. Rules:
    only lowers a total, so one of `least` or more proves so many rows.
 3. With a `least` of 0 or 1 no count is small, and there is no noise.
 4. Weights and noise follow from a seed, so a question that is asked again gets the same answer.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

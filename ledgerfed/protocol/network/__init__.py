@@ -2,6 +2,4 @@
 
 Read `basis` first, with `optimizer` and `sizes`: what the members agree on. Then `vector` is an update, and
 `model_parts` divides a model's shards.
-
-Internal: it may change in any release.
 """

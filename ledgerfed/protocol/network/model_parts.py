@@ -2,8 +2,6 @@
 
 First come the weights, then the state of the server optimiser, then samples of the last certified steps,
 oldest first. The genesis model has weights only.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ Rules:
 - it keeps `moments` values for each weight in the model, so an epoch may change only its numbers.
 
 Hsu et al. 2019, arXiv:1909.06335 (FedAvgM); Reddi et al., ICLR 2021 (the others).
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ A size is a number of training examples, and 0 stands for none. Rules:
   there, so fewer than half of the members cannot raise the median;
 - from rules 10, a founding agrees to each stated size. Before, it leaves out a giant's;
 - if no size is agreed, the configuration lists none.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ Rules:
   and those that lack it or have the category's reference level. Any other column has a single outcome on
   each side only if a threshold divides the events from the non-events;
 - a mark tells of no fewer than `min_events` cases: fewer are marked as none.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

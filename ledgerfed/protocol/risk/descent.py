@@ -1,7 +1,4 @@
-"""Where a risk model's fit by gradient descent stands: the key `descent` of a manifest's `sums`.
-
-Internal: it may change in any release.
-"""
+"""Where a risk model's fit by gradient descent stands: the key `descent` of a manifest's `sums`."""
 
 from __future__ import annotations
 

@@ -4,8 +4,6 @@ Rules:
 - a rule holds where all its conditions do; they are on features of one modality, as these are recorded;
 - a missing value lies below every threshold;
 - conditions ascend by feature and side, so that equal rules have equal bytes.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

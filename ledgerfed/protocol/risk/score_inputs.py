@@ -1,7 +1,4 @@
-"""What the scores of a risk round follow from: public integers, and nobody's rows.
-
-Internal: it may change in any release.
-"""
+"""What the scores of a risk round follow from: public integers, and nobody's rows."""
 
 from __future__ import annotations
 

@@ -2,6 +2,4 @@
 
 Read `analysis_plan` first. `fit_methods` has the options of its regressions, `validation` the analysis of a
 risk model, and `certified_model` that model itself. `plan_words` describes the methods for people.
-
-Internal: it may change in any release.
 """

@@ -6,8 +6,6 @@ Rules:
 - every column that an analysis names is in the codebook; `by` has levels, and a time has a range;
 - verifiers never parse a formula, a filter or an expression: they read a model's `terms` and `guards`;
 - a plan with flags has none of the keys that a document leaves out by default.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ Rules:
 - whether the contract has certified that manifest under that configuration is on the chain. Each site looks
   there before it approves (`node.runtime.studies.model_origin`);
 - the model gives a site the columns that are named here, and its outcome. No sum depends on it otherwise.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""What a regression of a statistics plan does besides its formula (docs/protocol/statistics.md).
-
-Internal: it may change in any release.
-"""
+"""What a regression of a statistics plan does besides its formula (docs/protocol/statistics.md)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""A statistics plan's methods in words, for its members before they approve it and for its results.
-
-Internal: it may change in any release.
-"""
+"""A statistics plan's methods in words, for its members before they approve it and for its results."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The analysis `validate` of a statistics plan: how well predicted risks fit the outcomes.
-
-Internal: it may change in any release.
-"""
+"""The analysis `validate` of a statistics plan: how well predicted risks fit the outcomes."""
 
 from __future__ import annotations
 

@@ -2,6 +2,4 @@
 
 Read `document` first. It turns the page's elements into `text`, `tables` and `plots`, which `pages` lays out.
 `lettering` sets text in any script.
-
-Internal: it may change in any release.
 """

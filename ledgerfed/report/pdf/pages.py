@@ -1,8 +1,6 @@
 """Lays the report's PDF out on A4 pages, with running heads, page numbers, contents and bookmarks.
 
 A number that is known only at the end is drawn as a form XObject, which is defined last. So one pass does.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

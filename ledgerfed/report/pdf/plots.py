@@ -2,8 +2,6 @@
 
 It reads only the SVG that `report.plot` writes: a title, and then polylines, polygons, circles and texts.
 `letters` chooses an installed font for each run of text.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

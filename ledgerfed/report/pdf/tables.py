@@ -2,8 +2,6 @@
 
 A `look` is a list of ReportLab's table commands: a name, the first and the last cell as (column, row), and
 values. `letters` chooses an installed font for each run of text. Lengths are points.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """The type and colours of the report's PDF, and the text of its HTML page as ReportLab's paragraphs in them.
 
 `letters` escapes a text, and chooses an installed font for each run of it. Lengths are points.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -12,6 +12,4 @@ Main terms, by the module that defines them:
 - `checks`: exemption.
 - `harm`: harm, refitted and plain loss.
 - `credit`: giant.
-
-Internal: it may change in any release.
 """

@@ -10,8 +10,6 @@ Rules:
   large member with wrong labels, and would then name the honest ones;
 - a node's log and its server read the newest WATCHED_ROUNDS. Commands and an audit read all rounds;
 - wrong labels do little harm to a model that has converged, so a warning that has ended stays as a caution.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

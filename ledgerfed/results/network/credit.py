@@ -13,8 +13,6 @@ by its index in the registry. These of a verdict's `measures` are read here:
 - "progress", "lead": how far the signs of its values agree with the model's move since the first round, and
   with that move and the other updates together.
 A federation without the setting `step_memory`, by which the model keeps its last steps, lacks most of them.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -19,8 +19,6 @@ An honest member is rejected now and then, so a warning needs a pattern. Rules:
 
 `name` returns what a sentence calls a member, by its index in the registry. A `Wording` is a text with a
 second form for readers without a terminal, and `compose` formats both forms.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ The report shows it beside the members' reputations, since a good one does not p
 name gates (`protocol.manifest`), giants (`results.network.credit`), and the robust rules that a federation
 may choose in place of the default (`consensus.aggregation.rules`). docs/measurements/networks.md has the
 measurements behind each row.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

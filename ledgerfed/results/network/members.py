@@ -3,8 +3,6 @@
 Nobody can check how many training examples stand behind an update. So members may agree on each other's
 *sizes*, which bound the examples that an update claims, and a claim may count for less than it says. Sizes
 are part of the configuration, and change only with a new epoch.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

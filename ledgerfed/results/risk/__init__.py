@@ -17,6 +17,4 @@ Main terms, by the module that defines them:
 - `step_scores`: usual and full weight, level, spread.
 - `descent_progress`: fit by descent.
 - `defences`: defence, mask, cut, mark.
-
-Internal: it may change in any release.
 """

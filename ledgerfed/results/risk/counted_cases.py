@@ -3,8 +3,6 @@
 A *case* is a patient or a machine at the time of a prediction. An update with the weight 0.5 makes its 200
 cases count as 100. `published_cases` reads these numbers from the verdicts in a round's manifest. A
 simulation has all rows, and adds what only they show.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

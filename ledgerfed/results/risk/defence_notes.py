@@ -14,8 +14,6 @@ one pass over batches of patients; or from such sums by gradient descent (`has_d
 A note is a `str` with a weight: `decisive` if it could change the reader's decision, `routine` if it only
 explains the method, and otherwise ordinary. A `Wording` is a text with a second form for readers without a
 terminal. `compose` and `join` keep both forms, which an f-string would not.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -13,8 +13,6 @@ which outcomes occur on its two sides. A simulation, which has all rows, replace
 
 Shapes: m updates, p columns, d coefficients with the intercepts, of which the last is the common one. Weights
 and a fit's figures are fixed-point integers, in which ONE stands for 1.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

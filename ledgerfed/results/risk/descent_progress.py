@@ -10,8 +10,6 @@ hidden vectors. The round's manifest has the state of the fit. The kinds of sums
 4. step: the gradients of one step, until the planned number is done.
 
 A failed test is a statistical finding. So no sentence calls it cheating, and each says what to check.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

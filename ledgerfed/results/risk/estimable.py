@@ -18,8 +18,6 @@ column; the results only withhold its odds ratio. The reasons are:
 
 Shapes: p columns, and d coefficients with the intercepts; the last is the common intercept. The columns are
 those of the basis (`protocol.risk.basis`); `feature_words` defines a flag.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -11,8 +11,6 @@ Rules:
   `LevelOf` stand for what the site's codebook calls a variable, its unit and its levels;
 - a name is taken apart only as its encoder has put it together; that of a plug-in stays whole;
 - a number has its variable's unit only if the statistic is in that unit.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

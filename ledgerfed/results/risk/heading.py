@@ -3,8 +3,6 @@
 All three come from the model's basis (`protocol.risk.basis`), where the table of outcomes is one of the
 modalities. A `Wording` is a text that also has a plain form for a site's people, with the titles, levels and
 units of their codebook; `compose` and `join` keep both.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ by the conversion of Canonne, Kamath and Steinke (2020).
 
 Before they send, members compute the same with OpenDP and a margin (`tasks.risk.model.noise`). So any noise
 that they accept also passes here.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

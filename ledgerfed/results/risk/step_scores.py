@@ -19,8 +19,6 @@ rules (`protocol.versions`). Stage 5, and all else that depends on `Sizes`, came
 number in the name of some `Limits` is that of their first version.
 
 Shapes: m steps, d coefficients. The last coefficient is the common intercept.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 Each member's Newton step (`newton_steps`) has the common intercept last. Eliminating it from each step before
 they are added gives one step towards the model with an intercept for each member, under the same ridge.
 `results.site_confounding` compares that with the sum of the steps as they are.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -25,6 +25,4 @@ The main terms, and the modules that define them:
 - guard: `estimable`
 - pull: `fits`
 - stratum, record, leading group, horizon: see `validation/`
-
-Internal: it may change in any release.
 """

@@ -11,8 +11,6 @@ The certified table has a list for each group, with an entry for each bin, under
 A plan writes its times in millionths, and all its groups have its bins. Only in a plan with flags were each
 group's bins merged until they had `min_cell` events; its `edges` say how, and `beyond` counts those who are
 still at risk after the last.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
   also warns of a bin that holds such a code, has `min_cell` rows, and lies far from all others;
 - a result has the warnings of each column that it uses, also through filters and derived columns;
 - its release keeps them, with no count, and no text of a cell but usual codes such as 999 and ?.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

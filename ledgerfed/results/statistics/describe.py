@@ -10,8 +10,6 @@ The certified table has an entry in `columns` for each column:
   one for all rows;
 - `is_exact` says that the quartiles were found by further secure sums over the members. Otherwise they are
   estimated here.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@
 
 They are computed from the rows of Table 1 alone, so those of a release follow from its rounded figures. Such
 a row is of one column, level and group, and the last group is that of all rows.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Takes the groups without any row out of a certified table, and out of the plan that names them.
-
-Internal: it may change in any release.
-"""
+"""Takes the groups without any row out of a certified table, and out of the plan that names them."""
 
 from __future__ import annotations
 

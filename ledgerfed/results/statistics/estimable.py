@@ -10,8 +10,6 @@ position and a reason:
 The table's `cells` has the number of rows in each *guard*, a set of rows that the plan names. Each level of a
 categorical column has one. A `Category` has that column's `levels`, the positions of their `guards`, and for
 each level but the first the positions of its `terms`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The one line of an analysis that has no result; each kind words the failures that are its own.
-
-Internal: it may change in any release.
-"""
+"""The one line of an analysis that has no result; each kind words the failures that are its own."""
 
 from __future__ import annotations
 

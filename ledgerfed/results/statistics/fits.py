@@ -8,8 +8,6 @@ A member's *pull* is how far a coefficient would move without that member, to fi
 errors. A large one marks a member whose rows differ from the others', or who has added false figures to the
 secure sums. In a plan with flags, each member proved a bound on its pull, and the table has these. In later
 plans, a member computes its own from its rows.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """Tests between the groups of Table 1, as R's `chisq.test`, `t.test` and `oneway.test` have them by default.
 
 They use the rows of Table 1 alone, so those of a release follow from its figures and tell nothing more.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -13,8 +13,6 @@ result shows, are coarser than the blocks.
 Without a competing event the incidence is one less the Kaplan-Meier estimate. Its variance is the
 infinitesimal jackknife's, as in R's `survfit`: a row's influence depends only on its block and fate, so the
 sums of squared weights suffice.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ in an interaction. Each factor is labelled by its form:
     rcs(age)[1]         "age at entry, spline 1"
     C(arm)[T.drug]      a contrast of one level with the reference level: "treatment: drug against placebo"
     I(age ** 2)         no label, since an expression can be anything
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

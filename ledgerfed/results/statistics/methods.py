@@ -10,8 +10,6 @@ Each follows from a key of the certified table, which is there if the fit has th
 
 Where a function takes `show_count`, that gives a number of rows as the reader may see it: `exactly` for
 members, and redacted or rounded for a release.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

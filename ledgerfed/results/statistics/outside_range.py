@@ -6,8 +6,6 @@ Rules:
 - these values count among the missing ones. A total of their own would be one site's count whenever only one
   site has made the choice;
 - the note follows from the plan and the approvals alone, so it is the same in exact and released results.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 A *further table* is a `Part`. It accompanies the main table of a result, which finds it by its name. The flow
 of patients is the one that any kind of analysis can have: how many rows each of its filters removed, and how
 many were incomplete.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ z. A quartile stays in its cell.
 
 The *tilt* (a, b) minimises the convex dual of that problem, whose gradient is 0 where the density has the
 right mean and variance. The density is computed on a grid of narrow *slices*.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

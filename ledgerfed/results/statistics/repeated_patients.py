@@ -1,7 +1,4 @@
-"""What follows where an analysis counts several rows of one patient, as if each were a patient.
-
-Internal: it may change in any release.
-"""
+"""What follows where an analysis counts several rows of one patient, as if each were a patient."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The result of one analysis, which all that shows or releases it reads.
-
-Internal: it may change in any release.
-"""
+"""The result of one analysis, which all that shows or releases it reads."""
 
 from __future__ import annotations
 

@@ -8,8 +8,6 @@ its name. The analysis's result then has up to two further tables, which `statis
   interval in the same three columns, and the prediction interval for a new site.
 
 Both are already on the scale on which they are shown, such as that of odds ratios.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

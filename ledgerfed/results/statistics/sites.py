@@ -17,8 +17,6 @@ Members see all of that. Rules:
 3. a site without an estimate is in no summary. But "all sites" in rule 2 includes it where the pooled fit
    gives away a cross table of counts, from which those of the named sites could be subtracted;
 4. a released estimate ends at the second digit of its standard error.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ against a reference value. Each of the two is a further table beside that of the
 A `Spline` has its `column`, its `knots` as decimal texts, the positions of its `terms` among those of the
 regression, and whether it `interacts` with another term. The regression's certified table has the
 coefficients, `params`, and their covariance.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ events, their number (1 if they are tied), and survival and Greenwood's sum afte
 
 A median's interval is that of Brookmeyer and Crowley: where the ends of the pointwise interval reach one
 half. Times in the plan are in millionths.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

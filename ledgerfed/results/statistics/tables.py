@@ -5,8 +5,6 @@ and reads only the result that it is given, so the figures of a release show not
 
 Each kind of analysis has its own grid and figures (`kinds/`). Sites that consent to be named also get forest
 plots of their own estimates.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

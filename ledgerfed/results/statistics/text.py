@@ -3,8 +3,6 @@
 The rows of an `AnalysisResult` have one number a cell, with all digits, for JSON and CSV. Each module of
 `kinds/` makes of them the `Grid` of texts that people read, with these functions. It uses only the result's
 own figures, so a released result stays as it was redacted.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ analysis's certified table counts the rows whose weight was `capped`, and has th
 The study's members and a release get the same notes. `show_count` tells them apart: for members it is
 `exactly`, which changes no count. A release passes a function that rounds a count, and gives None for one
 that is too small to show.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -13,8 +13,6 @@ protocol's version that it was made under.
 
 A `Wording` is a text in two forms: one for a terminal, which names settings, and a plain one for a site's
 pages. `compose` is `str.format` that keeps both, where an f-string would drop the plain one.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

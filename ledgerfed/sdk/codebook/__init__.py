@@ -11,6 +11,4 @@ The route of a codebook:
 5. `signatures.py` keeps what a custodian had to choose besides, as the entries' `aliases.py`.
 
 `migration.py` makes a codebook of the mappings that release 0.2.0 has remembered.
-
-Internal: it may change in any release.
 """

@@ -4,8 +4,6 @@ Rules:
 - an alias holds only for the unit or the levels that it was made for;
 - where no plan names a unit, a conversion holds only for the same range;
 - a conversion whose study is not known holds for no study that says what it expects.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

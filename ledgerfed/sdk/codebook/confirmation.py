@@ -6,8 +6,6 @@ Rules:
 - a code stands for one level, or for a missing value;
 - an alias stays unless the new entry reads one of the earlier codes otherwise, or names another unit: so a
   corrected codebook also corrects the next study's mapping. Missing codes are then the entry's alone.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The values of a codebook.
-
-Internal: it may change in any release.
-"""
+"""The values of a codebook."""
 
 from __future__ import annotations
 

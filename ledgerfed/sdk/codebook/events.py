@@ -1,7 +1,4 @@
-"""Names the event of a new risk study by the proposer's codebook, for partners to map their levels to.
-
-Internal: it may change in any release.
-"""
+"""Names the event of a new risk study by the proposer's codebook, for partners to map their levels to."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The labels and units that a site's codebook has for the columns of a study.
-
-Internal: it may change in any release.
-"""
+"""The labels and units that a site's codebook has for the columns of a study."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Maps all columns of a study by one data set's codebook, and keeps what a signature adds to that.
-
-Internal: it may change in any release.
-"""
+"""Maps all columns of a study by one data set's codebook, and keeps what a signature adds to that."""
 
 from __future__ import annotations
 

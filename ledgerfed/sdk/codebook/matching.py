@@ -13,8 +13,6 @@ Rules:
 5. An entry's missing codes always hold.
 6. Nothing that was signed before holds for an event without a name: one study's 1 is death, and the next
    one's survival.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

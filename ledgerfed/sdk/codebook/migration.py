@@ -2,8 +2,6 @@
 
 Such a mapping names neither unit nor levels. It was made for the studies that the site's record has with this
 data set, so it becomes an alias for each of their columns. The file is left as it is.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ Rules:
 - yes and no are 1 and 0. Any other category has its levels, unless it is written as 0 and 1, or the study
   reads it as a number and its levels are words;
 - a target is converted if its entry and the study name units that `units.py` knows.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ Rules:
 - a study's name belongs to one column: a new alias takes it from any other;
 - a column may have an alias for each unit, or each set of levels, of that name;
 - a column that has no entry gets one from its first mapping. Researchers see none until it is confirmed.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

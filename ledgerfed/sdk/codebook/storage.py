@@ -1,7 +1,4 @@
-"""Keeps a data set's codebook as JSON in the node's directory.
-
-Internal: it may change in any release.
-"""
+"""Keeps a data set's codebook as JSON in the node's directory."""
 
 from __future__ import annotations
 

@@ -5,8 +5,6 @@ Rules:
   between them depends on the substance;
 - a year has 365.25 days, and a month a twelfth of that, as in UCUM (`a_j`, `mo_j`);
 - two spellings that differ only in spaces, or in how micro and litre are written, are the same unit.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -11,6 +11,4 @@ The route of a draft:
 4. `plan_words.py` and `preview.py` show what the draft would do.
 
 No row of a data set is read in this package.
-
-Internal: it may change in any release.
 """

@@ -1,7 +1,4 @@
-"""Writes the choices of one analysis as its entry in a plan.
-
-Internal: it may change in any release.
-"""
+"""Writes the choices of one analysis as its entry in a plan."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Reads what was typed into a field, and collects the mistakes of a whole form.
-
-Internal: it may change in any release.
-"""
+"""Reads what was typed into a field, and collects the mistakes of a whole form."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""What the form's buttons do to a plan's choices, and which unfinished rows are dropped.
-
-Internal: it may change in any release.
-"""
+"""What the form's buttons do to a plan's choices, and which unfinished rows are dropped."""
 
 from __future__ import annotations
 

@@ -2,8 +2,6 @@
 
 Numbers are the texts that were typed. An answer that the chosen kind of study or analysis does not ask for
 is carried along and not used, so that a change of kind loses nothing.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

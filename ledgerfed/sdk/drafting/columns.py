@@ -3,8 +3,6 @@
 Rules:
 - a plan's own definition of a column holds against the codebook's, so that editing changes nothing unasked;
 - of two levels that say no and yes, no comes first, since a plan takes the second for the event.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""A condition that is chosen from lists as a plan's expression, and back; and any expression in words.
-
-Internal: it may change in any release.
-"""
+"""A condition that is chosen from lists as a plan's expression, and back; and any expression in words."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""An earlier study as a draft would have it, to be copied or extended.
-
-Internal: it may change in any release.
-"""
+"""An earlier study as a draft would have it, to be copied or extended."""
 
 from __future__ import annotations
 

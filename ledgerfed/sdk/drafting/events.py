@@ -2,8 +2,6 @@
 
 A plan takes the second of two levels for the event, in all its analyses. So any other level becomes a
 derived column of 0 and 1, an indicator, and two analyses can count different levels of one column.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

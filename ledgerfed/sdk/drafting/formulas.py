@@ -1,7 +1,4 @@
-"""Predictors and interactions that are chosen from lists as the right side of a formula, and back.
-
-Internal: it may change in any release.
-"""
+"""Predictors and interactions that are chosen from lists as the right side of a formula, and back."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The choices with which the form opens: for a new draft, a saved one, or from an earlier study.
-
-Internal: it may change in any release.
-"""
+"""The choices with which the form opens: for a new draft, a saved one, or from an earlier study."""
 
 from __future__ import annotations
 

@@ -5,8 +5,6 @@ The plan's own rules decide what is valid; the checks here only explain a refusa
 2. a reference level is excluded by a condition;
 3. the analysis is valid without one of its optional answers, or without either of two;
 4. else the analysis as a whole is marked.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 Rules:
 - an analysis is put into the lists only if they give the same model again. Otherwise it is kept whole;
 - so is a condition that the lists cannot give, and a column that the codebook lacks or has otherwise.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""A statistics plan in words, with the labels of its columns and of the form's questions.
-
-Internal: it may change in any release.
-"""
+"""A statistics plan in words, with the labels of its columns and of the form's questions."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Writes a form's choices as a statistics plan.
-
-Internal: it may change in any release.
-"""
+"""Writes a form's choices as a statistics plan."""
 
 from __future__ import annotations
 

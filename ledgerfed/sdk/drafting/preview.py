@@ -7,8 +7,6 @@ Rules:
 - a preview ends after MOST_SECONDS, and names the analyses that it has not finished;
 - a risk or forecast draft has no ranges, and its features follow from the sites' rows. So its preview is the
   outline of its tables, without figures.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """The questions that the form asks for each kind of analysis, and about a plan as a whole.
 
 A question's `key` is its field in the choices, and mostly also its key in a plan.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Makes a draft of a form's choices.
-
-Internal: it may change in any release.
-"""
+"""Makes a draft of a form's choices."""
 
 from __future__ import annotations
 

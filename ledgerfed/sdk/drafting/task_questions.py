@@ -1,7 +1,4 @@
-"""The questions that the form asks for a risk or a forecast study.
-
-Internal: it may change in any release.
-"""
+"""The questions that the form asks for a risk or a forecast study."""
 
 from __future__ import annotations
 

@@ -4,8 +4,6 @@ Rules:
 - a risk study names the predictors of its main table, and ignores those that it leaves out of further ones;
 - a successor has the earlier study's predictors, unless it ignores them; so one that is unticked is ignored;
 - a horizon on a column of numbers is in that column's unit, and one on dates names its unit.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -14,6 +14,4 @@ A forecast needs the member's table and a certified global model, and neither ne
 4. The personalised global model joins them, and past errors give the prediction intervals
    (`model/global_model.py`, `model/forecaster.py`, `model/intervals.py`).
 5. A node stores each round's forecasts with the model's hash, and measures them later (`model/accuracy.py`).
-
-Internal: it may change in any release.
 """

@@ -13,6 +13,4 @@ the *service*, and every other member is a *hospital*. Paths are under this pack
 
 `service.py` and `hospital.py` take these steps, on nodes (`node/rounds/message_rounds.py`) and in
 `simulation.py` alike.
-
-Internal: it may change in any release.
 """

@@ -31,6 +31,4 @@ The built-in Transformer is such a client. `tasks/transformer/model/architecture
 `tasks/transformer/model/transformer.py` trains it in PyTorch, and `tasks/transformer/model/inference.py`
 predicts in numpy. `tasks/forecast/model/network_weight.py` and `tasks/transformer/model/risk_ensemble.py`
 weigh it in a member's ensemble.
-
-Internal: it may change in any release.
 """

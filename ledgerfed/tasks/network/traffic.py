@@ -1,8 +1,6 @@
 """Estimates what a network's rounds send and store, and how long its windows must be for that.
 
 Every member keeps every update for audits. Validators compute the model, and the other members fetch it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

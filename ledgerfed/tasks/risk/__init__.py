@@ -27,6 +27,4 @@ and step 8. For risk:
   entry, and recurring cases beside their elapsed time (`model/time_alone.py`).
 - A member exports the global model as JSON (`model/export.py`).
 - A member withdraws a patient, and learns what remains (`withdrawal/erasing.py`, `withdrawal/history.py`).
-
-Internal: it may change in any release.
 """

@@ -1,7 +1,4 @@
-"""A certified risk model as one member has it.
-
-Internal: it may change in any release.
-"""
+"""A certified risk model as one member has it."""
 
 from __future__ import annotations
 

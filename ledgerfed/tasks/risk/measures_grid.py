@@ -1,7 +1,4 @@
-"""A risk model's measures for a page: a row for each measure, and a column for each model or period.
-
-Internal: it may change in any release.
-"""
+"""A risk model's measures for a page: a row for each measure, and a column for each model or period."""
 
 from __future__ import annotations
 

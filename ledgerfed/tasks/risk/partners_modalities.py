@@ -2,8 +2,6 @@
 
 A successor keeps them from its predecessor's basis, and a founder can describe them by `variables` and
 `units`. Either way they pass through the `[modalities.NAME]` tables, and become `RiskOptions.kept`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 In a narrow terminal, pandas prints a frame's first and last columns. Those of predictions are the id and the
 kind of model. Programs and files rely on the order of the columns, so only the printed text is changed. A
 subclass would not do: `DataFrame.compare` and `assert_frame_equal` refuse a frame of another type.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

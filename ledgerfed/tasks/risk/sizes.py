@@ -1,7 +1,4 @@
-"""The size that a member of a fit by descent states as it joins, and its note once it has more cases.
-
-Internal: it may change in any release.
-"""
+"""The size that a member of a fit by descent states as it joins, and its note once it has more cases."""
 
 from __future__ import annotations
 

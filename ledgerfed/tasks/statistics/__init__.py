@@ -29,6 +29,4 @@ Steps 1, 5, 8, 9 and 10 differ by the kind of analysis. They look it up in their
    `results/study.py`).
 10. What is meant for others, such as a report, passes one release function
     (`results/statistics/disclosure/release.py`).
-
-Internal: it may change in any release.
 """

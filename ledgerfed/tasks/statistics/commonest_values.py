@@ -1,7 +1,4 @@
-"""Finds the rows that differ from a column's commonest values, which are those that most patients have.
-
-Internal: it may change in any release.
-"""
+"""Finds the rows that differ from a column's commonest values, which are those that most patients have."""
 
 from __future__ import annotations
 

@@ -4,8 +4,6 @@ Rules:
 - each column is drawn by itself, and evenly over its range or levels, so the rows hold no association;
 - a derived number is drawn too, since a difference of two such columns would leave its range;
 - events are 0 and 1, counts are whole, and an entry precedes the end of follow-up.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""A site's rows in a plan with a risk model: the model's own task reads the files, and computes the risks.
-
-Internal: it may change in any release.
-"""
+"""A site's rows in a plan with a risk model: the model's own task reads the files, and computes the risks."""
 
 from __future__ import annotations
 

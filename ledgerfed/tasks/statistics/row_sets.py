@@ -1,8 +1,6 @@
 """The sets of rows of which a result shows figures: all its rows, each group, and each described number.
 
 Nobody has the pooled rows. So a set is known by the conditions that select it, and by its certified size.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

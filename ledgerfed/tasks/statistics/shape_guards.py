@@ -8,8 +8,6 @@ A model singles rows out if a sum of multiples of its terms is 0 in all other ro
 - in an interaction, that holds within each level of its categories and of its numbers from 0 to 1. A level
   often has few rows near an outer knot, so a spline needs only what the theorem demands there: any r
   neighbouring B-splines cover rows off their r - 1 commonest values.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

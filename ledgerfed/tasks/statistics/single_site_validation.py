@@ -1,7 +1,4 @@
-"""Validates a model's risks on one table, with the sums and the display that a consortium has.
-
-Internal: it may change in any release.
-"""
+"""Validates a model's risks on one table, with the sums and the display that a consortium has."""
 
 from __future__ import annotations
 

@@ -6,8 +6,6 @@ The others' mean is the total less the site's own, so nothing is sent, and only 
 - the difference must exceed the SD of the smaller values, and four standard errors. That SD is the site's
   own, scaled down by the factor if the others have the smaller values;
 - follow-up differs more between honest sites, and needs FOLLOW_UP_FACTOR.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

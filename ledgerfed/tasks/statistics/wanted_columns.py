@@ -1,7 +1,4 @@
-"""The columns that a plan wants of a site, and the counts that a custodian sees before signing.
-
-Internal: it may change in any release.
-"""
+"""The columns that a plan wants of a site, and the counts that a custodian sees before signing."""
 
 from __future__ import annotations
 

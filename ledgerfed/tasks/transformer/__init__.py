@@ -1,4 +1,1 @@
-"""The task `transformer`: the built-in network, trained on the files of forecasts or of risks.
-
-Internal: it may change in any release.
-"""
+"""The task `transformer`: the built-in network, trained on the files of forecasts or of risks."""

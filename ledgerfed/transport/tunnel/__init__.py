@@ -3,6 +3,4 @@
 The outer layer looks like any web traffic, so it passes proxies, also those that open TLS. Nothing relies on
 it: the inner layer is checked from end to end. This package is the dialling side, and what both sides share;
 `transport.front` listens.
-
-Internal: it may change in any release.
 """

@@ -3,8 +3,6 @@
 The life table counts either kind of event. Each of its blocks, the inside or the end of a cell, is then asked
 how many of its events are the one of interest, and for the sums of the weights and of their squares. These
 give Aalen and Johansen's estimate and its robust variance (`results.statistics.incidence`).
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

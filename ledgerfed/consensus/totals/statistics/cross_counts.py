@@ -6,8 +6,6 @@ No member knows which values the others have. So from rules 9 on:
    above its pooled mean, and else as 0;
 3. a fit that stands ends with the sum `cross`: the rows, and the events, in each pair of binary terms.
    Where patients have several rows, the sum is `patients`, and also counts those with a row without event.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

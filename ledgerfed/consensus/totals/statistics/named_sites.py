@@ -6,8 +6,6 @@ Rules:
   if the others have more than `min_sites` estimates, as a random-effects estimate needs. Every consenting
   site is taken to have one, since this is decided before any slot is opened;
 - each consenting site has a slot, in which all others prove the bound 0 (`quantities`).
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ a cube a thousand times so. What tells such terms apart would be lost in the rou
 1. the sum `ranges` counts the rows of each numeric term in equal bins of its range;
 2. each range shrinks to its first and last bin with rows;
 3. that is repeated, a few times at most, while any range has shrunk to a quarter or less.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
 - a cell is narrow enough at a 2,000th of its values, and at a 200th of the column's SD;
 - from rules 10 on, all of a group's cells are split while at most three have rows. So a release knows,
   whatever the range, whether the mean and the SD give their counts away.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

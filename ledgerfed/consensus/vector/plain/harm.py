@@ -19,8 +19,6 @@ those of `consensus.vector.doubts` and `apart`. Rules:
 - neither update of a pair (`RoundInput.is_pair`) is rejected or set aside.
 
 Before rules 9, an update that descends needs no score if another has one.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

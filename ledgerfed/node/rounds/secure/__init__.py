@@ -38,6 +38,4 @@ same patients in every sum (ADR 74), and these take the place of steps 1 and 6:
   (`results/risk/descent_progress.py`).
 - A member rebuilds intervals and missing modalities from its own cases
   (`tasks/risk/model/own_information.py`, `tasks/risk/model/imputation.py`).
-
-Internal: it may change in any release.
 """

@@ -8,8 +8,6 @@ member by their difference, unless both have the same rows and members. Rules:
 - the roster is in the journal before the first share leaves. None leaves for a roster that lacks one of its
   members, unless that one had agreed to a restart. One honest journal is enough: a sum needs everybody;
 - a member sends nothing if the roster records an agreement that it has not given.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,4 +1,1 @@
-"""How a node reaches its chain, and hosts, copies, moves or recovers the embedded one.
-
-Internal: it may change in any release.
-"""
+"""How a node reaches its chain, and hosts, copies, moves or recovers the embedded one."""

@@ -3,8 +3,6 @@
 A host asks the members at every start. One that was away then sends an *appeal* later: the hash of the newest
 block of its copy. The host stops its chain, and asks all members as at a start. An appeal proves nothing, so
 each member's pause between two that are heard doubles.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

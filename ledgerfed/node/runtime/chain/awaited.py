@@ -6,8 +6,6 @@ Rules:
 - it does not wait for the former host, nor for those whom its member names with `chain move --without`. The
   copies of the latter are not used either;
 - both hold until the chain is made. Neither lowers the number of validators that must answer.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The ways in which a chain can differ from the one that a node has followed.
-
-Internal: it may change in any release.
-"""
+"""The ways in which a chain can differ from the one that a node has followed."""
 
 from __future__ import annotations
 

@@ -7,8 +7,6 @@ Rules:
 3. The node and its readers, in any process, share one copy. Each may extend it, and only the node's guard
    takes blocks away (`chain.finality`). They write in turns, under a file lock.
 4. A certificate is on disk before anybody reads it from a block that was just executed.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -15,8 +15,6 @@ Rules:
 5. Before the copy gives up any transaction, the host gets GRACE_SECONDS to take the blocks (`chain.appeals`).
 6. A node gives up certificates only on its own people's word, and only those that they were shown.
 7. An invalid block is written down with its host, for `status`, until the chain is followed again.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 The host is asked only for its newest block and for raw blocks, and the copy executes those. Whatever else
 the host does, the caller gets a ChainAwayError, so that its node stays up and can vote for a move.
 `runtime.chain.finality` decides whether the copy may follow another branch.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -12,8 +12,6 @@ if two copies have it, or the host's own, or if a signed start names it. Of the 
 
 If none passes the last step, two groups of at most f members each tell rounds that the other lacks. Nothing
 shows which group lies, so people decide whose copies are left out.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
    censor, but no answer of it can hold up the member's transactions at a later host.
 4. Once the host's chain is found to differ from the copy, a node's connection refuses every call. The node
    then compares the two, and connects anew.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 The copy may be ahead of the node's agents: a reader such as an export executes blocks too, and may have shown
 a round as final. So these come from the copy itself. A host can deploy contracts and certify in them alone.
 In a contract that the site does not know, certificates count only if two members have signed one.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Says which certified rounds the chain lacks, or which block is invalid, and what a site's people can do.
-
-Internal: it may change in any release.
-"""
+"""Says which certified rounds the chain lacks, or which block is invalid, and what a site's people can do."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Keeps a node among the others while it follows no chain, so that it can vote or take the chain over.
-
-Internal: it may change in any release.
-"""
+"""Keeps a node among the others while it follows no chain, so that it can vote or take the chain over."""
 
 from __future__ import annotations
 

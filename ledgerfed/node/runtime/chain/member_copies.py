@@ -9,8 +9,6 @@ Rules:
    have `patience`. With studies, `chain.awaited` says who else must answer.
 4. Otherwise the blocks rest on the word of at most f validators, who must not keep the chain from starting.
    Each has UNCONFIRMED_SECONDS to hand them out, and of rival histories none is taken.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """Reads the place of a block in its chain from its RLP, without executing it.
 
 All functions raise InvalidValueError for bytes that are no block.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Checks a chain for the certified rounds that a directory has written down (`store.final_rounds`).
-
-Internal: it may change in any release.
-"""
+"""Checks a chain for the certified rounds that a directory has written down (`store.final_rounds`)."""
 
 from __future__ import annotations
 

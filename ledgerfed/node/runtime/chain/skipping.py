@@ -9,8 +9,6 @@ Rules:
 - a node without a round sends no waiver by itself, so the host asks all. If all have sent one unasked lately,
   it first gives them UNASKED_SECONDS to do so again;
 - each skip needs an event since the last, so no member can have blocks made without end.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 A study's contract is whatever was deployed with the code of today's contract. Another program could emit the
 same logs, and is passed over.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ which it would give up:
   it has held back.
 
 The chain is replaced in one step, once all blocks are there. No clock has a say.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 Besu's image never runs it as root, but as a user of its own. A folder of root's stays root's, so that this
 user cannot change the compose file that root starts.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Carries waivers between a node and the embedded chain's host, as signed requests on the members' links.
-
-Internal: it may change in any release.
-"""
+"""Carries waivers between a node and the embedded chain's host, as signed requests on the members' links."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
 """Keeps the error that ends a node in its note, for `status`, health and the dashboard.
 
 The node's `StateReporter` drops the error after the node's next good step.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 A machine takes its member's validator, port and vote with it. So the answer is the smaller of what the chain
 and the committee can spare. A validator counts only while this node reads a sound chain from it, so each that
 counts also has a port through which members hear each other.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

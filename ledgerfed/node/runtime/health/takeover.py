@@ -1,7 +1,4 @@
-"""Finds out whether a round waits for a relayer that is not heard, and when the others take over.
-
-Internal: it may change in any release.
-"""
+"""Finds out whether a round waits for a relayer that is not heard, and when the others take over."""
 
 from __future__ import annotations
 

@@ -2,8 +2,6 @@
 
 A partner's are in `joined.json`, with those of `join`. The founder's peers are in a file of their own, since
 no command rewrites its `federation.toml`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,4 +1,1 @@
-"""A member's directory: its files, backups, upgrades, index and exports.
-
-Internal: it may change in any release.
-"""
+"""A member's directory: its files, backups, upgrades, index and exports."""

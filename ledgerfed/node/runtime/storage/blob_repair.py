@@ -2,8 +2,6 @@
 
 A round's mark says that its documents are here, so no agent would ask for them again. A study that rests or
 is closed has no agent at all.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

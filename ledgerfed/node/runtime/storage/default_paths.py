@@ -1,7 +1,4 @@
-"""Where commands look for a node's directory and the founder's file, unless they are told.
-
-Internal: it may change in any release.
-"""
+"""Where commands look for a node's directory and the founder's file, unless they are told."""
 
 from __future__ import annotations
 

@@ -5,8 +5,6 @@ Rules:
   any change of these, and in another version of ledgerfed, it counts for nothing;
 - it holds no result, only the hashes of the certified manifests, and the bundle if that is kept;
 - a workspace whose chain is elsewhere has none, since that chain can change unseen.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ Rules:
 - they come from the events that the site's node has kept, so they need no chain and no word of its host;
 - kept events that end before the last round that the node has noted are damaged, and are not used;
 - the chain is asked only by `own_checkpoint`, for what the site has not kept, or if an endpoint is named.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

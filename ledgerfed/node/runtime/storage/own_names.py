@@ -1,7 +1,4 @@
-"""The names of what a node writes into its directory.
-
-Internal: it may change in any release.
-"""
+"""The names of what a node writes into its directory."""
 
 from __future__ import annotations
 

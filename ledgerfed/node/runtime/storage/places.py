@@ -7,8 +7,6 @@ Rules:
 - a file goes with the directory if it is inside it, or is a data set that `site.toml` names at its new place;
 - a copy reads its own files, not the original's;
 - any other file, and one that has not come along, is still read where it was.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

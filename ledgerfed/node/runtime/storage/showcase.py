@@ -1,8 +1,6 @@
 """What the demo leaves for the dashboard: its workspaces, each with a title and its members' forecasts.
 
 A real member's forecasts are private and come from its node's directory. The demo's data are public.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -22,6 +22,4 @@ folder `studies/NAME/` that is a node's directory without key, join endpoint and
    final bundle (`shrinking.py`, `closing.py`, `closed_study.py`). The evidence is served from the store
    until it is erased (`study_lane.py`, `evidence_server.py`).
 9. An auditor checks the charter against the configuration (`audit/charter.py`).
-
-Internal: it may change in any release.
 """

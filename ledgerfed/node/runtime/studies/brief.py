@@ -1,7 +1,4 @@
-"""The five lines on which a site decides about a study, the same in a terminal and on its page.
-
-Internal: it may change in any release.
-"""
+"""The five lines on which a site decides about a study, the same in a terminal and on its page."""
 
 from __future__ import annotations
 

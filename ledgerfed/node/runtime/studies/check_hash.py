@@ -5,8 +5,6 @@ Rules:
   files by their names, sizes and times;
 - it is computed within a `consistent_read`, so it is the hash of what all steps read;
 - it stays at the site: whoever knows all rows but one could find that one from it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

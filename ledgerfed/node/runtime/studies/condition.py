@@ -1,7 +1,4 @@
-"""How a study is doing at this site, from its folder alone: no key, no task and no running node is needed.
-
-Internal: it may change in any release.
-"""
+"""How a study is doing at this site, from its folder alone: no key, no task and no running node is needed."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The state of a study's contract, read only when somebody needs it.
-
-Internal: it may change in any release.
-"""
+"""The state of a study's contract, read only when somebody needs it."""
 
 from __future__ import annotations
 

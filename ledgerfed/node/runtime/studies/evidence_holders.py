@@ -5,8 +5,6 @@ Rules:
   The node never creates that file, so a late answer leaves nothing in an erased folder;
 - a member holds the evidence if it serves the mark of the last certified round (`node.rounds.round_marks`).
   That is its own word. Nothing is remembered, since a member may erase its copy at any time.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
 - a member that starts needs validators' `word` before it signs, and one of 0.4.0 before it uses any round. A
   node that hears no round gives it only if the study is over for all, so that nothing more is signed;
 - it takes no lock and writes nothing, so the study can be erased under it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ Rules:
 - before the start, a site that has agreed waits for no further answers. So the study starts with the last
   consent, and an answer that comes earlier still counts;
 - while the first sum waits, to agree is also to vote for the removal of those who hold it up.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ Rules:
   repeat;
 - a node that starts is answered by the validators. If it has an open proposal it asks all, and all answer: it
   may have been restored, and must know whether the study has started.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

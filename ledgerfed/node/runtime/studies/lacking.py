@@ -4,8 +4,6 @@ Rules:
 - a member is absent if the rounds cannot go on without it, and it is not heard, or holds its update back;
 - a plan of sums can lose members until a round is sealed: only then do shares leave (`secure.cohort`). Any
   other study can always go on with fewer, but a plan of messages not without its proposer.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

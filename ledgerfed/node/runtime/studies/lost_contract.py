@@ -3,8 +3,6 @@
 A host that goes back in time can lose a deployment for good: if no round was certified on it, or the members
 have given its rounds up. The signed start names that contract, so the study cannot begin again. Only the
 embedded chain is asked, since the endpoint of any other may merely lag.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ Rules:
   until each member has done that by name;
 - the study is closed last, so that it can still go on if the site returns. Once its successor has certified
   a round, each site can close it alone.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -9,8 +9,6 @@ Rules:
 - mail that fails is tried again for those whom it has not reached, and is a concern until the server takes
   mail for all. So are studies that cannot be read;
 - if the list of sent mails is damaged, a mail says so, and all are sent again rather than one lost.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

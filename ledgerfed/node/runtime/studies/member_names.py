@@ -2,8 +2,6 @@
 
 A removal takes the address out of every federation file. A study's charter keeps it, at the place where the
 study's own file keeps the name.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """Which version of ledgerfed each member runs, and who must upgrade to take part in a study.
 
 Members state their versions themselves. No round depends on them, so one that lies only misleads this advice.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The one command by which a member adds a modality that a study lacks: it proposes a successor.
-
-Internal: it may change in any release.
-"""
+"""The one command by which a member adds a modality that a study lacks: it proposes a successor."""
 
 from __future__ import annotations
 

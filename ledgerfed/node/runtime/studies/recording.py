@@ -1,7 +1,4 @@
-"""Keeps a site's own answer to a study, and notes it in the site's record.
-
-Internal: it may change in any release.
-"""
+"""Keeps a site's own answer to a study, and notes it in the site's record."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Whether a site is the proposer of a study, which in a plan of messages is a role of its own.
-
-Internal: it may change in any release.
-"""
+"""Whether a site is the proposer of a study, which in a plan of messages is a role of its own."""
 
 from __future__ import annotations
 

@@ -7,8 +7,6 @@ Rules:
 - contracts are read in the order of their starts, and noted together. So a note that has a study's removal
   has all that later studies had sealed by then;
 - a contract that cannot be read is told, and holds up no other: any approver can sign a false start.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ A removal is no signed document of the consortium. A site that was removed, took
 study learns of it only from the study's contract. Rules:
 - shares leave only after a seal, so a roster without a sealed round has opened no sum;
 - commands read the note, and need no chain. It has only public facts, and the node replaces a damaged one.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
 - studies that are over get their checks one after another, so that their number does not slow a start;
 - a study never has two threads, also when the node connects anew;
 - the chain's host learns that some study counts blocks, also if it is not among that study's members.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ Rules:
 - until a round is sealed, the member has accepted the terms of a study with the fewest members of its
   approval, which it was shown. Later changes need `terms accept`, since two rosters show a difference;
 - a plan that is complete has no more epochs but those that members ask for.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

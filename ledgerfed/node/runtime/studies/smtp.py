@@ -4,8 +4,6 @@ Rules:
 - port 465 has implicit TLS (RFC 8314). On others, STARTTLS is used if offered, unless `tls` says otherwise;
 - with TLS the server's certificate is always verified. A password is only sent over TLS, as UTF-8 (RFC 4616);
 - a recipient that is refused or malformed keeps the mail from no other.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

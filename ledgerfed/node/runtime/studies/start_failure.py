@@ -1,7 +1,4 @@
-"""Why this site's node last failed to start a study, kept in the study's folder for `status`.
-
-Internal: it may change in any release.
-"""
+"""Why this site's node last failed to start a study, kept in the study's folder for `status`."""
 
 from __future__ import annotations
 

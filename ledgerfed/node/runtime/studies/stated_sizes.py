@@ -1,7 +1,4 @@
-"""The sizes in a study: those of the approvals so far, and after its start those in force.
-
-Internal: it may change in any release.
-"""
+"""The sizes in a study: those of the approvals so far, and after its start those in force."""
 
 from __future__ import annotations
 

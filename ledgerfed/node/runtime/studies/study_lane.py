@@ -1,8 +1,6 @@
 """A study's share of the node's links, from its start until it is erased.
 
 It serves the evidence from the store. An agent borrows its transport, and answers in its place meanwhile.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

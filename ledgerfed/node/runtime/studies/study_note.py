@@ -1,7 +1,4 @@
-"""The note of a study's state, which stays current while the study rests without its lock.
-
-Internal: it may change in any release.
-"""
+"""The note of a study's state, which stays current while the study rests without its lock."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Whether a site's table fits a study, by the check that an approval makes. Nothing is signed or kept.
-
-Internal: it may change in any release.
-"""
+"""Whether a site's table fits a study, by the check that an approval makes. Nothing is signed or kept."""
 
 from __future__ import annotations
 

@@ -7,8 +7,6 @@ Rules:
   choose alike, and a study with endless rounds goes last after each;
 - each phase of a round keeps its place for LEASE_SECONDS at most: a round that trains for hours, or lacks
   members, holds the others up no longer.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

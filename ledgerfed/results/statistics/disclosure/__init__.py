@@ -6,6 +6,4 @@ Read `release` first, which states the rules. Then, by analysis:
 - Survival curves: `curves`, `risk_sets`, `rounded_estimates`.
 - Regressions: `coefficients`, `regressions`, `small_cells`.
 - Validations: `results.statistics.validation.release`.
-
-Internal: it may change in any release.
 """

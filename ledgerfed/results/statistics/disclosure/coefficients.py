@@ -1,7 +1,4 @@
-"""Makes the release of a regression, by rules 4 and 5 of `release`; `regressions` finds its small cells.
-
-Internal: it may change in any release.
-"""
+"""Makes the release of a regression, by rules 4 and 5 of `release`; `regressions` finds its small cells."""
 
 from __future__ import annotations
 

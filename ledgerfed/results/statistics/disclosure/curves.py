@@ -14,8 +14,6 @@ Rules:
    redacted count back.
 
 If the plan neither redacts nor rounds, a step is 1, and the figures are the exact ones.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

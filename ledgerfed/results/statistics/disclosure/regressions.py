@@ -24,8 +24,6 @@ From version 9 on, a small cell redacts the terms that single it out, and a mode
 is left, or if its outcome or treatment has a small cell. In version 8, any small cell withholds it. A still
 older plan tested its guards before the fit. The reasons that are returned here can name a rare level, so they
 are for members only.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -11,8 +11,6 @@ start, those still at risk `at_end`, and its `events`. Finer times come in one o
 
 Where the order of the rows within a span is unknown (they are not *tied*), half of its censored rows count as
 at risk.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

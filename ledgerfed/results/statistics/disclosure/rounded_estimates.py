@@ -14,8 +14,6 @@ Rules:
 4. weights multiply the cumulative hazard, and its relative error, by what they did at the first event of the
    current step. While the events so far are too few to be shown, that would show their weights, and there is
    no estimate.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ For columns X and whole numbers v, at most v'(X'X)v rows of Xv are not 0, and ex
 indicator of a cell. So a small cell is a short vector of the lattice with the Gram matrix X'X, the *cross
 counts*, whichever columns span it. Short vectors are enumerated as by Fincke and Pohst. Wherever the search
 cannot rule one out, it errs towards reporting the columns.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

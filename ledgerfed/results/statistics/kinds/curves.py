@@ -1,7 +1,4 @@
-"""Survival curves and cumulative incidence, as they are shown and released.
-
-Internal: it may change in any release.
-"""
+"""Survival curves and cumulative incidence, as they are shown and released."""
 
 from __future__ import annotations
 

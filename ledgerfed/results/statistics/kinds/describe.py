@@ -1,7 +1,4 @@
-"""Table 1, as it is shown and released.
-
-Internal: it may change in any release.
-"""
+"""Table 1, as it is shown and released."""
 
 from __future__ import annotations
 

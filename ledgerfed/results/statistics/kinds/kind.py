@@ -1,7 +1,4 @@
-"""What members, auditors and outside readers need of a kind of analysis.
-
-Internal: it may change in any release.
-"""
+"""What members, auditors and outside readers need of a kind of analysis."""
 
 from __future__ import annotations
 

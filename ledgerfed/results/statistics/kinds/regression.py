@@ -1,7 +1,4 @@
-"""Generalised linear models and Cox models, as they are shown and released.
-
-Internal: it may change in any release.
-"""
+"""Generalised linear models and Cox models, as they are shown and released."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The validation of predicted risks, as it is shown and released; `validation/` has the work.
-
-Internal: it may change in any release.
-"""
+"""The validation of predicted risks, as it is shown and released; `validation/` has the work."""
 
 from __future__ import annotations
 

@@ -13,6 +13,4 @@ each subgroup. A result has a row for each.
 
 `groups` defines stratum and record, `cells` cell and risk group, `censoring` the horizon, and `exact` the
 leading group.
-
-Internal: it may change in any release.
 """

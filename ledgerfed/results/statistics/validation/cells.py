@@ -10,8 +10,6 @@ for each patient. A patient is flagged whose risk is at or above the threshold.
 
 The rows made here are exact, for the study's members. `rounding` makes those for other readers, and both get
 their header from `calibration_part` and `benefit_part`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -9,8 +9,6 @@ fail in two ways, for which the result's headline warns and withholds its verdic
    as `unfollowed` and not among its `rows`;
 2. censoring by risk: the weights assume that censoring does not depend on the risk. If it does, they move the
    mean predicted risk, which is known for all rows.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

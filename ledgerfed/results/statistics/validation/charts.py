@@ -6,8 +6,6 @@ redacted is None there, and has no point in a chart.
   with an event, with the `lower` and `upper` end of its interval.
 - NET_BENEFIT has a row for each `threshold` of risk, with the net benefit of each *strategy*: to treat by the
   `model`, by an existing score, or to treat all.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

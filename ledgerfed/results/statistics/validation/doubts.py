@@ -6,8 +6,6 @@ then calibration gets no verdict. They come from:
 2. the predictors. A validation on one site's table has ready sentences, its `doubts`. Across sites there are
    only the result's `inputs`, whose keys say how well the predictors could be read (`PredictorsRead`);
 3. the outcome: a named site has an AUROC below chance, or the sites' AUROCs differ widely.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ are of one group alone, the *leading* one, by which the model is judged: the pat
 they have estimates, or else all.
 
 Nothing is redacted or rounded here; `release` does that for other readers.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

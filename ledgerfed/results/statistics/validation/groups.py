@@ -16,8 +16,6 @@ A *record* is a group's row of the result, by the names of the HEADER; a figure 
 
 Intervals are normal, and end where the measure does; for the AUROC that is pROC's. The observed share has
 Wilson's interval at the effective sample size, and its ratio to the mean risk takes that mean as known.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ In such a study, each site computes its patients' risks with a model that anothe
 The validation's figures are optimistic for patients that were in that training, and of less use where a site
 lacks predictors. So a Table 1 of the same plan counts the rows by kind of risk (`RiskKind`) and by how well
 their predictors were read (`PredictorsRead`). These counts are the *inputs* of the validation.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

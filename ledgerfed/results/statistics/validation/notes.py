@@ -7,8 +7,6 @@ notes rest on two views of each group of patients (`groups`):
   In it, `against` is the AUROC of an existing score that the model is compared with.
 
 A note's weight, such as `decisive` or `alarm`, is that of `display.notes`.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -20,8 +20,6 @@ Estimates are sums over patients, so a reader can subtract groups, and solve for
 7. calibration and net benefit are of one group alone, so no two such tables can be subtracted;
 8. estimates end at the second digit of their standard errors, and intervals are rounded outwards;
 9. an AUROC within sites is redacted unless its sites and pairs pass rules 2 and 3. No count of them is shown.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

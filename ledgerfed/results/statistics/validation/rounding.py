@@ -14,8 +14,6 @@ Risk groups and thresholds cut the same patients in two ways, so their differenc
    tells nothing more, even to a reader who has worked out the exact totals from the estimates;
 3. where patients weigh more than 1, the step grows with their mean weight, and they are counted besides;
 4. an interval is widened to hold that of any counts behind the rounded ones.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ behind them that a site's own estimate could show.
 The prediction interval is that of Higgins, Thompson and Spiegelhalter (2009), with Student's t on k - 2
 degrees of freedom for k sites. The AUROC is pooled on the logit scale; `tau2` stays there, and the rest is
 transformed back.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

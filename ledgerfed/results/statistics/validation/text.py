@@ -5,8 +5,6 @@ The result may be exact or redacted. Each record of its main table (`groups`) ha
 with an event, and `oe_ratio`, that share over the mean risk (`expected`); the calibration `intercept` and
 `slope`; and the `brier` score. A measure's 95 % interval is in the columns that end in `_lower` and `_upper`.
 A figure that is missing or redacted is None, and is printed as NO_FIGURE.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""A recursive linear filter, without scipy.signal: importing that takes longer than the demo's fits.
-
-Internal: it may change in any release.
-"""
+"""A recursive linear filter, without scipy.signal: importing that takes longer than the demo's fits."""
 
 from __future__ import annotations
 

@@ -6,8 +6,6 @@ Rules:
 - slope and curvature are finite differences, of likelihoods that are computed all at once;
 - where the likelihood is not concave, a step goes uphill by the size of the curvature. So the search leaves a
   variance of 0 unless that is a maximum.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

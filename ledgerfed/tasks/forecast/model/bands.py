@@ -10,8 +10,6 @@ Rules:
   past errors have grown with it;
 - those of idle rows (`forecast.model.idle_rows`), such as all of intermittent demand, begin at the least
   value, so only errors above the forecast count. Other rows are measured without the idle ones.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

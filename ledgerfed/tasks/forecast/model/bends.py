@@ -5,8 +5,6 @@ Rules:
   next, beside the covariate's own, so that no trend or season can pass for it;
 - it must explain CLEAR of what the covariate leaves, in FEWEST changes;
 - only its part that is not linear is returned. The models estimate the rest as before.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """Counts days from Easter, so that a yearly profile can follow the feasts that move with it.
 
 The dates are those of Gauss's computus (Meeus, Astronomical Algorithms, chapter 8).
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ A series' families are selected for its update, and from the same rows for its f
 - a result is found by the hash of all that it was computed from, so it is the one that the work would give;
 - it is handed over once, so no two callers share its arrays;
 - memory is bounded: the oldest results give way, and their work is done again.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ Rules:
 - a row is idle if its time was zero in two of the last three cycles, as the nights of solar power are.
   Without a cycle, or where that fits better, the last three rows decide;
 - where that foretells too few of the zeros, they come at random, and all rows are idle.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

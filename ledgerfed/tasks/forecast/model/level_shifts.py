@@ -6,8 +6,6 @@ Rules:
 - the series has never stepped half as far the other way. So a peak that has passed, a season that the
   series has had before, and a level that wanders are no shifts. Nor are the steps of a sawtooth;
 - a step that a covariate makes too is left to the models, which learn the covariate's effect from it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

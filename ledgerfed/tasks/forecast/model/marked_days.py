@@ -6,8 +6,6 @@ the rows do not tell, the effect is a share of the usual value. It is taken out 
 
 One promotion is stronger than another. So each spell of marked rows also has an effect of its own, a random
 effect that is shrunk towards none. Without it, models would take a strong promotion for a new level.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ Rules:
   a payday does;
 - simple terms come first, so that they are selected where the history cannot tell two apart. For a series
   without values on weekends, business days come before dates.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
 - its forecast is the mean of the last cycles. How many, and the fraction of a row by which a cycle that was
   found is longer or shorter, are those that forecast the series best;
 - it is stacked on the other models (`forecast.model.validation`), and a note names it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

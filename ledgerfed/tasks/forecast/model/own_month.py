@@ -9,8 +9,6 @@ Rules:
 - it is an amount or a factor, whichever fits better. Its strength follows that of the newest months, if that
   has forecast better than a constant one. So a pattern that has ended fades;
 - below a day, a day's effect is spread over its hours as it has been.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

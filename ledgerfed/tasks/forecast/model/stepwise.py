@@ -5,8 +5,6 @@ Rules:
   level that wanders nor a holiday selects a term;
 - the terms are as many as minimise an information criterion with a penalty for the search;
 - each block's errors are those of coefficients that were fitted without it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

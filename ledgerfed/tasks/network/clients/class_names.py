@@ -4,8 +4,6 @@ A client may have `class_names` for another purpose, so a difference refuses it 
 `strict_classes`. Any other gets a warning.
 
 A worker imports this under the member's interpreter, so it needs the standard library and numpy only.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

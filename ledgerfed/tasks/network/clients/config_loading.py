@@ -1,8 +1,6 @@
 """Finds and calls the function that a member names as its `config_function`.
 
 A worker imports this under the member's interpreter, so it needs the standard library and numpy only.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

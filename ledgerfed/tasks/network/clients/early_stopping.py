@@ -1,7 +1,4 @@
-"""A member's one bit for early stopping; `consensus.finish` counts the members' bits.
-
-Internal: it may change in any release.
-"""
+"""A member's one bit for early stopping; `consensus.finish` counts the members' bits."""
 
 from __future__ import annotations
 

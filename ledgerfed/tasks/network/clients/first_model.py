@@ -1,7 +1,4 @@
-"""Reads the first model of a network before a federation holds it.
-
-Internal: it may change in any release.
-"""
+"""Reads the first model of a network before a federation holds it."""
 
 from __future__ import annotations
 

@@ -4,8 +4,6 @@ A module's frozen weights travel like all others, so that the founder's count, u
 `pin_frozen` or the module is too large to travel. Then every member brings its own copy.
 
 A worker imports this under the member's interpreter, so it needs the standard library and numpy only.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 One grid serves all tensors: gates compare the lengths of whole updates, in which a tensor with a finer grid
 of its own would outweigh the others. A finer grid has a smaller range, so it is chosen only where needed.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

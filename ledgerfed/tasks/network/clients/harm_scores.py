@@ -20,8 +20,6 @@ with a refitted offset for each output rises only for the second. Rules:
 7. A harmful member's update gets neither clipping nor that discount. Both grow as the model converges without
    it, so it would seem mended.
 8. A validator that has joined or restarted evaluates the first model in place of one update.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

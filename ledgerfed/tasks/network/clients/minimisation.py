@@ -1,8 +1,6 @@
 """L-BFGS with a weak Wolfe line search, which also works at kinks such as those of the absolute error.
 
 A worker imports this under the member's interpreter, so it needs the standard library and numpy only.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ The fit is a linear, logistic or multinomial regression on an intercept, with th
 float64 [rows, outputs]; the targets of logits are one-hot, or probabilities.
 
 A worker imports this under the member's interpreter, so it needs the standard library and numpy only.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 Which outputs are kept depends on their shapes alone, so two models are compared on the same rows.
 A worker imports this under the member's interpreter, with or without PyTorch.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

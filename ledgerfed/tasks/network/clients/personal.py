@@ -1,7 +1,4 @@
-"""The file in which a node keeps a client's personal arrays, which never travel, over restarts.
-
-Internal: it may change in any release.
-"""
+"""The file in which a node keeps a client's personal arrays, which never travel, over restarts."""
 
 from __future__ import annotations
 

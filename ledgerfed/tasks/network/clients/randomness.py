@@ -6,8 +6,6 @@ Rules:
 - afterwards the CPU's generator is as the caller left it, and no accelerator's follows from a known seed.
 
 A worker imports this under the member's interpreter, with or without PyTorch.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

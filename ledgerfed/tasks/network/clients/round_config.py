@@ -10,8 +10,6 @@ Rules:
   keep other members' updates out of its learning curve.
 
 A worker imports this under the member's interpreter, so it needs the standard library and numpy only.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

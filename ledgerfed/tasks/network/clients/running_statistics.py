@@ -4,8 +4,6 @@ They are found by their names in PyTorch, Keras, Flax and Paddle. Arrays that ar
 their order. A layer's scale, shift, mean and variance are four vectors of one length, which
 - in PyTorch stand before an integer counter;
 - in Keras, or without that counter, begin as 1, 0, 0 and 1.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """The data that a `TorchClient` takes: tensors, a `Dataset`, or batches such as those of a `DataLoader`.
 
 A worker imports this under the member's interpreter, so it needs PyTorch and numpy only.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

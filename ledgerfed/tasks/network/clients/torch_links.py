@@ -2,8 +2,6 @@
 
 The first well-known function that the loss calls says it. If that takes probabilities, or if the loss is
 written by hand, the range of the outputs says it. A worker imports this, so it needs PyTorch and numpy only.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """The scoring metrics of a PyTorch module's stored outputs, under the client's own loss.
 
 A worker imports this under the member's interpreter, so it needs PyTorch and numpy only.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

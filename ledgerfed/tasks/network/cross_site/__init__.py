@@ -7,6 +7,4 @@ After the rounds, each site scores the last certified model in the same way (`la
 
 `simulation.py` does both on one machine. A member of a consortium does its part (`member.py`) through a
 folder of signed files (`folder.py`), because a study has no channel of its own until it has started.
-
-Internal: it may change in any release.
 """

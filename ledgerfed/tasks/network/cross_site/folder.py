@@ -8,8 +8,6 @@ Rules:
   evaluated, and nothing counts in another study;
 - nothing is used before its signature or hash is checked, and no file is read beyond its greatest size;
 - nothing is encrypted: the members choose who can read the folder.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
 1. the model is no better than a guess if its agreement is below one standard error at most sites;
 2. among FEWEST_SITES or more, it does not work at a site whose agreement is STANDARD_ERRORS below half of the
    others' median.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""What one site computes for a cross-site evaluation: a model of its own, and scores of all sites' models.
-
-Internal: it may change in any release.
-"""
+"""What one site computes for a cross-site evaluation: a model of its own, and scores of all sites' models."""
 
 from __future__ import annotations
 

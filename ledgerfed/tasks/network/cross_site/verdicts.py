@@ -13,8 +13,6 @@ Rules:
    positive. Any other site is *not judged*.
 6. Two sites have unlike scales if either's model is far off at the other. A site that is unlike most others
    *disagrees* or is *disputed*, as in rules 3 and 4, whatever its agreements.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

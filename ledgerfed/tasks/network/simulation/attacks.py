@@ -1,7 +1,4 @@
-"""The attack of a Byzantine member in a simulated network federation.
-
-Internal: it may change in any release.
-"""
+"""The attack of a Byzantine member in a simulated network federation."""
 
 from __future__ import annotations
 

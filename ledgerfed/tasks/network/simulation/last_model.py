@@ -1,7 +1,4 @@
-"""Checks the last model of a simulated federation at each site.
-
-Internal: it may change in any release.
-"""
+"""Checks the last model of a simulated federation at each site."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Chooses the loss by which the members of a simulated network score updates.
-
-Internal: it may change in any release.
-"""
+"""Chooses the loss by which the members of a simulated network score updates."""
 
 from __future__ import annotations
 

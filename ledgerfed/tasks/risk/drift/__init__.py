@@ -5,6 +5,4 @@
 3. `measurement.py` gives them the certified model's risks, and groups them into periods;
 4. `evidence.py` tests whether the calibration has changed between periods;
 5. `store/drift_note.py` holds the warning for status, dashboard and metrics.
-
-Internal: it may change in any release.
 """

@@ -6,8 +6,6 @@ Rules:
 - the baseline, arrival 0, is what the node had read when it saw its first model. A refit does not change it;
 - a case keeps its arrival when its outcome is corrected or its follow-up grows, also in a table without ids;
 - after the first FREE_ARRIVALS, there is one a week at most, since each adds a chance of a false alarm.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

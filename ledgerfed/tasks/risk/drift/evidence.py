@@ -10,8 +10,6 @@ Rules:
   exceeds x with a probability of about 1/x at most, however often one looks;
 - the changes have fixed sizes. One of less than half that size loses evidence with more cases, so a large
   site is not warned of a trifle.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

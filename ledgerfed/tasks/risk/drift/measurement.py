@@ -6,8 +6,6 @@ Rules:
 - for the same reason, what arrived before the first period was full may be events whose non-events are still
   missing. A change counts only as far as it shows both with and without these cases;
 - a warning begins at the evidence WARNING, and ends below CLEARED.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

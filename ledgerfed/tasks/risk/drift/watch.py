@@ -1,7 +1,4 @@
-"""Keeps a directory's record of arrivals and its warning of drift up to date.
-
-Internal: it may change in any release.
-"""
+"""Keeps a directory's record of arrivals and its warning of drift up to date."""
 
 from __future__ import annotations
 

@@ -6,8 +6,6 @@ Rules:
 - an interval of a case's horizon has the log odds of its middle;
 - each coefficient is the change from one knot to the next. They are intercepts: no ridge shrinks them, and
   a weak prior carries the last hazard on to times that nobody has reached.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

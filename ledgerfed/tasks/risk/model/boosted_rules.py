@@ -5,8 +5,6 @@ Rules:
 - a threshold is a quantile, rounded to between a twentieth and a half of the feature's spread;
 - each side of a split has cases of FEWEST_UNITS subjects;
 - the same cases give the same rules.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

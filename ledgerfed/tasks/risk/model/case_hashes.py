@@ -3,8 +3,6 @@
 Rules:
 - all spellings of an id are one unit (`modalities.same_ids`), and its rows for one time are one case;
 - a case that comes back with the same values under another id is no change: it cancels in a difference.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

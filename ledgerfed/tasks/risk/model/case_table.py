@@ -1,7 +1,4 @@
-"""How many of each member's cases count in a risk model, as a data frame.
-
-Internal: it may change in any release.
-"""
+"""How many of each member's cases count in a risk model, as a data frame."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The certified model on a member's own cases, without the member's intercept or local model.
-
-Internal: it may change in any release.
-"""
+"""The certified model on a member's own cases, without the member's intercept or local model."""
 
 from __future__ import annotations
 

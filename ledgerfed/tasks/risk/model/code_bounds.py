@@ -1,8 +1,6 @@
 """Pins where a usual code such as 999 or -9 stands for a missing value, though the founder never wrote it.
 
 The bounds follow from the shared units, so they disclose nothing more, and a cell is read by itself.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,6 +1,5 @@
-"""Marks the columns of some cases: constant, cut at the limit, or separating (`protocol.risk.column_mark`).
-
-Internal: it may change in any release.
+"""Marks the columns of some cases: constant, cut at the limit, or separating
+(`protocol.risk.column_mark`).
 """
 
 from __future__ import annotations

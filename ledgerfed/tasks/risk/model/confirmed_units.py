@@ -1,8 +1,6 @@
 """The values that a member vouches for when it confirms a variable's unit: those like its training cases'.
 
 They raise no doubt in a prediction. Any other value of that variable is checked as usual.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 Some factor fits any two medians. So a factor that belongs to one quantity is offered only for a variable
 whose name has a word for that quantity.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

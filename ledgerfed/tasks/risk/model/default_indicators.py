@@ -4,8 +4,6 @@ Rules:
 - an attribute of numbers gets one if OFTEN of the cases lack it, and FEWEST units at least;
 - a member that never records the attribute does not count, since the indicator would only name that member;
 - an attribute whose units are given by hand gets none: the founder may want to publish nothing about it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ Rules:
 - without a horizon, no baseline hazard accounts for a unit's age, and statistics of a stretch would stand in
   for it. Where the cases lie at different places of long or regular logs, these get the STEADY statistics,
   and the long ones such a window.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Rules:
 - a member with most of its patients retired joins no fit: it would replace a model of many by one of few;
 - a member with more cases than its agreed size declares that size. All its cases enter, each for less;
 - in the test, a member declares the highest level that it can prove.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

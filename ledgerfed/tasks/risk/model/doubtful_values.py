@@ -10,8 +10,6 @@ The range is RANGE scales to both sides of a column's centre. Rules:
 - a value that the model cuts although it is not doubtful is named apart, so that doubts stay rare;
 - a predictor of which no feature is known is named: an empty cell, a missing column, an unknown level. A
   variable that a log has measured zero times is known, and a modality that a case lacks is no doubt.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Tables of events in a risk model: no row means no such event, unless a member lacks the table.
-
-Internal: it may change in any release.
-"""
+"""Tables of events in a risk model: no row means no such event, unless a member lacks the table."""
 
 from __future__ import annotations
 

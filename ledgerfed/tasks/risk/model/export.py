@@ -5,8 +5,6 @@ Rules:
   member's own; so every member gets the same one for a round;
 - a change that makes the documented script give other risks needs a new VERSION. A model that needs
   nothing new keeps its earlier version, so that scripts that were copied then go on working.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -9,8 +9,6 @@ of fits; 0 stands for the totals of the shared units. Rules:
 - a member answers MOST_ANSWERS sums of a fit at most, also if they are given up;
 - a journal in doubt counts every fit so far for all present patients. Unless it knows who is in the fit
   under way, the member leaves that one.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ Some are known by their headings (`modalities.later_columns`), and others by the
 separate all outcomes, as `risk.model.checks.leaks` asks: "died in hospital" names only some of the dead. A
 column is suspected if it marks a group that has one outcome almost throughout, far beyond chance. A group has
 one level or value, has the column filled in or empty, or lies beyond a threshold.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -12,8 +12,6 @@ Rules:
 - a modality that a case lacks is filled in from the member's other cases;
 - in a fit with a whitening, directions and gradients are those of the whitened columns;
 - a vote has three significant bits.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

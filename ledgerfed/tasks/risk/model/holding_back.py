@@ -13,8 +13,6 @@ Rules:
 - other values add nothing to it, since most of a corrected row may cancel. A case that is sent as an event
   for the first time adds to that of the events;
 - a unit is held back with all its cases, and only if that adds to a cover that is too small.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ Rules:
 - a kept column has its earlier units, which are public already;
 - it competes for the model's width by the same ranks as the proposer's own (`risk.model.offers`);
 - a product is kept while its operating point is one of the new basis.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Hides the values that only a few of a member's subjects have: their cross-products would be these rows.
-
-Internal: it may change in any release.
-"""
+"""Hides the values that only a few of a member's subjects have: their cross-products would be these rows."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Measures risks on a member's cases; those of an event log are weighted for censoring.
-
-Internal: it may change in any release.
-"""
+"""Measures risks on a member's cases; those of an event log are weighted for censoring."""
 
 from __future__ import annotations
 

@@ -3,8 +3,6 @@
 `min_events` counts subjects, however many cases each has. But a model of readings over time may be of a few
 machines that fail again and again. A member with such a *small fleet* would never send. So there `min_events`
 counts cases, which must be of `min_units` subjects.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The names by which a figure or a prediction says which risk model it is of.
-
-Internal: it may change in any release.
-"""
+"""The names by which a figure or a prediction says which risk model it is of."""
 
 from __future__ import annotations
 

@@ -4,8 +4,6 @@ Rules, for a modality whose encoder reads a history:
 - with a `window`, the model needs the rows in it;
 - without one, a column such as `change` or `count` depends on the first rows, so it needs all since entry;
 - if its columns take only the newest values, it needs those.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 The attributes are a modality with the encoder "columns". It needs no table of its own: in training it is read
 from the table of outcomes, and in a prediction from that of the cases.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

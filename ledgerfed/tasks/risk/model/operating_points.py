@@ -2,8 +2,6 @@
 
 A case is at the nearest point. In the middle third between two numbers it is partly at both, so that a risk
 does not jump.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

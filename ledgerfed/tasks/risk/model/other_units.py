@@ -13,8 +13,6 @@ Rules:
   IMPLAUSIBLE stay in use: a pump may vibrate ten times as much as another;
 - no factor moves a median of 0. Such a variable counts as missing if its upper quartile is twice GROSS times
   the value one scale above the centre; from rules 10 on, a skewed one only beyond FARTHEST_COUNT.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

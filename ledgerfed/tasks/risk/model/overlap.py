@@ -6,8 +6,6 @@ can tell which, so they count by DISCOUNT, the middle. Where updates are hidden,
 the others have: the case then gets only a doubt.
 
 Nor is one of the two filled in from the other: the members that lack it were fitted with it at its centre.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""What the defences do to a member's own cases; the ledger does not know it.
-
-Internal: it may change in any release.
-"""
+"""What the defences do to a member's own cases; the ledger does not know it."""
 
 from __future__ import annotations
 

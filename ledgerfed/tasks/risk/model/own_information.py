@@ -6,8 +6,6 @@ Rules:
 - a member has few cases for its columns, so the correlations of features are shrunk towards zero, by the
   share of them that sampling its units would give;
 - a member with under FEWEST_CASES gets no intervals, and a column none unless INFORMING cases vary in it.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 The file stands beside the outcomes: `outcomes.columns.toml` for `outcomes.csv`. It has a TOML table for
 `outcomes` and for each modality; in a simulation, those under `members.NAME` are for one member's rows.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

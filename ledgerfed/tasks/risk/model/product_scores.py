@@ -1,7 +1,4 @@
-"""Tests whether a feature's effect on the outcome differs between operating points.
-
-Internal: it may change in any release.
-"""
+"""Tests whether a feature's effect on the outcome differs between operating points."""
 
 from __future__ import annotations
 

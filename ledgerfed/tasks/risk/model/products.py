@@ -6,8 +6,6 @@ Rules:
 - shared units are widened to cover points at which the founder does not run. Those of a variable that is off
   by a factor there are not, but for the regime's own, so that a wrong unit is still found;
 - the search takes no variable in one member's wrong unit for the regime, or as evidence of one.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

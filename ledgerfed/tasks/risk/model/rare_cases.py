@@ -3,8 +3,6 @@
 Masking recodes such a case as a usual one, and the features that go with the rare value take over its effect.
 A choice of cases by their features does not bias a logistic regression. It costs cases, so it is made only
 without a ridge, where the aim is inference.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

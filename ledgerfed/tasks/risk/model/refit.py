@@ -3,8 +3,6 @@
 A round's model is one Newton step from the model before it, and its ridge is voted from the updates before
 it. So a model counts as a refit if it has converged, and neither its own round nor the certified round before
 had an update with the case.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

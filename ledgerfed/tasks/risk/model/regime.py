@@ -6,8 +6,6 @@ founder's cases:
 - a score test finds a clear and sizeable product of it with a feature.
 
 A simulation also searches all members' cases together, for a regime that a real founder would have to name.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

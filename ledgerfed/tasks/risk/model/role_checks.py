@@ -3,8 +3,6 @@
 The checks are the same for the command, for Python and on nodes, whether roles were given or guessed. A new
 federation refuses a table with a fault. A member of one that runs gets the fault as an alarm. So it is with
 a machine's log (`machine_logs`), on which such a member also measures no model.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

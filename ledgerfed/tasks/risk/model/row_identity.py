@@ -7,8 +7,6 @@ Rules:
   it differs from a vanished spent one only in its outcome, its time and one of PARTS groups of predictors;
 - ids cannot be matched with rows: where one kind is spent, so is every patient of the other kind;
 - in fits by descent, such a patient is not spent, but takes over the uses of its earlier names.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The rules of all members of a simulation or of a fold, and the note on them.
-
-Internal: it may change in any release.
-"""
+"""The rules of all members of a simulation or of a fold, and the note on them."""
 
 from __future__ import annotations
 

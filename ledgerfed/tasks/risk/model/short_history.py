@@ -13,8 +13,6 @@ Rules:
   any log of numbers that does not begin at 0 gets a doubt, and one of dates a note if it is hardly longer
   than the window;
 - a list of codes does not show where it begins, and a modality without any row is missing.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

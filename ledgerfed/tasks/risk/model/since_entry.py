@@ -1,7 +1,4 @@
-"""The time since entry of the cases for which a risk is asked; `modalities.entry` has the rules.
-
-Internal: it may change in any release.
-"""
+"""The time since entry of the cases for which a risk is asked; `modalities.entry` has the rules."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Names a simulation's site that may use another name or code. It may just differ, so nothing changes.
-
-Internal: it may change in any release.
-"""
+"""Names a simulation's site that may use another name or code. It may just differ, so nothing changes."""
 
 from __future__ import annotations
 

@@ -7,8 +7,6 @@ Rules:
   those that lie far from the centre;
 - it draws from a factor model of them, not from its rows: the directions with little variance would show a
   single case, and the whitening needs only their size. No outcome is in it, and each sum has new draws.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

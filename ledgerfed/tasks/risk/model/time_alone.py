@@ -3,8 +3,6 @@
 Where the hazard changes with that time, it ranks such cases even if every predictor is noise. Without a
 horizon, the log odds are linear, with a bend at the median, in the time since a subject's first case, and in
 the time itself if that is a number, such as a machine's cycles.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Takes the subjects that a member has withdrawn out of its cases and tables.
-
-Internal: it may change in any release.
-"""
+"""Takes the subjects that a member has withdrawn out of its cases and tables."""
 
 from __future__ import annotations
 

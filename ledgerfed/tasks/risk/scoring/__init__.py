@@ -1,4 +1,1 @@
-"""A certified or exported model's risks on a site's cases, for their validation.
-
-Internal: it may change in any release.
-"""
+"""A certified or exported model's risks on a site's cases, for their validation."""

@@ -1,7 +1,4 @@
-"""Puts a model's risks together with all else that a validation needs of the cases.
-
-Internal: it may change in any release.
-"""
+"""Puts a model's risks together with all else that a validation needs of the cases."""
 
 from __future__ import annotations
 

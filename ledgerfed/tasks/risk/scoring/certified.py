@@ -1,7 +1,4 @@
-"""A certified model's risks on the files that a site brings to its validation.
-
-Internal: it may change in any release.
-"""
+"""A certified model's risks on the files that a site brings to its validation."""
 
 from __future__ import annotations
 

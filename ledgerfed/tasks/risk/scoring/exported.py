@@ -1,7 +1,4 @@
-"""Reads a model that `risk.model.export` has written, in any version, and computes its risks on a table.
-
-Internal: it may change in any release.
-"""
+"""Reads a model that `risk.model.export` has written, in any version, and computes its risks on a table."""
 
 from __future__ import annotations
 

@@ -4,8 +4,6 @@ Rules:
 - the column is that of the table of outcomes, or else of the first modality that has it;
 - a case has the value of its patient's newest row by its time. An event log's times are those of the events,
   so there a patient has one value.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Says which of a model's predictors a site lacks, and in which cases one is missing or doubtful.
-
-Internal: it may change in any release.
-"""
+"""Says which of a model's predictors a site lacks, and in which cases one is missing or doubtful."""
 
 from __future__ import annotations
 

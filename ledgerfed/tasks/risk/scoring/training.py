@@ -12,8 +12,6 @@ Rules:
 6. without ids, a match is only perhaps the same patient. Unless the table has nearly all training rows, its
    matches may be chance. If they are many, all its patients are in doubt: taking the matches out would leave
    only the unusual outcomes as external.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 Each has the members, cases, folds, privacy mode and Byzantine members of the whole federation, and that
 modality's columns of its basis.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

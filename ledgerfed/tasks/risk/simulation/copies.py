@@ -4,8 +4,6 @@ Subjects are compared by their first case, and are the same if
 1. their features and outcomes are equal, more often than by chance (`repeated_patients`, rule 4); or
 2. they have one id at two members, and most such pairs are closer to each other than to the neighbouring
    rows. Where each site counts from 1, about a third are, and sorting the tables hardly adds to that.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 A fold gives the same risks wherever it is trained, since BLAS has one thread there too. Its warnings are
 raised again in the caller's process.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The tables that a risk simulation is given, with the settings by which they are read.
-
-Internal: it may change in any release.
-"""
+"""The tables that a risk simulation is given, with the settings by which they are read."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The first line of a simulated risk model's result, linear or not.
-
-Internal: it may change in any release.
-"""
+"""The first line of a simulated risk model's result, linear or not."""
 
 from __future__ import annotations
 

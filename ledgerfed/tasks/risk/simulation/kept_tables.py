@@ -1,7 +1,4 @@
-"""The tables that a simulation has read from files; predictions use them while those files are unchanged.
-
-Internal: it may change in any release.
-"""
+"""The tables that a simulation has read from files; predictions use them while those files are unchanged."""
 
 from __future__ import annotations
 

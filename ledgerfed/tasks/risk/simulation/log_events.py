@@ -4,8 +4,6 @@ An event is the start of a run of the outcome. Members and folds need units, so 
 consecutive periods of equally many rows. A period's cases are censored at its end, so no two share an event.
 While an alarm lasts no other can begin, and a model that saw those rows would score by recognising it. So the
 units are a period's stretches between alarms, and the period owns them.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Says what real nodes need for a simulated model: there, nobody reads another member's tables.
-
-Internal: it may change in any release.
-"""
+"""Says what real nodes need for a simulated model: there, nobody reads another member's tables."""
 
 from __future__ import annotations
 

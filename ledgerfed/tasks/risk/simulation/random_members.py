@@ -4,8 +4,6 @@ Rules:
 - all cases of a patient or machine (`Cases.clusters`) go to one member;
 - the assignment is random and stratified: members get equally many units with an event, give or take one;
 - the first one depends on the ids and outcomes alone, so a table gives the same members every time.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""What `simulate_risk` returns: a trained risk federation, with its predictions and comparisons.
-
-Internal: it may change in any release.
-"""
+"""What `simulate_risk` returns: a trained risk federation, with its predictions and comparisons."""
 
 from __future__ import annotations
 

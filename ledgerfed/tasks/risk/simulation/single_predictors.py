@@ -1,7 +1,4 @@
-"""The predictors that rank the outcome best by themselves, among which a reader can spot a leak.
-
-Internal: it may change in any release.
-"""
+"""The predictors that rank the outcome best by themselves, among which a reader can spot a leak."""
 
 from __future__ import annotations
 

@@ -9,8 +9,6 @@ Rules:
   so a gain counts only if the federated model is also shown to beat each member's constant event rate;
   and where cases recur, to beat the time since entry alone;
 - no further split is made once the federated model beats all of these beyond doubt.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -2,6 +2,4 @@
 
 Read `kind` for what a row has, `table` for the rows, and then the module of a kind. Each module goes in the
 order of a row: the plan, its words, a site's answers, and the checks of a result.
-
-Internal: it may change in any release.
 """

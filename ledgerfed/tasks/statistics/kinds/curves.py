@@ -1,7 +1,4 @@
-"""Survival curves and cumulative incidence, as the task plans, answers and checks them.
-
-Internal: it may change in any release.
-"""
+"""Survival curves and cumulative incidence, as the task plans, answers and checks them."""
 
 from __future__ import annotations
 

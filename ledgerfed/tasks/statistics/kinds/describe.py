@@ -1,7 +1,4 @@
-"""Table 1, as the task plans, answers and checks it.
-
-Internal: it may change in any release.
-"""
+"""Table 1, as the task plans, answers and checks it."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""What the task needs of a kind of analysis.
-
-Internal: it may change in any release.
-"""
+"""What the task needs of a kind of analysis."""
 
 from __future__ import annotations
 

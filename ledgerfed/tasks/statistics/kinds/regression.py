@@ -1,7 +1,4 @@
-"""Generalised linear models and Cox models, as the task plans, answers and checks them.
-
-Internal: it may change in any release.
-"""
+"""Generalised linear models and Cox models, as the task plans, answers and checks them."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
 """The table of analyses: for each kind, how it is planned, answered and checked.
 
 It has a row for each of `protocol.statistics.analysis_plan.KINDS`, and no default.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The validation of predicted risks, as the task plans, answers and checks it.
-
-Internal: it may change in any release.
-"""
+"""The validation of predicted risks, as the task plans, answers and checks it."""
 
 from __future__ import annotations
 

@@ -9,6 +9,4 @@ Read in this order:
    (`../guards.py`) and builds a site's matrix, and `planned_fits.py` adds methods, offset and weights;
 4. a validation: `planned_validation.py`, and `model_plan.py` for that of a certified risk model;
 5. the way back, from a plan to what a person would write: `entries.py` and `successor.py`.
-
-Internal: it may change in any release.
 """

@@ -1,7 +1,4 @@
-"""The plan that validates a risk model: its columns, its two analyses, and what a site demands of them.
-
-Internal: it may change in any release.
-"""
+"""The plan that validates a risk model: its columns, its two analyses, and what a site demands of them."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""A validation as a person writes it in a plan, and back.
-
-Internal: it may change in any release.
-"""
+"""A validation as a person writes it in a plan, and back."""
 
 from __future__ import annotations
 

@@ -2,8 +2,6 @@
 
 Python reads `icu & dead == 0` as `(icu & dead) == 0`, and so do the plans that earlier releases made. A new
 plan has the words wherever that matters, so its text has one meaning for every node and every custodian.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

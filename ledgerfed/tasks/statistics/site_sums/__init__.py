@@ -14,6 +14,4 @@ docs/protocol/statistics.md and docs/protocol/validation.md specify each questio
 7. Validations: `validation_weights.py`, `validation_cases.py`, `validation_answers.py`, and
    `site_performance.py` for the site's own estimates.
 8. `named_answers.py` gives the own estimates of a site that consents to be named.
-
-Internal: it may change in any release.
 """

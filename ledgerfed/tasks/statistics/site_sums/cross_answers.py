@@ -2,8 +2,6 @@
 
 Rows count without their weights, and a patient does not fill a small cell twice. An interaction is the
 product of its factors, each as 0 or 1.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

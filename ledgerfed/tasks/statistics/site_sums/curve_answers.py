@@ -1,7 +1,4 @@
-"""A site's answers for survival curves and cumulative incidence, with or without weights.
-
-Internal: it may change in any release.
-"""
+"""A site's answers for survival curves and cumulative incidence, with or without weights."""
 
 from __future__ import annotations
 

@@ -3,8 +3,6 @@
 Such a patient has a leverage near 1; with several rows, that is the largest eigenvalue of their part of the
 hat matrix. Each term owes a share of its variance to these rows, and *rests on* the patient unless that
 is small beside the largest share of any slope.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

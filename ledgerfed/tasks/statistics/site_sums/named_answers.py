@@ -3,8 +3,6 @@
 Only the site knows its own cells, so it says whether an estimate rests on a small one. It judges its rows as
 a release judges the pooled ones (`results.statistics.disclosure.regressions`), and also each term's
 two-by-two table.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

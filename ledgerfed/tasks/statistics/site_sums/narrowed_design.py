@@ -1,7 +1,4 @@
-"""A site's part in narrowing the ranges of a model's terms (`consensus.totals.statistics.narrowing`).
-
-Internal: it may change in any release.
-"""
+"""A site's part in narrowing the ranges of a model's terms (`consensus.totals.statistics.narrowing`)."""
 
 from __future__ import annotations
 

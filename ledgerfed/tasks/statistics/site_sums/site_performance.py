@@ -1,7 +1,4 @@
-"""A site's AUROC, calibration intercept and slope for their heterogeneity, and its pairs within the site.
-
-Internal: it may change in any release.
-"""
+"""A site's AUROC, calibration intercept and slope for their heterogeneity, and its pairs within the site."""
 
 from __future__ import annotations
 

@@ -2,8 +2,6 @@
 
 A row with a competing event stays at risk. Its weight falls with the Kaplan-Meier curve of censoring, which
 each site estimates for each of its strata. Scores take that curve as known, as R's `finegray` does.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

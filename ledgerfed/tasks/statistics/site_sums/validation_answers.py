@@ -1,7 +1,4 @@
-"""A site's answer to each question of a validation (`consensus.totals.statistics.validation`).
-
-Internal: it may change in any release.
-"""
+"""A site's answer to each question of a validation (`consensus.totals.statistics.validation`)."""
 
 from __future__ import annotations
 

@@ -5,8 +5,6 @@ Rules:
 - a row is left out if no censoring weight stands for it (`validation_weights`);
 - for the logit, a risk of exactly 0 or 1 is taken to be rounded. It moves halfway to the site's nearest other
   risk, but by at most LARGEST_ROUNDING. Any other risk is kept SMALLEST_RISK away from 0 and 1.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ Rules:
 - given a life table of all sites (`consensus.totals.statistics.validation.follow_up`), they are all sites';
 - where cases recur, only a site's earliest are in that table, and all of a short site. Later ones keep the
   site's own weights, since their censoring differs.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

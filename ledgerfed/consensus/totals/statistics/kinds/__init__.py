@@ -1,6 +1,4 @@
 """Which sums each kind of analysis asks for.
 
 Read `kind` for what a row has, `table` for the rows, and then the module of a kind.
-
-Internal: it may change in any release.
 """

@@ -1,7 +1,4 @@
-"""The sums of survival curves and of cumulative incidence.
-
-Internal: it may change in any release.
-"""
+"""The sums of survival curves and of cumulative incidence."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The sums of Table 1.
-
-Internal: it may change in any release.
-"""
+"""The sums of Table 1."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""What validators and auditors need of a kind of analysis.
-
-Internal: it may change in any release.
-"""
+"""What validators and auditors need of a kind of analysis."""
 
 from __future__ import annotations
 

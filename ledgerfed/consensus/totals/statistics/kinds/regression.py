@@ -1,7 +1,4 @@
-"""The sums of generalised linear models and of Cox models.
-
-Internal: it may change in any release.
-"""
+"""The sums of generalised linear models and of Cox models."""
 
 from __future__ import annotations
 

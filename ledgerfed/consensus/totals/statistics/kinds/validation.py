@@ -1,7 +1,4 @@
-"""The sums that validate predicted risks.
-
-Internal: it may change in any release.
-"""
+"""The sums that validate predicted risks."""
 
 from __future__ import annotations
 

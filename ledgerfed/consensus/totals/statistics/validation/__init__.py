@@ -9,6 +9,4 @@
 6. The pairs of patients at the same site give the AUROC within sites (`within_sites.py`).
 
 All strata, and steps 2 and 4 to 6, share their sums (`questions.py`); `analysis.py` puts the table together.
-
-Internal: it may change in any release.
 """

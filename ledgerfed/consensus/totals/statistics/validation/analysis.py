@@ -1,7 +1,4 @@
-"""A validation from its first sum to its table.
-
-Internal: it may change in any release.
-"""
+"""A validation from its first sum to its table."""
 
 from __future__ import annotations
 

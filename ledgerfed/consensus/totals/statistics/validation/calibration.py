@@ -8,8 +8,6 @@ Rules:
 4. the fit ends with a step below 2^-20;
 5. there is no estimate if the information is singular, as for a constant risk, or after 30 sums, as when the
    risk separates the outcomes.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ followed to the horizon, and enough of them. Rules:
 3. the table has two cells for each hundredth of the horizon: the rows that ended in it, and then those that
    were censored. Its last cell has the rows that were followed to the horizon;
 4. a site's weights then no longer add up to its rows, so the bounds of its sums grow by the largest weight.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ Rules:
 - the AUROC is compared on the logit scale;
 - sites give an estimate in a *unit* near the pooled standard error, so that its moments keep their digits;
 - as for a regression, Q and tau² need `min_sites` sites with an estimate, and their weighted mean one more.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,8 +5,6 @@ rightly ordered against, interpolated within its bin by its pooled rank. Within 
 statistic is 1/2 plus the difference of the two outcomes' mean ranks. So the AUROC is the sum of their mean
 placements less the AUROC of the bins, and it is as exact as the ranks are. The placements' squares give its
 variance (DeLong, DeLong and Clarke-Pearson 1988).
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

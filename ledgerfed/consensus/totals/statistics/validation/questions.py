@@ -6,8 +6,6 @@ Rules:
 - an ask's numbers have, for each question: its step, its stratum, how many arguments it has, and for each
   argument its length and its integers;
 - a negative count ends the analysis as inconsistent.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Sites map a score to a position below POSITIONS, in a way that keeps its order. 
 3. a cell of width 1 holds tied scores;
 4. a bin ends once it has 1/20 of the rows, or before a cell that has so many. Towards either end the
    bins halve, down to 1/200 of the rows, for the variance with rare events. A bin has at least 10 rows.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

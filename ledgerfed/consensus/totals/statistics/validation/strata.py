@@ -1,7 +1,4 @@
-"""The sets of patients that a validation reports on, and the first totals of each.
-
-Internal: it may change in any release.
-"""
+"""The sets of patients that a validation reports on, and the first totals of each."""
 
 from __future__ import annotations
 

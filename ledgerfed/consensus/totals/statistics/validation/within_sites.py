@@ -3,8 +3,6 @@
 It is the mean of the sites' own AUROCs, weighted by their pairs (van Oirbeek and Lesaffre 2012). Rules:
 - its sums are asked for only if two sites have both outcomes, since they would else be one site's own;
 - sites divide their pairs by the stratum's rows, so that a site's sums grow no faster than its own rows.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

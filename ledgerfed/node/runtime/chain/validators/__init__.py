@@ -7,6 +7,4 @@
 | `heads.py` | judges the endpoints by the blocks that they show |
 | `watch.py` | asks all of them, chooses the one to use, and notes how the validators stand |
 | `cross_check.py` | believes another member's port only if further members agree |
-
-Internal: it may change in any release.
 """

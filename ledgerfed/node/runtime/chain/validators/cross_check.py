@@ -3,8 +3,6 @@
 A node's whole state follows from the contracts' events, and the signatures in certificates' transactions.
 Its own validator has executed these. Another member could make them up, so f further members must show the
 same: of f + 1, one is honest. Where fewer ports answer, all of those must.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

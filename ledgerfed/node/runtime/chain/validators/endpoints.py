@@ -5,8 +5,6 @@ Rules:
   machine, or else Besu's usual one. No other URL is ever offered: it may be a provider's, with a key;
 - the other endpoints are the one ports of the members that listen, as the federation file has them;
 - a member without a validator knows such a chain by the port that its inviter has named as an endpoint.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ Rules:
    that is far ahead of them, or has another hash there, differs. Without such a quorum nobody does: the one
    that is ahead may be the only one that has not been away.
 4. The validators are those that most of the sound endpoints name.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

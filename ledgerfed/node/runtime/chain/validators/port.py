@@ -6,8 +6,6 @@ Rules:
 - each call is written anew, so the validator reads no other method in it than the one that was checked;
 - `eth_coinbase` is answered here, with the address under which the validator seals blocks;
 - a validator that does not answer is status 503, on which the caller turns to another member.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ Rules:
    TURN_SECONDS in any case: a member that answers only these questions must not silence it for long.
 3. A port that has never offered a validator is asked seldom, unless a validator is not accounted for.
 4. The directory's `chain.url` lists all endpoints, the sound ones first, for the page and for commands.
-
-Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -7,6 +7,4 @@ rows. What follows depends on the privacy mode:
   the member adds up, and `scoring` is the validator's side. `task` joins them for a simulation;
 - under secure aggregation, `batches` cuts out rows that were in no earlier sum, `sums` makes their bounded
   update, and `public_start` fits the model from which the first sum starts.
-
-Internal: it may change in any release.
 """

@@ -2,6 +2,4 @@
 
 `hosting`, `learner` and `state` run in the node. All other modules run in the worker, and need only Python
 3.10, numpy and the member's Flower.
-
-Internal: it may change in any release.
 """
