@@ -20,7 +20,7 @@ from itertools import pairwise
 import numpy as np
 from scipy.optimize import least_squares
 
-from experiments.cases.bases import ALL_CHANNELS
+from experiments.clinical_basis import ALL_CHANNELS
 from experiments.honest_panels import hourly, panels
 from ledgerfed.cli.evaluation.attacks.byzantine import AttackContext, Hostile, ScoringContext, play_rounds
 from ledgerfed.cli.evaluation.demo import HEART_RATE, WARD

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final
 
 from experiments.attack_study.page import replace_table
-from ledgerfed.cli.evaluation.check import read_results, read_series
+from experiments.evaluation_results import read_results, read_series
 from ledgerfed.cli.evaluation.four_measures import table
 from ledgerfed.cli.evaluation.ratios import tables
 from ledgerfed.errors import LedgerFedError

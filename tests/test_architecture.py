@@ -255,7 +255,6 @@ def test_every_package_has_its_layer():
 
 
 def test_tests_of_the_product_import_nothing_from_the_experiments():
-    """tests/compat may still run an experiment, through a released command."""
     found = [
         f"{path.relative_to(ROOT)}:{node.lineno}: {module}"
         for path in (ROOT / "tests").rglob("*.py")
@@ -295,7 +294,6 @@ def test_no_modules_import_each_other_in_a_cycle():
     sources = {
         ".".join(path.with_suffix("").parts).removesuffix(".__init__"): (ROOT / path).read_text("utf-8")
         for path in paths
-        if path.parts[1] != "compat"
     }
     assert import_cycle(sources) == []
 

@@ -51,10 +51,6 @@ SMALL = {
     "docs/adr/0001-first.md": "# First\n",
     "ledgerfed/__init__.py": "",
     "ledgerfed/__init__.pyi": "from ledgerfed.consensus.weights import weigh as weigh\n",
-    "ledgerfed/compat/moved_modules.py": 'MOVED = {"fusion": "", "consensus.standing": "consensus.scores"}\n'
-    'PREFIXES = {"secagg": "consensus"}\n',
-    "ledgerfed/compat/evaluate_studies.py": "MOVED = REPLACED = {}\n",
-    "ledgerfed/compat/python/consensus/old.py": "",
     "ledgerfed/consensus/__init__.py": "",
     "ledgerfed/consensus/weights.py": "LIMIT: int = 3\ndef weigh(): ...\nclass Weights:\n    total: int\n",
     "tests/test_weights.py": "def test_they_add_up(): ...\n",
@@ -82,11 +78,11 @@ def small_project(directory, **pages):
         ("[a]({})", "#page", "#pages"),
         ("`{}`", "ledgerfed/consensus/weights.py", "ledgerfed/consensus/standing.py"),
         ("`{}`", "consensus/weights.py", "consensus/old.py"),
-        ("`{}`", "consensus/", "fusion/"),
+        ("`{}`", "consensus/", "consensus/fusion/"),
         ("`{}`", "tests/test_*.py", "tests/check_*.py"),
         ("`{}`", "tests/test_weights.py::test_they_add_up", "tests/test_weights.py::test_they_add"),
         ("`{}`", "consensus.weights", "consensus.standing"),
-        ("`{}`", "consensus.weights.LIMIT", "fusion.bands"),
+        ("`{}`", "consensus.weights.LIMIT", "consensus.weights.BANDS"),
         ("`{}(x)`", "ledgerfed.consensus.weights.weigh", "ledgerfed.consensus.weights.weight"),
         ("`{}`", "consensus.weights.Weights.total", "consensus.weights.Weights.sum"),
         ("`{}`", "lf.weigh", "lf.weight"),
@@ -117,18 +113,12 @@ def test_what_is_not_of_the_repository_is_left_alone(tmp_path):
     assert small_project(tmp_path, **{"docs/page.md": text}).faults_of_page("docs/page.md") == []
 
 
-def test_only_the_pages_about_upgrades_may_name_a_moved_module(tmp_path):
-    text = "`ledgerfed.consensus.standing`, `fusion/`, `ledgerfed/consensus/standing.py`"
-    project = small_project(
-        tmp_path,
-        **{
-            "docs/how-to/upgrading.md": f"{text}, `consensus.gone`\n`consensus.old` is gone.",
-            "docs/page.md": text,
-        },
-    )
-    assert len(project.faults_of_page("docs/page.md")) == 3
+def test_only_the_pages_about_upgrades_may_say_that_a_module_is_gone(tmp_path):
+    text = "`consensus.lost`\n`consensus.old` is gone."
+    project = small_project(tmp_path, **{"docs/how-to/upgrading.md": text, "docs/page.md": text})
+    assert len(project.faults_of_page("docs/page.md")) == 2
     [fault] = project.faults_of_page("docs/how-to/upgrading.md")
-    assert "consensus.gone" in fault
+    assert "consensus.lost" in fault
 
 
 def test_a_dead_citation_in_code_and_a_page_outside_every_index_are_found(tmp_path):

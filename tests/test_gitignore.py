@@ -52,13 +52,10 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         "key show --dir .",
         "chain key 192.0.2.7",
         "chain key 192.0.2.7 --output .",
-        "key new keys/north.json --password-file .git/password",
-        "key new north[1].json --password-file .git/password",
     ],
 )
 @pytest.mark.slow_after_first
 def test_a_command_that_makes_a_key_leaves_git_only_the_users_files(command: str) -> None:
-    Path(".git/password").write_text("a long password")
     ended = called(*command.split())
     assert ended.code == 0, ended.err
     Path("later.py").touch()

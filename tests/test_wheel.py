@@ -106,7 +106,6 @@ def test_the_wheel_carries_every_file_of_the_packages_the_contract_and_the_migra
         "api/ledgerfed_api": "ledgerfed_api",
         "contracts": "ledgerfed/ledger/contracts",
         "migrations": "ledgerfed/store/migrations",
-        "experiments": "ledgerfed/compat/shipped/experiments",
     }
     for source, home in homes.items():
         files = [path for path in (ROOT / source).rglob("*") if path.is_file() and path.suffix != ".pyc"]

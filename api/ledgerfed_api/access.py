@@ -79,18 +79,6 @@ def require_right(request: Request, content: Content) -> None:
     raise ForbiddenError(who_gets(content), plain=plain_of(who_gets(content)))
 
 
-def require_home(request: Request, what: str = "forecasts") -> None:  # noqa: ARG001 (a release had it)
-    """Raise as `require_right` unless the person sees the member's own pages."""
-    require_right(request, Content.OWN)
-
-
-def require_reader(request: Request, directory: Path, what: str) -> None:  # noqa: ARG001 (a release had it)
-    """Raise as `require_right` unless the person gets a directory's predictions."""
-    require_right(request, Content.PREDICTIONS)
-    if not person_of(request).reads(directory):
-        raise OutOfScopeError(OUT_OF_SCOPE)
-
-
 def require_own_page(request: Request) -> None:
     """Raise NotFoundError unless a request names this server as its origin, as its pages' scripts do."""
     if "origin" not in request.headers or _is_cross_origin(request):

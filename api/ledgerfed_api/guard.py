@@ -46,7 +46,6 @@ from ledgerfed_api.problems import (
 )
 from ledgerfed_api.rights import EXACT_IN_STATISTICS, RIGHTS, Content
 from ledgerfed_api.route_contents import RouteContents
-from ledgerfed_api.route_contents import is_open as is_open  # a release had it here
 from ledgerfed_api.settings import Settings
 from ledgerfed_api.site.sign_ins import PATH as SIGN_IN
 

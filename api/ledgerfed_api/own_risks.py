@@ -240,9 +240,7 @@ def _rows(frame: pd.DataFrame, basis: RiskBasis, level: float) -> Iterator[dict[
             "reason_list": _BETWEEN_REASONS.split(row["reasons"]) if row["reasons"] else [],
             "since_entry": row.get("since_entry"),
             "contributions": {name: row[f"contribution-{name}"] for name in basis.modalities},
-            **{
-                name: row[name] for name in ("risk", "baseline", "reasons", "doubts", "clipped", "model_kind")
-            },
+            **{name: row[name] for name in ("risk", "baseline", "doubts", "clipped", "model_kind")},
         }
 
 

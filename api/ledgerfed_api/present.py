@@ -176,7 +176,9 @@ def _present_rejection(verdict: Verdict, member: str | None) -> schemas.Rejectio
 
 def _present_aggregation(document: dict[str, Any]) -> schemas.Aggregation:
     """Return a round's robust aggregation; the manifest spells `byzantine` as `hostile`."""
-    return schemas.Aggregation(**document, byzantine=document["hostile"])
+    return schemas.Aggregation(
+        rule=document["rule"], byzantine=document["hostile"], mixing=document["mixing"]
+    )
 
 
 def _present_fit(document: dict[str, Any]) -> schemas.Fit:

@@ -22,10 +22,9 @@ def forecasts_page(document: Row, key: CursorKey, asked: PageRequest) -> dict[st
     levels = sorted((name.removeprefix(_LOWER) for name in columns if name.startswith(_LOWER)), key=float)
     page = _page(rows, key, asked)
     return {
-        **document,
+        **_without(document, "forecasts"),
         "level": float(levels[-1]) if levels else None,
         "items": [_forecast(row, levels) for row in page.items],
-        "forecasts": page.items,
         "next_cursor": page.next_cursor,
         "next": page.next,
     }
@@ -36,9 +35,8 @@ def models_page(document: Row, key: CursorKey, asked: PageRequest) -> dict[str, 
     page = _page(document["series"], key, asked)
     items = [{**series, "models": _with_local_weights(series["models"])} for series in page.items]
     return {
-        **document,
+        **_without(document, "series"),
         "items": items,
-        "series": items,
         "summary": _with_local_weights(document["summary"]),
         "next_cursor": page.next_cursor,
         "next": page.next,
@@ -70,4 +68,8 @@ def _forecast(row: Row, levels: Sequence[str]) -> dict[str, Any]:
 
 
 def _with_local_weights(models: Sequence[Row]) -> list[dict[str, Any]]:
-    return [{**model, "local_weight": model["weight_alone"]} for model in models]
+    return [{**_without(model, "weight_alone"), "local_weight": model["weight_alone"]} for model in models]
+
+
+def _without(row: Row, key: str) -> dict[str, Any]:
+    return {name: value for name, value in row.items() if name != key}

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 from pydantic import AfterValidator, Field, StrictBool, StrictInt
 
 from ledgerfed.results.risk.figures import NO_DEVICE, SELF_REPORTED
-from ledgerfed_api.schemas import Hash, Meta, Name, Page, Schema, replaced_by
+from ledgerfed_api.schemas import Hash, Meta, Name, Page, Schema
 
 MOST_CASES: Final = 1000
 MOST_COLUMNS: Final = 512
@@ -201,7 +201,6 @@ class Risk(Schema):
         description="The variables that raise the risk most, with values and log odds, the largest first; "
         "only `no data` for a case that has none"
     )
-    reasons: Annotated[str, replaced_by("reason_list")]
     doubts: str = Field(
         "",
         description="Too short a log; values far from the model's range, and what was done with them; "

@@ -33,13 +33,6 @@ _VERDICT = (
     "as after a crash; not-drawn: no update was due"
 )
 _STANDING = "As `verdict`, but a rejected update is `breach` if a fault is proven, and else `refused`"
-
-
-def replaced_by(name: str) -> Any:
-    """Return the annotation of a released field that another one replaces."""
-    return Field(description=f"Deprecated: use `{name}`", json_schema_extra={"deprecated": True})
-
-
 Name = Annotated[str | None, Field(description="The member's name; null where nobody has told it here")]
 Names = Annotated[list[Name], Field(description="Their names, in the same order")]
 
@@ -348,7 +341,6 @@ class Aggregation(Schema):
 
     rule: str
     byzantine: int
-    hostile: Annotated[int, replaced_by("byzantine")]
     mixing: bool = Field(description="Every update was first averaged with its nearest neighbours")
 
 

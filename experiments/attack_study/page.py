@@ -14,9 +14,9 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
+from experiments.evaluation_results import read_results
 from ledgerfed.cli.evaluation.attacks.summary import Record
 from ledgerfed.cli.evaluation.attacks.tables import summary_table
-from ledgerfed.cli.evaluation.check import read_results
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 
 PAGE: Final = Path("docs/measurements/attacks.md")

@@ -75,11 +75,9 @@ def run_cases(
     *,
     quick: bool,
     fresh: bool,
-    spare: Path | None = None,
     risk: bool = False,
 ) -> dict[str, Any]:
-    """Evaluate the cases, write FILES without writing over `spare`, and return the document of `--json`."""
-    from ledgerfed.cli.evaluation.check import output_folder
+    """Evaluate the cases, write FILES, and return the document of `--json`."""
     from ledgerfed.cli.evaluation.evaluate import plan
     from ledgerfed.cli.evaluation.pieces import compute, forget
     from ledgerfed.cli.evaluation.ratios import beside_all, draw
@@ -95,18 +93,21 @@ def run_cases(
     with progress_bar(len(work.pieces)) as tell:
         found = work.results(compute(work.pieces, kept, jobs_for(asked=workers), lambda p: tell(p.name)))
     series = found["series"]
-    folder, long = output_folder(directory, FILES, spare), rows(series)
-    results, table, picture = (folder / name for name in FILES)
+    long = rows(series)
+    results, table, picture = (directory / name for name in FILES)
     results.write_text(json.dumps(found, separators=(",", ":")) + "\n", "utf-8")
     table.write_text(as_csv(long), "utf-8", newline="")
     if series:
         draw(series).savefig(picture, dpi=100)
-    plots = [str(picture)] if series else []
     lines = {line: {r: asdict(one) for r, one in of.items()} for line, of in beside_all(series).items()}
     return {
-        **{"lines": lines, **found, "results": str(results), "picture": next(iter(plots), None)},
-        **{"version": VERSION, "methods": methods(series) if series else [], "rows": long},
-        **{"plots": plots, "differences": []},  # released keys; only --check finds differences
+        "lines": lines,
+        **found,
+        "results": str(results),
+        "picture": str(picture) if series else None,
+        "version": VERSION,
+        "methods": methods(series) if series else [],
+        "rows": long,
     }
 
 

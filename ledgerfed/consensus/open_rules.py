@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
 
 from ledgerfed.consensus.copies import Copied
@@ -43,4 +43,4 @@ class OpenRules:
     decision: Callable[[RoundInput, Sequence[Candidate], ScorerWeights], Decision]
     private_scores: bool
     leeway: int = 0
-    scores_from_updates: bool = field(default=False, compare=False)  # released code compares rules
+    scores_from_updates: bool = False

@@ -1,6 +1,4 @@
-"""A server optimiser and FedProx as people write them: a name and plain numbers, of which any may
-be missing.
-"""
+"""A server optimiser and FedProx as people write them: a name and plain numbers, each optional."""
 
 from __future__ import annotations
 

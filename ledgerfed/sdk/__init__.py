@@ -1,3 +1,1 @@
-"""What `init`, `invite`, `join`, `approve`, `up` and `study` do, for the command line and for
-Python alike.
-"""
+"""What `init`, `invite`, `join`, `approve`, `up` and `study` do, for the command line and for Python."""

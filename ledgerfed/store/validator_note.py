@@ -1,6 +1,4 @@
-"""What a node's directory remembers of the validator that its member runs; `ledgerfed chain key`
-writes it.
-"""
+"""What a node's directory keeps of the validator that its member runs; `ledgerfed chain key` writes it."""
 
 from __future__ import annotations
 

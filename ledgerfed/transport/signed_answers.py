@@ -1,6 +1,4 @@
-"""Signs and checks the answer to a request. The signature covers the request's digest, so it fits
-no other.
-"""
+"""Signs and checks an answer. The signature covers the request's digest, so it fits no other request."""
 
 from __future__ import annotations
 

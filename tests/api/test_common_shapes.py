@@ -45,10 +45,9 @@ def test_every_list_has_the_common_paging(document: dict) -> None:
 
 def test_intervals_end_at_lower_and_upper_and_reasons_are_lists(document: dict) -> None:
     for name, schema in document["components"]["schemas"].items():
-        fields = {k: v for k, v in schema.get("properties", {}).items() if not v.get("deprecated")}
+        fields = schema.get("properties", {})
         words = {word for key in fields for word in key.replace("-", "_").split("_")}
-        if name != "ForecastRow":  # only the deprecated `forecasts` has these
-            assert not words & {"lo", "hi", "low", "high"}, name
+        assert not words & {"lo", "hi", "low", "high"}, name
         assert ("lower" in fields) == ("upper" in fields), name
         assert "reasons" not in fields or fields["reasons"]["type"] == "array", name
 
@@ -80,7 +79,6 @@ def test_rejected_updates_are_found_by_the_new_and_the_released_word(served) -> 
 
     (update,) = found("latest", "?verdict=rejected")
     assert (update["node"], update["verdict"], update["standing"]) == (1, "rejected", "refused")
-    assert found("latest", "?verdict=refused") == [update]
     for verdict in ("admitted", "rejected", "missing", "not-drawn"):
         assert found(2, f"?verdict={verdict}") == [one for one in found(2) if one["verdict"] == verdict]
 

@@ -10,8 +10,8 @@ import httpx
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, accounts
-from ledgerfed_api.guard import is_open
 from ledgerfed_api.readers import admit, dismiss
+from ledgerfed_api.route_contents import is_open
 from pydantic import ValidationError
 from support.harness.api_server import online
 from support.harness.waiting import PATIENCE

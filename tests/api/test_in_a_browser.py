@@ -91,4 +91,4 @@ def test_a_program_on_another_machine_reads_the_forecasts_with_a_key(running: tu
     assert httpx.get(f"{url}/v1/forecasts", headers=elsewhere, timeout=PATIENCE).status_code == 404
     shown = elsewhere | {"authorization": f"Bearer {made.document['key']}"}
     told = httpx.get(f"{url}/v1/forecasts", headers=shown, timeout=PATIENCE).json()
-    assert len(told["forecasts"]) >= 7
+    assert len(told["items"]) >= 7

@@ -131,7 +131,7 @@ def test_an_update_is_found_by_index_and_by_hash(served) -> None:
     assert served.get("/rounds/2/updates/4").status_code == 404
     for asked, nodes in (
         ("reason=absent", [2]),
-        ("verdict=refused", [1]),
+        ("verdict=rejected", [1]),
         ("verdict=absent&reason=V6:copy", []),
     ):
         assert [u["node"] for u in served.get(f"/rounds/2/updates?{asked}").json()["items"]] == nodes

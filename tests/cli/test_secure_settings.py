@@ -182,11 +182,6 @@ def test_status_backup_and_restore_say_what_the_mode_means_and_the_released_node
     with pytest.raises(ConfigurationError, match="found a new federation"):
         require_next_epoch(Path("next.json"), opened, secure)
 
-    lf.init(TABLE, target="visits", privacy="secure-sum", file="shop.toml")
-    write_federation_file(Path("shop.json"), file_of(read_founder(Path("shop.toml")).decisions))
-    ended = called("node", "--rpc", "http://127.0.0.1:1", "--federation", "shop.json", "--panel", str(TABLE))
-    assert (ended.code != 0, "this command sends open updates" in ended.err) == (True, True), ended.err
-
 
 def test_the_invitation_names_the_mode() -> None:
     run(SECURE)

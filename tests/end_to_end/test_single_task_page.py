@@ -5,7 +5,6 @@ Then a week passes: the tables grow, nobody restarts anything, and the forecasts
 
 from __future__ import annotations
 
-import json
 import re
 import shutil
 import sys
@@ -13,7 +12,8 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
-from ledgerfed_api.pages.forecasts import newest, newest_rows
+from ledgerfed_api.own_forecasts import Asked, forecasts_document
+from ledgerfed_api.pages.forecasts import newest
 from support.harness.command_line import commands_of, ledgerfed, run_in_shell
 
 import ledgerfed as lf
@@ -63,7 +63,7 @@ def test_the_commands_of_the_page_give_every_member_forecasts_that_follow_its_ta
         (series,) = newest(clinics / home)["series"]  # what `ledgerfed serve` shows
         assert series["chart"].count("<polyline") == 3
         assert series["rows"][0][1] == pytest.approx(visits, rel=0.25)
-        row = json.loads(newest_rows(clinics / home))["forecasts"][0]  # and what it tells programs
+        row = forecasts_document(clinics / home, Asked())["forecasts"][0]  # and what it tells programs
         assert (row["ledgerfed"], row["round"]) == (pytest.approx(series["rows"][0][1]), 2)
     _holds_what_can_be_traced(clinics / "south", tmp_path / "week.csv")
 

@@ -11,7 +11,9 @@ from released.interface import commands_and_flags, has_python_name, routes_and_f
 
 RELEASED = Path(__file__).with_name("interface-0.5.0.txt").read_text("utf-8").splitlines()
 CHANGELOG = (Path(__file__).parents[2] / "CHANGELOG.md").read_text("utf-8")
-REMOVED: dict[str, str] = {}
+REMOVED = {
+    "python ledgerfed:LedgerGateway.terms": "terms",
+}
 """The facts that no longer hold, each with the name under which the changelog gives its upgrade step."""
 
 

@@ -13,7 +13,6 @@ from ledgerfed.audit.networks import COVERED
 from ledgerfed.consensus.vector.gates import has_refitted_scores
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.ledger.transactions import ObservedTransaction
-from ledgerfed.node.runtime.health.standing import STOPPED_SECONDS
 from ledgerfed.node.runtime.storage.showcase import is_simulated
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -93,8 +92,6 @@ FEW_UPDATES: Final = 10
 FEW_METRICS: Final = 4
 MOST_METRICS: Final = 24
 """How many learning curves the overview shows, and the history."""
-AWAY_SECONDS: Final = STOPPED_SECONDS
-"""The released name of `STOPPED_SECONDS`."""
 _SHADES: Final = (-ONE // 10, 0, ONE // 10)
 """Where one shade of scores ends and the next begins: much worse, worse, better, much better."""
 

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final
+from typing import Final
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed_api.own_forecasts import MOST_LEVELS
 from ledgerfed_api.query import REPEATABLE
-from ledgerfed_api.schemas import Paged, replaced_by
+from ledgerfed_api.schemas import Paged
 
 _LEVEL: Final = {"type": "number", "minimum": 1, "exclusiveMaximum": 100}
 PARAMETERS: Final = [
@@ -62,29 +62,6 @@ class ForecastItem(BaseModel):
     )
 
 
-class ForecastRow(BaseModel):
-    """The same under the column names of statsforecast.
-
-    Each `level` that is asked for gives `ledgerfed-lo-LEVEL` and `ledgerfed-hi-LEVEL`, in place of 80 and 95.
-    """
-
-    model_config = ConfigDict(serialize_by_alias=True, extra="allow")
-
-    unique_id: str = Field(description="The series")
-    ds: str | int = Field(description="The time, in UTC if the series has a zone; or the number of the row")
-    ledgerfed: float | None = Field(description="The forecast")
-    lo_80: float | None = Field(None, alias="ledgerfed-lo-80", description="Lower end of the 80 % interval")
-    hi_80: float | None = Field(None, alias="ledgerfed-hi-80", description="Upper end of the 80 % interval")
-    lo_95: float | None = Field(None, alias="ledgerfed-lo-95", description="Lower end of the 95 % interval")
-    hi_95: float | None = Field(None, alias="ledgerfed-hi-95", description="Upper end of the 95 % interval")
-    alone: float | None = Field(description="The forecast of the member's local models")
-    naive: float | None = Field(description="The seasonal naive forecast")
-    cutoff: str | int = Field(description="The last time that was known, written as ds is")
-    round: int = Field(description="The round that certified the global model")
-    model: str = Field(description="Hash of that model")
-    manifest: str = Field("", description="Hash of that round's manifest; absent until the node has forecast")
-
-
 class Forecasts(Paged):
     """A member's newest forecasts."""
 
@@ -95,7 +72,6 @@ class Forecasts(Paged):
     notes: list[str] = Field(description="What was not used, and which series have no forecast")
     level: float | None = Field(description="Of `lower` and `upper`: the highest one; null without rows")
     items: list[ForecastItem]
-    forecasts: Annotated[list[ForecastRow], replaced_by("items")]
 
 
 class TriedModel(BaseModel):
@@ -104,7 +80,6 @@ class TriedModel(BaseModel):
     model: str
     weight: float = Field(description="Its share of the forecast")
     local_weight: float = Field(description="Its share of the local forecast")
-    weight_alone: Annotated[float, replaced_by("local_weight")]
     validation_error: float | None = Field(description="RMSE in rolling-origin validation")
     chosen: bool = Field(description="Whether it makes the member's update")
     parameters: dict[str, float | None]
@@ -126,13 +101,11 @@ class TriedModelSummary(BaseModel):
     chosen: int = Field(description="For so many series")
     weight: float
     local_weight: float
-    weight_alone: Annotated[float, replaced_by("local_weight")]
 
 
 class ForecastModels(Paged):
     """The models behind a member's newest forecasts."""
 
     items: list[SeriesModels]
-    series: Annotated[list[SeriesModels], replaced_by("items")]
     summary: list[TriedModelSummary] = Field(description="Over all series, on every page")
     notes: list[str] = Field([], description="What was not used, and which series have no forecast")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Set
 from hashlib import sha256
 from itertools import islice
@@ -16,7 +15,6 @@ from ledgerfed.display.numbers import readable
 from ledgerfed.display.wording import Wording, error_wording
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.report.page_reader import PageReader
-from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
 from ledgerfed_api.pages.figures import Axis, Band, Curve, figure
 
 if TYPE_CHECKING:
@@ -111,15 +109,6 @@ def shown_models(directory: Path) -> dict[str, Any]:
     }
 
 
-def newest_models(directory: Path) -> str:
-    """Return for programs, as JSON: the models behind the newest forecasts, as `ledgerfed models` has them.
-
-    Raises:
-        NotFoundError: the node has made no forecasts that list their models.
-    """
-    return json.dumps(models_document(directory, Asked()))
-
-
 def shown_series(name: str, table: pd.DataFrame, panel: Panel | None, frequency: Frequency) -> dict[str, Any]:
     """Return the chart and the rows of a series' stored forecasts, on its local clock.
 
@@ -172,17 +161,6 @@ def error_chart(errors: pd.DataFrame, zones: Set[Zone | None], frequency: Freque
 
 def _axis(times: Times, dates: list[str]) -> Axis:
     return Axis(times.astype("datetime64[s]").astype(np.int64).tolist(), dates)
-
-
-def newest_rows(directory: Path) -> str:
-    """Return for programs, as JSON: the rows of the newest round, each with the model that made it.
-
-    Times of a series with a time zone are in UTC; counted rows are their numbers.
-
-    Raises:
-        NotFoundError: it is no node's directory, or no round has been certified since it started.
-    """
-    return json.dumps(forecasts_document(directory, Asked()))
 
 
 def _dates(walls: Times, frequency: Frequency) -> list[str]:

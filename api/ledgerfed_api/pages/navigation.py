@@ -1,6 +1,4 @@
-"""What stands above a page: the site's name and its row of links, and a study's three tabs with
-their pages.
-"""
+"""What stands above a page: the site's name and links, and a study's three tabs with their pages."""
 
 from __future__ import annotations
 

@@ -1,6 +1,4 @@
-"""The form of the review page, on which a custodian checks the site's data and signs a draft or an
-approval.
-"""
+"""The review page's form, on which a custodian checks the site's data and signs a draft or an approval."""
 
 from __future__ import annotations
 

@@ -1,6 +1,4 @@
-"""The page of the audit trail: the ledger's events, with each round's updates under the event that
-ended it.
-"""
+"""The audit trail's page: the ledger's events, with each round's updates under the event that ended it."""
 
 from __future__ import annotations
 

@@ -17,8 +17,6 @@ from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.protocol.task import LINKED
 from ledgerfed.results.updates import RowVerdict
 from ledgerfed_api.access import base_of, may_get_report, may_read, person_of
-from ledgerfed_api.access import is_at_home as is_at_home  # a release had it here
-from ledgerfed_api.access import require_home as require_home  # the same
 from ledgerfed_api.event_names import event_place
 from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
 from ledgerfed_api.pages.contexts import Page

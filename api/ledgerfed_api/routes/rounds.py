@@ -58,11 +58,8 @@ PhaseFilter = Annotated[
     tuple[Literal["OPEN", "SEALED", "SCORED", "CERTIFIED", "ABORTED"], ...], filter_query("Only this phase")
 ]
 VerdictFilter = Annotated[
-    tuple[Literal[Verdict, "absent", "refused"], ...],
-    filter_query(
-        "Only with this verdict; absent are the missing ones that were never committed. "
-        "refused is a deprecated spelling of rejected"
-    ),
+    tuple[Literal[Verdict, "absent"], ...],
+    filter_query("Only with this verdict; absent are the missing ones that were never committed"),
 ]
 _REASONS_OF_VERDICT = {
     verdict: frozenset(reason for reason in Reason if present.verdict_of(reason) == verdict)
@@ -70,7 +67,6 @@ _REASONS_OF_VERDICT = {
 }
 """For each value of the filter `verdict`, the manifest's reasons that it stands for."""
 _REASONS_OF_VERDICT["absent"] = frozenset({Reason.ABSENT})
-_REASONS_OF_VERDICT["refused"] = _REASONS_OF_VERDICT["rejected"]
 UpdateId = Annotated[
     str,
     Path(

@@ -1,6 +1,4 @@
-"""A custodian proposes the validation of a risk study's model; it takes no path, so it needs no
-`site.toml`.
-"""
+"""A custodian proposes to validate a risk study's model; that takes no path, so needs no `site.toml`."""
 
 from __future__ import annotations
 

@@ -1,6 +1,4 @@
-"""The base class of a task whose members exchange messages: a subclass writes them, and this does
-the rest.
-"""
+"""The base class of a task whose members exchange messages; a subclass only writes them."""
 
 from __future__ import annotations
 

@@ -65,10 +65,5 @@ def round_table(decided: Sequence[Manifest], names: Sequence[str]) -> pd.DataFra
     return pd.DataFrame(rows, columns=ROUND_COLUMNS)
 
 
-def released_first(table: pd.DataFrame, *columns: str) -> pd.DataFrame:
-    """Return the table with these columns first: a program may read released ones by their position."""
-    return table.reindex(columns=[*dict.fromkeys((*columns, *table.columns))])
-
-
 def _named(manifest: Manifest, names: Sequence[str]) -> list[tuple[str, Verdict]]:
     return [(names[verdict.index], verdict) for verdict in manifest.verdicts if verdict.index < len(names)]

@@ -15,7 +15,7 @@ from urllib.parse import unquote
 PAGES_ABOUT_UPGRADES = {"docs/how-to/upgrading.md", "CHANGELOG.md"}
 PAGES_ABOUT_OTHERS_FILES = {"api/ledgerfed_api/pages/static/README.md"}
 UNTRACKED = {"__pycache__", "node_modules", "dist", "build", "ledgerfed-demo", "ledgerfed-evaluation"}
-IN_THE_WHEEL_ONLY = ("ledgerfed/compat/shipped", "ledgerfed/ledger/contracts", "ledgerfed/store/migrations")
+IN_THE_WHEEL_ONLY = ("ledgerfed/ledger/contracts", "ledgerfed/store/migrations")
 IMPORT_ROOTS = ("", "api/", "ledgerfed/", "experiments/")
 ENTRY_POINT_GROUPS = {"ledgerfed.encoders", "ledgerfed.models", "ledgerfed.neural"}
 """And the name of a logger."""
@@ -118,10 +118,7 @@ class Repository:
         self.pages = sorted(name for name in self.files if name.endswith(".md"))
         self.records = {int(m[1]) for page in self.pages if (m := re.match(r"docs/adr/(\d+)-", page))}
         self.targets = set(" ".join(re.findall(r"^([a-z][\w -]*):", self.text("Makefile"), re.M)).split())
-        studies = self._released("evaluate_studies", "MOVED") | self._released("evaluate_studies", "REPLACED")
-        self.moved = self._released("moved_modules", "MOVED") | self._released("moved_modules", "PREFIXES")
-        self.moved |= {f"evaluation.{name}" for name in studies}
-        self.packages = {name.partition(".")[0] for name in self.moved} | {
+        self.packages = {
             name.removeprefix(base).removesuffix("/__init__.py")
             for name in self.files
             for base in IMPORT_ROOTS
@@ -129,15 +126,11 @@ class Repository:
         }
         self.tails = {tail for name in self.files | self.directories for tail in self._tails(name)}
 
-    def _released(self, module, table):
-        return set(ast.literal_eval(_names_of(self.root / f"ledgerfed/compat/{module}.py")[table].value))
-
     @staticmethod
     def _tails(name):
-        """Return the ways to write a path: whole or without its first directories, but with compat/."""
+        """Return the ways to write a path: whole, or without its first directories."""
         parts = name.split("/")
-        last = parts.index("compat") if "compat" in parts[:2] and parts[0] == "ledgerfed" else len(parts) - 1
-        return {"/".join(parts[start:]) for start in range(last + 1)}
+        return {"/".join(parts[start:]) for start in range(len(parts))}
 
     def text(self, name):
         return (self.root / name).read_text("utf-8")
@@ -152,13 +145,13 @@ class Repository:
         text = self.text(page)
         faults = [*self._dead_links(page, text), *self._dead_citations(_blanked(INLINE, text), text)]
         if page not in PAGES_ABOUT_OTHERS_FILES:
-            moved, named = set(), text
+            named = text
             if page in PAGES_ABOUT_UPGRADES:
-                moved, named = self.moved, _blanked(SAID_TO_BE_GONE, text)
+                named = _blanked(SAID_TO_BE_GONE, text)
             for start, code in _code(named):
                 found = (
-                    *self._dead_paths(code, moved),
-                    *self._dead_names(code, moved),
+                    *self._dead_paths(code),
+                    *self._dead_names(code),
                     *self._dead_targets(code),
                 )
                 faults += [(start + offset, fault) for offset, fault in found]
@@ -208,12 +201,11 @@ class Repository:
         in_package = first in self.packages and path.endswith("/")
         return in_package or first in self.directories or path.endswith((".py", ".pyi", ".vy"))
 
-    def _dead_paths(self, code, moved):
+    def _dead_paths(self, code):
         for found in PATH.finditer(code):
             written, test = found[1].rstrip("."), found[2]
             path = written.rstrip("/")
-            module = path.removeprefix("ledgerfed/").removesuffix(".py").replace("/", ".")
-            if not self._is_ours(written) or module in moved or path.startswith(IN_THE_WHEEL_ONLY):
+            if not self._is_ours(written) or path.startswith(IN_THE_WHEEL_ONLY):
                 continue
             if not (any(fnmatchcase(t, path) for t in self.tails) if "*" in path else path in self.tails):
                 yield found.start(), f"no such file: {written}"
@@ -222,16 +214,15 @@ class Repository:
             ):
                 yield found.start(), f"no such test: {found[0]}"
 
-    def _dead_names(self, code, moved):
+    def _dead_names(self, code):
         for found in RUN_MODULE.finditer(code):
             path = found[1].replace(".", "/")
             programs = {f"{base}{path}{end}" for base in ("", "api/") for end in (".py", "/__main__.py")}
-            was_moved = found[1].removeprefix("ledgerfed.") in moved
-            if found[1].partition(".")[0] in self.packages and not programs & self.files and not was_moved:
+            if found[1].partition(".")[0] in self.packages and not programs & self.files:
                 yield found.start(), f"no module to run: {found[1]}"
         for found in DOTTED.finditer(_blanked(RUN_MODULE, code)):
             name = re.sub(r"^lf\.", "ledgerfed.", found[0])
-            parts, short = name.split("."), name.removeprefix("ledgerfed.")
+            parts = name.split(".")
             if parts[0] not in self.packages or parts[-1] in FILE_ENDINGS or name in ENTRY_POINT_GROUPS:
                 continue
             is_alone = re.fullmatch(r"[\w.]+(\(.*\))?", code) and found.start() == 0
@@ -239,8 +230,7 @@ class Repository:
                 not is_alone and parts[0] not in self.directories
             ):  # within a statement, `node.x` is a variable's
                 continue
-            was_moved = short in moved or short.rpartition(".")[0] in moved
-            if not was_moved and not any(self._defines(base, parts) for base in IMPORT_ROOTS):
+            if not any(self._defines(base, parts) for base in IMPORT_ROOTS):
                 yield found.start(), f"no such module or name: {found[0]}"
 
     def _defines(self, base, parts):

@@ -3,7 +3,6 @@
 import numpy as np
 import pytest
 
-from ledgerfed.compat.python.forecasting import as_if_unseen
 from ledgerfed.data.regression import Basis, design
 from ledgerfed.data.regression.basis import ChannelTerm
 from ledgerfed.data.series import Panel, Window, align, standardisation
@@ -118,20 +117,6 @@ def test_a_few_errors_give_a_tail_that_none_of_them_has_reached():
     truth = np.abs(np.random.default_rng(14).standard_normal(4000))
     widths = [half_widths(few, 0.95)[0] for few in errors]
     assert np.mean(truth <= widths) == pytest.approx(0.95, abs=0.015)
-
-
-def test_errors_on_fitted_rows_are_enlarged_to_what_the_model_misses_on_new_rows():
-    rng = np.random.default_rng(3)
-    X, y = rng.standard_normal((2000, 2, 40, 10)), rng.standard_normal((2000, 2, 40, 1))
-    theta = np.linalg.pinv(X[:, 0]) @ y[:, 0]
-    fitted, new = y[:, 0] - X[:, 0] @ theta, y[:, 1] - X[:, 1] @ theta
-    assert np.std(as_if_unseen(fitted, 10 / 40)) == pytest.approx(np.std(new), rel=0.05)
-    assert np.std(fitted) < 0.8 * np.std(new)
-
-
-def test_a_model_with_a_column_for_every_row_says_nothing_about_its_errors():
-    with pytest.raises(InvalidValueError, match="1 numbers fitted for each row"):
-        as_if_unseen(np.zeros((1, 7)), 1.0)
 
 
 def test_no_errors_no_band():

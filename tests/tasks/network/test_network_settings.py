@@ -10,7 +10,6 @@ import pytest
 from support.harness.node_processes import called, write_tables
 from support.network.networks import tiny_federation
 
-from ledgerfed.compat.python.founding import require_suitable
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.endpoint_note import EndpointNote
@@ -19,10 +18,13 @@ from ledgerfed.membership.founder_file import NO_TABLE
 from ledgerfed.membership.own_client import OwnClient, named_options
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.membership.vector_plan import NetworkPlan, share_of
+from ledgerfed.node.runtime.progress import CallbackReporter
+from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.directory import Startup, remember, remembered
-from ledgerfed.node.runtime.storage.member_record import MemberData
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.network.settings import NetworkDecisions
+from ledgerfed.tasks.network.task import NetworkTraining
+from ledgerfed.tasks.transformer.task import TransformerTraining
 from ledgerfed.transport import Links
 
 FILE = Path("federation.toml")
@@ -151,16 +153,19 @@ def test_without_pytorch_the_transformer_names_the_extra(monkeypatch) -> None:
 
 
 def test_a_partner_must_name_what_the_federation_trains() -> None:
-    basis, own, nothing = tiny_federation()[0].network, OwnClient("c.py:make"), MemberData(NO_TABLE)
-    require_suitable("x", basis, own, nothing)
-    for given, words in [
-        ((basis, OwnClient(), MemberData(Source("north.csv"))), "--client FILE.py:NAME"),
-        ((basis, replace(own, public="p.npy"), nothing), "leave out --public"),
-        ((replace(basis, public=b"\x01" * 32), own, nothing), "SHA-256 0101"),
-        ((replace(basis, builtin="{}"), own, nothing), "name your table"),
+    def site(client, source=NO_TABLE):
+        return Site(home=Path(), source=source, tell=CallbackReporter(lambda _: None), client=client)
+
+    basis, own = tiny_federation()[0].network, OwnClient("c.py:make")
+    NetworkTraining().require_suitable(site(own), "x", basis)
+    for task, partner, trained, words in [
+        (NetworkTraining(), site(OwnClient(), Source("north.csv")), basis, "--client FILE.py:NAME"),
+        (NetworkTraining(), site(replace(own, public="p.npy")), basis, "leave out --public"),
+        (NetworkTraining(), site(own), replace(basis, public=b"\x01" * 32), "SHA-256 0101"),
+        (TransformerTraining(), site(own), replace(basis, builtin="{}"), "name your table"),
     ]:
         with pytest.raises(ConfigurationError, match=words):
-            require_suitable("x", *given)
+            task.require_suitable(partner, "x", trained)
 
 
 def test_a_directory_keeps_its_client_with_absolute_paths_and_the_link_of_an_environment(tmp_path) -> None:

@@ -13,7 +13,6 @@ from ledgerfed.cli.evaluation.attacks.scenarios import find_scenarios
 from ledgerfed.cli.evaluation.attacks.summary import Record, as_csv, by_scenario, gather
 from ledgerfed.cli.evaluation.attacks.tables import attack_table, summary_table, targets_table
 from ledgerfed.cli.evaluation.attacks.trials import NOBODY, Part, do
-from ledgerfed.cli.evaluation.check import output_folder
 from ledgerfed.cli.jobs import jobs_for
 from ledgerfed.node.simulation.progress import progress_bar
 
@@ -51,13 +50,12 @@ def computed(wanted: Sequence[pieces.Piece], directory: Path, workers: int, *, f
     return list(found.values())
 
 
-def write(found: Record, directory: Path, spare: Path | None = None) -> dict[str, Any]:
-    """Write FILES without writing over `spare`, and return the document of `--json`."""
-    folder = output_folder(directory, FILES, spare)
-    results, table = (folder / name for name in FILES)
+def write(found: Record, directory: Path) -> dict[str, Any]:
+    """Write FILES, and return the document of `--json`."""
+    results, table = (directory / name for name in FILES)
     results.write_text(json.dumps(found, separators=(",", ":")) + "\n", "utf-8")
     table.write_text(as_csv(found), "utf-8", newline="")
-    return {**found, "results": str(results), "plots": [], "differences": []}  # two keys of released flags
+    return {**found, "results": str(results)}
 
 
 def report_lines(found: Record) -> list[str]:

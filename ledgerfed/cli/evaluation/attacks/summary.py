@@ -41,7 +41,6 @@ def gather(documents: Sequence[Record]) -> dict[str, Any]:
         "targets": [target.document() for target in targets],
         "without": without,
         "attacks": attacks,
-        "digits": [],  # a released key; only `--scenario digits` fills it
     }
 
 
@@ -70,21 +69,6 @@ def admitted_by_strength(attack: Record) -> dict[float, float]:
         strength: _share([t for t in trials if t["strength"] == strength], "hostile_admitted", "hostile")
         for strength in sorted({trial["strength"] for trial in trials})
     }
-
-
-def differences(found: Record, committed: Record, tolerance: float) -> tuple[str, ...]:
-    """Return where the figures of two runs differ by more than `tolerance`, relative to at least 1.
-
-    Committed figures of scenarios and attacks that were not looked at do not count.
-    """
-    ours, theirs = _figures(found), _figures(committed)
-    lines = []
-    for key in sorted(ours):
-        if key not in theirs:
-            lines.append(f"{' '.join(key)} is not committed")
-        elif not abs(ours[key] - theirs[key]) <= tolerance * max(1.0, abs(theirs[key])):
-            lines.append(f"{' '.join(key)} is {ours[key]}, committed is {theirs[key]}")
-    return tuple(lines)
 
 
 def as_csv(found: Record) -> str:
@@ -135,20 +119,3 @@ def _targets(calm: Record, attacks: Sequence[Record]) -> Iterator[Target]:
 
 def _share(trials: Sequence[Record], some: str, of: str) -> float:
     return round(total(trials, some) / max(1, total(trials, of)), 6)
-
-
-def _figures(document: Record) -> dict[tuple[str, ...], float]:
-    figures: dict[tuple[str, ...], float] = {}
-    for calm in document["without"]:
-        for key in ("to_own", "worst_to_own", "honest_rejected"):
-            figures[calm["scenario"], NOBODY, key] = float(calm[key])
-    for attack in document["attacks"]:
-        place = attack["scenario"], f"{attack['share']:g}", attack["attack"]
-        for trial in attack["trials"]:
-            for key in COLUMNS:
-                if trial.get(key) is not None:  # results of earlier releases lack some
-                    at = f"{trial['strength']:g}", f"s{trial['seed']}"
-                    figures[(*place, *at, key)] = float(trial[key])
-    for row in document["digits"]:
-        figures["digits", f"{row['concentration']:g}", str(row["hostile"]), row["defence"]] = row["accuracy"]
-    return figures

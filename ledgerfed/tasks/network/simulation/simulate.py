@@ -20,7 +20,7 @@ from ledgerfed.node.simulation.loop import Until, announcing, play_task
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.progress import progress_bar
 from ledgerfed.node.simulation.record import KeptModel, PlayedRound, PlayedRounds, required_best
-from ledgerfed.node.simulation.verdicts import is_rejected, released_first, round_table, verdict_table
+from ledgerfed.node.simulation.verdicts import is_rejected, round_table, verdict_table
 from ledgerfed.node.simulation.workspace import workspace_of
 from ledgerfed.node.training.task import SatOut
 from ledgerfed.options import simulates
@@ -410,14 +410,13 @@ class NetworkSimulation:
 
         def of_networks(manifest: Manifest, verdict: Verdict) -> dict[str, Any]:
             return {
-                "verdict": verdict.reason.value,  # these values are released
+                "verdict": verdict.reason.value,
                 "reputation": manifest.reputations[verdict.index].trainer.value / ONE,
                 "bytes": sent[manifest.round].get(verdict.index, 0),
                 **credit_of(verdict),
             }
 
-        table = verdict_table(self._played.decided, self.members, of_networks)
-        return released_first(table, "round", "member", "verdict", "weight", "reputation", "bytes")
+        return verdict_table(self._played.decided, self.members, of_networks)
 
     def rounds(self) -> pd.DataFrame:
         """Return the certified rounds.

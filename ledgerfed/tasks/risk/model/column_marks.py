@@ -1,6 +1,4 @@
-"""Marks the columns of some cases: constant, cut at the limit, or separating
-(`protocol.risk.column_mark`).
-"""
+"""Marks some cases' columns as constant, cut at the limit, or separating (`protocol.risk.column_mark`)."""
 
 from __future__ import annotations
 

@@ -12,7 +12,7 @@ import pandas as pd
 from ledgerfed.data.modalities.read import Data
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.simulation.notes import warn
-from ledgerfed.node.simulation.verdicts import released_first, round_table, verdict_table
+from ledgerfed.node.simulation.verdicts import round_table, verdict_table
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.score import ONE
@@ -307,7 +307,6 @@ class RiskSimulation:
             step=[m.fit.step / ONE if m.fit else 0.0 for m in decided],
             converged=[m.fit is not None and m.fit.converged for m in decided],
         )
-        frame = released_first(frame, "round", "admitted", "refused", "step", "converged", "model")
         if secure is None or not secure.has_descent:
             return frame
         stages = [FitProgress.of(secure, manifest) for manifest in decided]
@@ -329,10 +328,8 @@ class RiskSimulation:
         """
         decided, secure = self._federation.rounds.decided, self._federation.secure
         if secure is None or not secure.has_descent:
-            table = verdict_table(decided, self.members)
-        else:
-            table = verdict_table(decided, self.members, lambda _, one: {"agreement": agreement_of(one)})
-        return released_first(table, "round", "member", "reason", "weight")
+            return verdict_table(decided, self.members)
+        return verdict_table(decided, self.members, lambda _, one: {"agreement": agreement_of(one)})
 
     def features(
         self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None

@@ -22,7 +22,7 @@ from ledgerfed.node.simulation.absences import absences
 from ledgerfed.node.simulation.loop import Until, announcing, play_task
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.record import KeptModel, required_best
-from ledgerfed.node.simulation.verdicts import released_first, round_table, verdict_table
+from ledgerfed.node.simulation.verdicts import round_table, verdict_table
 from ledgerfed.options import simulates
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
@@ -432,8 +432,7 @@ class RiskTransformerSimulation:
             was `rejected`, and the `reason` as a code and `why` in words. `model` is the hash of the round's
             model.
         """
-        table = verdict_table(self._played.decided, self.members, lambda one, _: {"model": to_hex(one.model)})
-        return released_first(table, "round", "member", "reason", "weight", "model")
+        return verdict_table(self._played.decided, self.members, lambda one, _: {"model": to_hex(one.model)})
 
     def rounds(self) -> pd.DataFrame:
         """Return the certified rounds.

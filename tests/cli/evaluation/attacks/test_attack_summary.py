@@ -5,12 +5,9 @@ from __future__ import annotations
 import csv
 import json
 
-import pytest
 from support.consensus.attack_results import part, results, trial
 
-from ledgerfed.cli.evaluation.attacks.plots import draw_attacks
 from ledgerfed.cli.evaluation.attacks.report import report_lines, write
-from ledgerfed.cli.evaluation.attacks.summary import differences
 from ledgerfed.cli.evaluation.attacks.tables import attack_table, summary_table
 
 FOUND = results(
@@ -55,20 +52,3 @@ def test_the_files_hold_every_trial_and_the_report_says_by_how_much_a_target_is_
     rows = list(csv.DictReader((tmp_path / "attacks.csv").read_text("utf-8").splitlines()))
     assert [row["global_growth"] for row in rows] == ["1.0", "1.0", "1.2", "1.0", "3.0"]
     assert any(line.endswith("| 1.2 | ≤ 1.05 | **missed by 0.15** |") for line in report_lines(document))
-
-
-def test_a_figure_that_differs_from_the_committed_one_is_named():
-    other = json.loads(json.dumps(FOUND))
-    assert differences(FOUND, other, 1e-9) == ()
-    other["attacks"][0]["trials"][0]["growth"] += 0.1
-    (line,) = differences(FOUND, other, 1e-3)
-    assert line.startswith("transit 0.333333 sign flip 1 s0 growth is 1.01")
-    del other["attacks"][1]["trials"][0]["global_growth"]
-    assert differences(FOUND, other, 1.0) == ("transit 0.333333 ALIE 1 s0 global_growth is not committed",)
-
-
-@pytest.mark.slow
-def test_pictures_are_the_same_bytes_each_time(tmp_path):
-    first, second = ([path.read_bytes() for path in draw_attacks(FOUND, tmp_path)] for _ in range(2))
-    assert first == second
-    assert [b"sign flip" in picture for picture in first] == [True, True]

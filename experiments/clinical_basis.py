@@ -1,4 +1,4 @@
-"""Columns that only studies explain a node's next value by; `evaluation.demo` has the others.
+"""A basis that explains a patient's next heart rate by all other channels, for the experiment on privacy.
 
 Pinned scales are public: round numbers near the spread of a channel around its level in the training windows,
 as a clinician would give them.
@@ -11,8 +11,7 @@ from dataclasses import replace
 from typing import Final
 
 from ledgerfed.cli.evaluation.demo import HEART_RATE
-from ledgerfed.data.regression.basis import HELD, MICRO, OBSERVED, WEEKDAYS, Basis, ChannelTerm
-from ledgerfed.data.series.frequency import DAY
+from ledgerfed.data.regression.basis import HELD, MICRO, OBSERVED, ChannelTerm
 
 # fmt: off
 _CLINICAL: Final[Mapping[str, Mapping[str, float]]] = {
@@ -33,11 +32,6 @@ _CLINICAL: Final[Mapping[str, Mapping[str, float]]] = {
 }
 """Spread of a channel within one patient over hours, in the channel's unit."""
 # fmt: on
-
-TRANSIT_WEEKS: Final = Basis(
-    "riders", "thousand/day", DAY, (1, 2, 3, 4, 5, 6, 7, 14, 21, 28), (), WEEKDAYS, intercept=False
-)
-"""A week of days, the same weekday of four weeks, and the weekday itself: 17 columns."""
 
 
 def _clinical_terms() -> tuple[ChannelTerm, ...]:

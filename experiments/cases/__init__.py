@@ -1,1 +1,0 @@
-"""The shipped panels as cases for forecasts one step ahead by linear models, for studies to compare on."""
