@@ -21,7 +21,7 @@ class LimitExceededError(LedgerFedError):
 
 
 class InvalidBlockError(LedgerFedError):
-    """A block from a peer breaks a rule of the chain; it and what follows it are not taken."""
+    """A block that was handed in breaks a rule of the chain; it and what follows it are not taken."""
 
     code = "invalid-block"
 

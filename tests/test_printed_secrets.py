@@ -2,8 +2,6 @@
 
 import pytest
 
-from chain_devnet.authority import Authority
-from chain_devnet.producer import Sealing
 from ledgerfed.data.modalities.withdrawn import Withdrawn
 from ledgerfed.membership.invitation import SECRET_BYTES, Invitation
 from ledgerfed.membership.invitees import Invitee
@@ -13,7 +11,6 @@ ADDRESS = bytes([1] * 20)
 HOLDERS = {
     "invitation": lambda secret: Invitation("south", "https://north.example", ADDRESS, secret[:SECRET_BYTES]),
     "invitee": Invitee,
-    "sealing": lambda key: Sealing(Authority((ADDRESS,)), key),
     "withdrawn": Withdrawn,
     "record of withdrawals": Record,
 }

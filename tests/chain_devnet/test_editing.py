@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 from typing import Any
 
@@ -15,10 +14,7 @@ from trie import HexaryTrie
 from web3 import HTTPProvider, Web3
 from web3.exceptions import Web3RPCError
 
-from chain_devnet import ChainConfig, DevnetServer, dev_accounts, open_chain
-from chain_devnet.authority import Authority
-from chain_devnet.pyevm import PyEvmBackend
-from chain_devnet.rpc.dispatch import answer
+from chain_devnet import DevnetServer
 
 SOMEBODY = Web3.to_checksum_address("0x" + "ab" * 20)
 RETURNS_SLOT_ZERO = "0x5f545f5260205ff3"
@@ -278,24 +274,6 @@ def test_wrong_changes_are_refused(web3: Web3) -> None:
     ):
         assert refused(web3, method, *params) == -32602, method
     assert seen(web3) == NOTHING
-
-
-def test_a_chain_with_several_signers_refuses_what_the_others_would_not_agree_to() -> None:
-    signers = tuple(account.address for account in dev_accounts()[:3])
-    chain = open_chain(None, ChainConfig(authority=Authority(tuple(sorted(signers)))), PyEvmBackend())
-    try:
-        for method, params in (
-            ("anvil_setBalance", [SOMEBODY, "0x1"]),
-            ("anvil_setCode", [SOMEBODY, "0x00"]),
-            ("anvil_impersonateAccount", [SOMEBODY]),
-            ("anvil_autoImpersonateAccount", [True]),
-            ("anvil_setCoinbase", [SOMEBODY]),
-        ):
-            request = {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}
-            reply = json.loads(answer(chain, json.dumps(request).encode()) or b"")
-            assert "other signers" in reply["error"]["message"], method
-    finally:
-        chain.close()
 
 
 def test_an_unlocked_account_signs_what_a_wallet_asks_it_to(web3: Web3) -> None:

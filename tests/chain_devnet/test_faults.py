@@ -28,10 +28,7 @@ from web3 import HTTPProvider, Web3
 from web3.exceptions import Web3RPCError
 
 from chain_devnet import Chain, ChainConfig, dev_accounts, open_chain
-from chain_devnet.authority import Authority
-from chain_devnet.block import encode_block
 from chain_devnet.pyevm import PyEvmBackend
-from chain_devnet.sealing import SealedChain
 from chain_devnet.store import ChainStore
 from ledgerfed.errors import StoreError
 
@@ -280,42 +277,27 @@ def broken_off(store: ChainStore, after: int) -> Iterator[None]:
         store._sql.set_progress_handler(None, 0)
 
 
-def test_a_branch_that_cannot_be_written_leaves_the_old_one(tmp_path: Path) -> None:
-    keys = {account.address: account.key for account in dev_accounts()[:2]}
-    signers = tuple(sorted(keys))
-    config = ChainConfig(authority=Authority(signers))
-    victim, *makers = (
-        open_chain(directory, config, PyEvmBackend(), key=keys[signer])
-        for directory, signer in ((tmp_path, signers[0]), (None, signers[0]), (None, signers[1]))
-    )
-    assert isinstance(victim, SealedChain)
-    waiting = victim.submit(sign(5, 0))
-    victim.seal()
-    before = victim.head
-    branch: list[bytes] = []
-    for number in range(1, 4):
-        maker = makers[number % 2]
-        maker.submit(sign(6, number - 1))
-        maker.seal()
-        stored = maker.store.transactions(number)
-        branch.append(encode_block(maker.head.header, [entry.transaction for entry in stored]))
-        makers[(number + 1) % 2].adopt(branch[-1:])
-    failures, moved = 0, False
-    while not moved:
+def test_a_handed_in_block_that_cannot_be_written_leaves_the_chain_as_it_was(tmp_path: Path) -> None:
+    victim, maker = opened(tmp_path), open_chain(None, ChainConfig(), PyEvmBackend())
+    victim.automine = False
+    waiting = victim.submit(sign(0, 0, None))
+    maker.submit_each([sign(0, 0, None), sign(0, 1), sign(0, 2)])
+    before, failures = victim.head, 0
+    while victim.head == before:
         try:
-            with broken_off(victim.store, 1 + 3 * failures):
-                moved = victim.adopt(branch)
+            with broken_off(victim.store, 1 + failures):
+                victim.extend([maker.raw_block(1)])
         except (StoreError, sqlite3.OperationalError):
             failures += 1
-            assert victim.head == before
-            assert victim.store.head() == before
-            assert victim.store.has_transaction(waiting)
-            assert victim.waiting == victim.store.waiting() == ()
+            assert victim.head == victim.store.head() == before
+            assert not victim.store.has_transaction(waiting)
+            assert [tx.hash for tx in victim.waiting] == [waiting]
+            assert [entry.transaction.hash for entry in victim.store.waiting()] == [waiting]
     assert failures > 10
-    assert [tx.hash for tx in victim.waiting] == [waiting]
-    assert victim.head == makers[1].head
+    assert victim.head == maker.head
+    assert victim.waiting == victim.store.waiting() == ()
     replay(victim)
-    for chain in (*makers, victim):
+    for chain in (maker, victim):
         chain.close()
 
 

@@ -9,9 +9,7 @@ import pytest
 from web3 import Web3
 from web3.exceptions import Web3RPCError
 
-from chain_devnet import Chain, ChainConfig, DevnetServer, dev_accounts, open_chain
-from chain_devnet.authority import Authority
-from chain_devnet.block import encode_block
+from chain_devnet import Chain, ChainConfig, DevnetServer, open_chain
 from chain_devnet.errors import LimitExceededError
 from chain_devnet.filters import IDLE_SECONDS, MAX_FILTERS, Filters
 from chain_devnet.pyevm import PyEvmBackend
@@ -111,23 +109,15 @@ def test_a_revert_below_the_place_where_a_filter_began_is_followed(web3: Web3, c
     assert changes(web3, blocks) == [web3.eth.get_block("latest")["hash"].to_0x_hex()]
 
 
-def test_a_heavier_branch_of_another_signer_is_followed() -> None:
-    keys = {account.address: account.key for account in dev_accounts()[:3]}
-    config = ChainConfig(authority=Authority(tuple(sorted(keys))))
-    out_of_turn, in_turn = (
-        open_chain(None, config, PyEvmBackend(), key=keys[config.authority.signers[index]])
-        for index in (0, 1)
-    )
-    try:
-        blocks = out_of_turn.watches.blocks()
-        assert out_of_turn.seal()
-        assert in_turn.seal()
-        assert [block.hash for block in blocks.take()] == [out_of_turn.head.hash]
-        assert out_of_turn.adopt([encode_block(in_turn.head.header, [])])
-        assert [block.hash for block in blocks.take()] == [in_turn.head.hash]
-    finally:
-        out_of_turn.close()
-        in_turn.close()
+def test_another_branch_of_the_same_length_is_followed(chain: Chain, server: DevnetServer) -> None:
+    server.chain.increase_time(60)
+    server.chain.mine()
+    blocks = chain.watches.blocks()
+    chain.mine()
+    assert [block.hash for block in blocks.take()] == [chain.head.hash] != [server.chain.head.hash]
+    chain.cut(0)
+    chain.extend([server.chain.raw_block(1)])
+    assert [block.hash for block in blocks.take()] == [server.chain.head.hash]
 
 
 def test_what_was_told_after_such_a_revert_is_taken_back_by_the_next(web3: Web3, contract: Any) -> None:

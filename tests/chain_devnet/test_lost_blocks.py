@@ -7,14 +7,15 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+import rlp
 from web3 import Web3
 
 from chain_devnet import Chain, ChainConfig, DevnetServer, open_chain
-from chain_devnet.block import encode_block
+from chain_devnet.block import MAX_BLOCK_BYTES, decode_block, encode_block
 from chain_devnet.chain import LAST_SECOND
 from chain_devnet.errors import InvalidBlockError
-from chain_devnet.importing import decode_block
 from chain_devnet.pyevm import PyEvmBackend
+from chain_devnet.state import read_slot
 
 
 @pytest.fixture
@@ -83,3 +84,56 @@ def test_other_blocks_than_the_lost_ones_are_refused_and_those_before_them_stay(
         with pytest.raises(InvalidBlockError):
             chain.extend([other])
         chain.extend(blocks[1:])
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"receipts_root": b"\x01" * 32},
+        {"transactions_root": b"\x01" * 32},
+        {"gas_limit": 29_999_999},
+        {"bloom": 1},
+        {"base_fee": 7},
+        {"mix_hash": b"\x01" * 32},
+        {"parent_hash": b"\x01" * 32},
+        {"number": 2},
+        {"difficulty": 2},
+        {"extra_data": bytes(97)},
+    ],
+    ids=lambda change: next(iter(change)),
+)
+def test_a_block_with_one_wrong_field_is_refused(blocks: Sequence[bytes], change: dict[str, Any]) -> None:
+    header, transactions = decode_block(blocks[0])
+    chain = restored()
+    with pytest.raises(InvalidBlockError, match="comes out different"):
+        chain.extend([encode_block(replace(header, **change), transactions)])
+    assert chain.head.header.number == 0
+
+
+def test_a_malformed_block_or_one_whose_transactions_cannot_run_is_refused(blocks: Sequence[bytes]) -> None:
+    header, (deployment,), ommers, withdrawals = rlp.decode(blocks[0])
+    _, (call,), _, _ = rlp.decode(blocks[-1])  # its sender's second transaction
+    bodies = ([call], [deployment, deployment], [b"\x02\xc0"], [[]])
+    wrong = [rlp.encode([header, body, ommers, withdrawals]) for body in bodies]
+    wrong += [b"", b"\xc0", b"\xf9" * 9, rlp.encode([[], [], [], []])]
+    wrong.append(rlp.encode([header, [deployment], [[]], withdrawals]))
+    chain = restored()
+    for raw in wrong:
+        with pytest.raises(InvalidBlockError):
+            chain.extend([raw])
+    assert chain.head.header.number == 0
+
+
+def test_a_block_that_is_too_large_is_not_decoded() -> None:
+    with pytest.raises(InvalidBlockError, match="too large"):
+        decode_block(bytes(MAX_BLOCK_BYTES + 1))
+
+
+def test_code_sees_the_hashes_of_blocks_that_come_together(server: DevnetServer, web3: Web3) -> None:
+    store_parent_hash = "0x4360019003405f5500"  # NUMBER - 1, BLOCKHASH, PUSH0, SSTORE
+    for _ in range(3):
+        web3.eth.send_transaction({"from": web3.eth.accounts[0], "data": store_parent_hash})
+    chain = restored()
+    chain.extend([server.chain.raw_block(number) for number in (1, 2, 3)])
+    created, view = chain.store.transactions(3)[0].receipt.created, chain.view(chain.head.header)
+    assert read_slot(view.nodes, view.state_root, created, 0).to_bytes(32) == chain.store.block(2).hash

@@ -137,8 +137,7 @@ class _Liar:
 
     def _false_block(self, raw: str) -> str:
         """Return a block's bytes; those of the first that has transactions since the order are false."""
-        from chain_devnet.block import encode_block
-        from chain_devnet.importing import decode_block
+        from chain_devnet.block import decode_block, encode_block
 
         header, transactions = decode_block(bytes.fromhex(raw[2:]))
         if not self._forged and transactions and header.number >= self._first_block:
