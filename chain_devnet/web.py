@@ -1,7 +1,7 @@
 """JSON-RPC over HTTP POST and over websockets, with CORS so that a wallet in a browser may talk to it.
 
 A guarded chain holds something that others must not move: whoever is not a program on its own machine may
-only read and send signed transactions, and no web page may ask it. A closed chain treats the programs of its
+call only the methods in `rpc.partners`, and no web page may ask it. A closed chain treats the programs of its
 own machine so too, and a read-only one takes no transaction either. In place of websockets they have a
 stream of new blocks (`block_stream`).
 """
@@ -23,8 +23,8 @@ from starlette.routing import Route, WebSocketRoute
 from chain_devnet.block_stream import BlockStream
 from chain_devnet.chain import Chain
 from chain_devnet.rpc.dispatch import (
+    FOR_PARTNERS,
     FOR_READERS,
-    FOR_STRANGERS,
     INVALID_REQUEST,
     METHODS,
     NO_SESSION,
@@ -53,7 +53,7 @@ def build_app(
 
     `label` ends the answer to `web3_clientVersion`.
     """
-    public = labelled(FOR_READERS if read_only else FOR_STRANGERS, label)
+    public = labelled(FOR_READERS if read_only else FOR_PARTNERS, label)
     own = public if closed or read_only else labelled(METHODS, label)
     guarded = guarded or closed or read_only
 

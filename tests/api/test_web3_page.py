@@ -2,13 +2,23 @@
 
 import re
 import shlex
+import shutil
 from contextlib import ExitStack
 from pathlib import Path
 
 import httpx
 import pytest
 from support.harness.node_processes import PROGRAM, Running, called
+from support.harness.ports import reserved_port
 from support.harness.waiting import PATIENCE
+from web3.exceptions import MethodUnavailable
+
+from ledgerfed.node.runtime.chain.hosting import Hosting
+from ledgerfed.node.runtime.storage.directory import founded, own_signer
+from ledgerfed.store.chain_place import OWN_CHAIN
+from ledgerfed.store.privacy import keep_private
+from ledgerfed.transport.tunnel.address import CHAIN
+from ledgerfed.transport.tunnel.session import session_at
 
 pytestmark = pytest.mark.ci
 ROOT = Path(__file__).parents[2]
@@ -20,11 +30,18 @@ def blocks(language):
 
 
 @pytest.fixture(scope="module")
-def on_free_ports(tmp_path_factory):
-    """Runs the page's commands, and returns what puts their addresses into a text."""
+def own(tmp_path_factory):
+    """The demo's workspace. Beside it, `host` is a member's directory with a copy of its chain."""
     own = tmp_path_factory.mktemp("web3") / "demo"
     ended = called("demo", "--task", "forecast", "--dir", str(own))  # the shared one has another seed
     assert ended.code == 0, ended.err
+    shutil.copytree(own / OWN_CHAIN, own.with_name("host") / OWN_CHAIN)
+    return own
+
+
+@pytest.fixture(scope="module")
+def on_free_ports(own):
+    """Runs the page's commands, and returns what puts their addresses into a text."""
     urls = {}
 
     def moved(text):
@@ -42,6 +59,25 @@ def test_the_program_prints_what_the_page_says(on_free_ports, capsys):
     program = "".join(blocks("python"))
     assert "ledgerfed" not in program
     exec(on_free_ports(program), {})
+    assert capsys.readouterr().out == blocks("text")[0]
+
+
+def test_the_program_prints_the_same_as_a_partner_of_an_embedded_chain(own, on_free_ports, capsys):
+    home = own.with_name("host")
+    keep_private(home)
+    hosting = Hosting(home, f"127.0.0.1:{reserved_port()}", 0, founded(own), own_signer(home))
+    session, url = session_at(hosting.url, CHAIN)  # it trusts the host's key
+    program = on_free_ports("".join(blocks("python")))
+    program = program.replace("HTTPProvider(CHAIN)", "HTTPProvider(url, session=session)")
+    names = {"url": url, "session": session}
+    hosting.start()
+    try:
+        exec(program, names)
+        with pytest.raises(MethodUnavailable, match="switched off"):
+            names["contract"].events.Certified.create_filter(from_block=0)
+    finally:
+        session.close()
+        hosting.stop()
     assert capsys.readouterr().out == blocks("text")[0]
 
 
