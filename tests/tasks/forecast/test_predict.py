@@ -28,7 +28,7 @@ from ledgerfed.tasks.forecast.model.accuracy import (
     newest_forecasts,
     over_all_series,
 )
-from ledgerfed.tasks.forecast.model.diagnostics import moved
+from ledgerfed.tasks.forecast.model.level_shifts import describe_record_change
 from ledgerfed.tasks.forecast.model.predict import forecast, forecast_all
 
 DAYS = 200
@@ -66,7 +66,9 @@ def test_a_series_that_has_just_moved_to_another_level_gets_a_note():
 
 def test_a_series_that_never_changes_has_not_moved():
     (north, _) = panels()
-    assert not any(moved(replace(north, target=np.full(DAYS, tenths / 10))) for tenths in range(1, 50))
+    assert not any(
+        describe_record_change(replace(north, target=np.full(DAYS, tenths / 10))) for tenths in range(1, 50)
+    )
 
 
 def test_missing_newest_values_are_bridged_for_the_forecast_and_said():

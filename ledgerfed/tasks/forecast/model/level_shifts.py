@@ -6,6 +6,9 @@ Rules:
 - the series has never stepped half as far the other way. So a peak that has passed, a season that the
   series has had before, and a level that wanders are no shifts. Nor are the steps of a sawtooth;
 - a step that a covariate makes too is left to the models, which learn the covariate's effect from it.
+
+Two looser tests only describe a recent change of level, for the notes on a forecast: `shift_in_words` and
+`describe_record_change`. Neither needs the change to be abrupt.
 """
 
 from __future__ import annotations
@@ -16,8 +19,8 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.series import Panel, align
-from ledgerfed.data.series.arrays import Floats, Integers
-from ledgerfed.data.series.frequency import DAY
+from ledgerfed.data.series.arrays import Floats, Integers, Times
+from ledgerfed.data.series.frequency import DAY, YEAR, Rule
 from ledgerfed.display.numbers import readable
 from ledgerfed.tasks.forecast.families.robust_profile import median
 from ledgerfed.tasks.forecast.families.univariate import by_cycle
@@ -40,6 +43,14 @@ _SURE: Final = 1.25
 """A fall by an amount may wipe out quiet times that have not come yet, so it must fit so much better."""
 _QUIET: Final = 1 / 3
 """Times of the cycle below this share of the mean say little about a factor."""
+_RECENT_SEASONS, _BASELINE_SEASONS = 2, 8
+"""The two windows of `describe_record_change`. They are whole seasons, so the seasonal pattern cancels."""
+_RECORD_MARGIN: Final = 1.5
+"""A record exceeds each earlier change by this factor. Then 0 to 4 % of calm daily series got a note."""
+_YEARLY_SHARE: Final = 0.5
+"""A change is seasonal if at least this share of it came a year before too; no two years are quite alike."""
+_POSITIONS_PER_WINDOW: Final = 16
+"""A long window's mean changes little from row to row, so at most so many places in its length are tried."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,6 +110,92 @@ def shift_in_words(panel: Panel, season: int) -> str:
     size = f"{abs(change / usual):.0%}" if is_share else readable(abs(change))
     began = panel.frequency.label(panel.times[rows[-min(since + width // 4, len(rows))]])
     return f"the level began to {'rise' if change > 0 else 'fall'} at about {began}, by {size} so far"
+
+
+def describe_record_change(panel: Panel) -> str:
+    """Return a sentence if the level has just changed far more than ever before in the series; else empty.
+
+    A *change* is the mean of a recent window minus the mean of the baseline window before it. For daily
+    rows, these are two weeks and eight weeks. Rows without a value are skipped.
+    """
+    has_value = ~np.isnan(panel.target)
+    values = panel.target[has_value]
+    recent_rows = _RECENT_SEASONS * panel.frequency.season
+    baseline_rows = _BASELINE_SEASONS * panel.frequency.season
+
+    # 1. A record needs earlier changes to compare with, so the series must hold both windows twice.
+    both_windows = recent_rows + baseline_rows
+    if len(values) < 2 * both_windows:
+        return ""
+
+    # 2. Slide both windows over the series. `sums[i]` is the sum of the first i values.
+    sums = np.concatenate([[0.0], np.cumsum(values)])
+    recent_stops = np.arange(both_windows, len(sums))
+    recent_starts = recent_stops - recent_rows
+    recent_means = (sums[recent_stops] - sums[recent_starts]) / recent_rows
+    baseline_means = (sums[recent_starts] - sums[recent_starts - baseline_rows]) / baseline_rows
+    changes = recent_means - baseline_means
+    change, baseline = changes[-1], baseline_means[-1]
+
+    # 3. The newest change must be a record. Windows that overlap the newest one share in its change.
+    largest_earlier_change = np.abs(changes[:-recent_rows]).max()
+    if abs(change) <= _RECORD_MARGIN * largest_earlier_change:
+        return ""
+
+    # 4. In a very steady series, even a record can be too small to matter.
+    if abs(change) <= LEAST * abs(baseline):
+        return ""
+
+    # 5. A change that also came a year before is the yearly season. Rows that are only counted have no year.
+    has_dates = panel.rule is not Rule.STEPS
+    if has_dates and _changed_alike_last_year(panel.times[has_value], values, recent_rows, baseline_rows):
+        return ""
+
+    # 6. A percentage makes sense only from a positive level, and for a fall of at most 100 %.
+    comparison = "higher" if change > 0 else "lower"
+    if baseline > 0 and change >= -baseline:
+        comparison = f"{abs(change / baseline):.0%} {comparison}"
+    return (
+        f"the newest {recent_rows} values are {comparison} than the {baseline_rows} before, "
+        "a larger change than ever in this table; for a while, forecasts are less sure"
+    )
+
+
+def _changed_alike_last_year(times: Times, values: Floats, recent_rows: int, baseline_rows: int) -> bool:
+    """Return whether the newest change of level also came about a year before; `values` [n] has no NaN."""
+    newest_start = len(values) - recent_rows
+    newest_baseline = values[newest_start - baseline_rows : newest_start]
+
+    def measure_relative_change(recent_stop: int) -> float:
+        recent_start = max(0, recent_stop - recent_rows)
+        baseline = values[max(0, recent_stop - recent_rows - baseline_rows) : recent_stop - recent_rows]
+        # A window at the start of the series has no baseline of its own.
+        if not baseline.size:
+            baseline = newest_baseline
+        change = values[recent_start:recent_stop].mean() - baseline.mean()
+        scale = abs(baseline.mean()) or 1.0  # no change is a share of 0
+        return float(change / scale)
+
+    # Count the values up to a year before the newest. A day less than a year is about 52 weeks.
+    year_ago = times[-1] - np.timedelta64(YEAR - DAY, "s")
+    year_ago_stop = int(np.searchsorted(times, year_ago, "right"))
+
+    # The series is younger than a year.
+    if year_ago_stop == 0:
+        return False
+
+    # The values are so sparse that the newest window itself reaches back a year.
+    if year_ago_stop > newest_start:
+        return False
+
+    # A season can come earlier or later, so try the windows that end up to one window's length away.
+    first_stop = max(1, year_ago_stop - recent_rows)
+    last_stop = min(year_ago_stop + recent_rows, newest_start)
+    stops = range(first_stop, last_stop + 1, 1 + recent_rows // _POSITIONS_PER_WINDOW)
+
+    # The ratio is negative for a change in the other direction.
+    newest_change = measure_relative_change(len(values))
+    return any(measure_relative_change(stop) / newest_change >= _YEARLY_SHARE for stop in stops)
 
 
 def _step(values: Floats, cycle: int, width: int, *, by_factor: bool) -> Shift | None:

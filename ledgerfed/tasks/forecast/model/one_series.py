@@ -26,7 +26,7 @@ from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.tasks.forecast.families.chronos import Chronos
 from ledgerfed.tasks.forecast.model.bands import prediction_intervals
 from ledgerfed.tasks.forecast.model.cold_start import FEWEST_VALUES, fewest_values
-from ledgerfed.tasks.forecast.model.diagnostics import rows_late
+from ledgerfed.tasks.forecast.model.diagnostics import count_late_rows
 from ledgerfed.tasks.forecast.model.ensemble import PRETRAINED, Ensemble, add, heaviest_first
 from ledgerfed.tasks.forecast.model.forecaster import trained
 from ledgerfed.tasks.forecast.model.network import Network, Shared
@@ -58,7 +58,7 @@ def forecast(
         InvalidValueError: the panel does not fit the basis, is too short, has ended, or never has values on
             the requested days.
     """
-    late = 0 if after is None else rows_late(panel, after)
+    late = 0 if after is None else count_late_rows(panel, after)
     known, closed = len(until(panel, 0)), closed_days(panel)
     if late - _closed_ahead(panel, closed, min(late, MOST_HORIZON)).sum() > max(
         basis.reach, 2 * basis.ahead, 1

@@ -22,7 +22,7 @@ from ledgerfed.data.series import Panel
 from ledgerfed.display.notes import Note, Weight, decisive
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.limits import checked_horizon
-from ledgerfed.tasks.forecast.model.diagnostics import reservations
+from ledgerfed.tasks.forecast.model.diagnostics import diagnose_forecast
 from ledgerfed.tasks.forecast.model.ensemble import with_own_model
 from ledgerfed.tasks.forecast.model.network import Shared
 from ledgerfed.tasks.forecast.model.notes import about_series
@@ -92,7 +92,7 @@ def _with_notes(
     try:
         recent = affordable(panel, basis, steps, len(panel) - _known(panel))
         found = forecast(recent, basis, model, steps, levels, after, added.pretrained, family, added.network)
-        notes = [*found.notes, *reservations(panel, basis, found, steps)]
+        notes = [*found.notes, *diagnose_forecast(panel, basis, found, steps)]
     except LedgerFedError as error:
         return None, [Note(f"no forecast: {error}", "no forecast", Weight.DECISIVE, panel.name)]
     except Exception as error:  # noqa: BLE001  the other series must still be forecast
