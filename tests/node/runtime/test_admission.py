@@ -10,5 +10,5 @@ def test_an_invitee_that_asks_between_two_looks_is_found(tmp_path, monkeypatch):
     readings = iter([{"south": Invitee(bytes(16))}])
     monkeypatch.setattr(Invitees, "read", lambda _: next(readings, {"south": Invitee(bytes(16), asks)}))
     monkeypatch.setattr(admission, "POLL_SECONDS", 0)
-    (found,) = admission._awaited(tmp_path, "south", lambda _: None, None)
+    (found,) = admission._wait_for_requests(tmp_path, "south", lambda _: None, None)
     assert (found.address, found.name) == (asks.address, "south")
