@@ -211,7 +211,7 @@ def _find_missing_times(panel: Panel, basis: Basis, closed: ClosedDays, newest_t
 
     # No value is expected on a closed day.
     is_closed = closed.rows(extended_panel)[empty_rows]
-    times = extended_panel.times[empty_rows[~is_closed]]
+    times: Times = extended_panel.times[empty_rows[~is_closed]]
 
     # Nor is one expected in the hour that the clock skips when daylight saving time begins.
     if panel.zone is not None:
