@@ -10,6 +10,7 @@ import sys
 import tempfile
 import time
 import tomllib
+import warnings
 from collections.abc import Callable, Iterable
 from functools import partial
 from glob import escape
@@ -17,6 +18,7 @@ from pathlib import Path
 from typing import IO, Any, Final
 
 from ledgerfed.errors import ConfigurationError, NotFoundError, StoreError
+from ledgerfed.saved_text import decode_text
 
 _NO_ROOM: Final = {
     errno.ENOSPC: "the disk is full",
@@ -170,7 +172,7 @@ def write_output(path: Path, data: bytes) -> None:
 
 
 def read_toml(path: Path, remedy: str, revised: Callable[[str], str] = str) -> dict[str, Any]:
-    """Return what a person has written; on Windows it may be saved as UTF-16, or begin with a mark.
+    """Return the settings in a file that `read_saved` reads.
 
     The text is `revised` before it is parsed.
     Raises:
@@ -178,7 +180,7 @@ def read_toml(path: Path, remedy: str, revised: Callable[[str], str] = str) -> d
         ConfigurationError: the file cannot be read, or is no TOML.
     """
     try:
-        return tomllib.loads(revised(written_text(path.read_bytes())))
+        return tomllib.loads(revised(read_saved(path)))
     except FileNotFoundError as error:
         raise NotFoundError(f"there is no {path}; {remedy}") from error
     except (OSError, ValueError) as error:
@@ -186,9 +188,17 @@ def read_toml(path: Path, remedy: str, revised: Callable[[str], str] = str) -> d
         raise ConfigurationError(f"{path} cannot be read: {error}{next(hints, '')}") from error
 
 
-def written_text(data: bytes, errors: str = "strict") -> str:
-    """Return the text of a file that a person has saved, as UTF-16 or UTF-8; `errors` is `bytes.decode`'s."""
-    return data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig", errors)
+def read_saved(path: Path) -> str:
+    """Return the text of a file that a person has saved; it warns if that was read as Windows-1252.
+
+    Raises:
+        OSError: the file cannot be read.
+        InvalidValueError: it is no text.
+    """
+    saved = decode_text(path, path.read_bytes())
+    for note in saved.notes:
+        warnings.warn(note, stacklevel=1)  # from one place, so that a file that is read again is noted once
+    return saved.text
 
 
 def replace_file(draft: Path, path: Path) -> None:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import codecs
 import os
 import sys
+import warnings
 from getpass import getpass
 from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.saved_text import WINDOWS_1252, decode_text
 
 VARIABLE: Final = "LEDGERFED_BACKUP_PASSPHRASE"
 WAYS: Final = f"give --passphrase-file FILE, or set {VARIABLE}"
@@ -22,7 +25,7 @@ def passphrase_for(backup: Path, file: Path | None, *, is_new: bool) -> str | No
         ConfigurationError: it is empty, the file cannot be read, or the two typed ones differ.
     """
     if file is not None:
-        found, source = _first_line(file), f"the first line of {file}"
+        found, source = _first_line(file, is_new=is_new), f"the first line of {file}"
     elif VARIABLE in os.environ:
         found, source = os.environ[VARIABLE], VARIABLE
     elif sys.stdin is not None and sys.stdin.isatty() and sys.stderr.isatty():
@@ -44,12 +47,21 @@ def _typed(prompt: str) -> str:
         return ""
 
 
-def _first_line(file: Path) -> str:
+def _first_line(file: Path, *, is_new: bool) -> str:
+    refusal = f"cannot read the passphrase file {file}"
     try:
         data = file.read_bytes()
-        text = data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig")
+        saved = decode_text(file, data)
+        # Stored backups were locked with a file in UTF-32 LE taken for UTF-16, whose mark it begins with.
+        text = data.decode("utf-16") if data.startswith(codecs.BOM_UTF32_LE) else saved.text
     except OSError as error:
-        raise ConfigurationError(f"cannot read the passphrase file {file}: {error.strerror}") from error
-    except UnicodeDecodeError:  # its message shows a byte of the passphrase
-        raise ConfigurationError(f"cannot read the passphrase file {file}; save it as UTF-8") from None
+        raise ConfigurationError(f"{refusal}: {error.strerror}") from error
+    except ValueError:  # a codec's message shows a byte of the passphrase
+        raise ConfigurationError(f"{refusal}; save it as UTF-8") from None
+
+    # Windows-1252 is a guess. A wrong one would lock a new backup with letters that nobody knows.
+    if is_new and saved.encoding == WINDOWS_1252:
+        raise ConfigurationError(f"{refusal}; save it as UTF-8")
+    for note in saved.notes:
+        warnings.warn(note, stacklevel=1)
     return (text.strip().splitlines() or [""])[0]

@@ -49,6 +49,7 @@ def read_password(password_file: Path | None, prompt: str, *, twice: bool = Fals
     path = password_file or os.environ.get(PASSWORD_VARIABLE)
     if path:
         try:
+            # Not `decode_text`: stored keystores have the file's byte-order mark in their password.
             return (Path(path).read_text("utf-8").splitlines() or [""])[0]
         except OSError as error:
             raise ConfigurationError(f"cannot read the password file {path}: {error.strerror}") from error

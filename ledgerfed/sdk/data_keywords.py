@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.files import written_text
+from ledgerfed.files import read_saved
 from ledgerfed.membership.modality_tables import as_places
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
@@ -255,7 +255,7 @@ def _planned_columns(earlier: StudyRecord | None, given: Mapping[str, Any]) -> t
     """Return the columns of a statistics plan that is proposed."""
     if not (plan := client_of(given).options.get("plan")) and earlier is None:  # a template is written
         return ()
-    text = written_text(Path(str(plan)).read_bytes(), "replace") if plan else ""
+    text = read_saved(Path(str(plan))) if plan else ""
     settings = None if earlier is None else settings_of(earlier.proposal)
     statistics = task_named(STATISTICS)
     options = options_for(statistics, STATISTICS, chosen_among(given, Scope.FOUNDING))

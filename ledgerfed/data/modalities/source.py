@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import csv
+import io
 import os
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from importlib.util import find_spec
@@ -22,6 +23,7 @@ from ledgerfed.data.modalities.labels import counted, listed
 from ledgerfed.data.modalities.parquet_frames import read_parquet
 from ledgerfed.data.modalities.redcap import EVENT, is_export
 from ledgerfed.data.modalities.standard_headings import IDS, usual_headings
+from ledgerfed.data.tables.first_lines import read_beginning
 from ledgerfed.data.tables.headings import has_word
 from ledgerfed.data.tables.headings import plain as plain
 from ledgerfed.data.tables.named_format import iso_cells, named_format, times_in
@@ -38,6 +40,7 @@ from ledgerfed.data.tables.times import has_named_format, is_clock, is_time, sam
 from ledgerfed.data.tables.value_labels import Keeps, says_unknown
 from ledgerfed.display.notes import Note
 from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.saved_text import decode_text
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -278,8 +281,8 @@ def open_as_written(
             return _checked(_of_shards(path, shards), keys)
         frame, notes = folder_table(path, next(filter(None, texts)))
         return Source(str(path), frame, path, notes)
-    if query is None and sheet is None and path.is_file() and (frame := _directly(path, keys)) is not None:
-        return _checked(Source(str(path), frame, path.parent), keys)
+    if query is None and sheet is None and path.is_file() and (source := _directly(path, keys)) is not None:
+        return _checked(source, keys)
     asked = (*keys, *named)
     table = read_table(str(path), query, sheet=sheet, timed=timed, keeps=keeps, named=asked, limited=False)
     return source_of(table if timed else with_optional_dates(table), path.parent, texts, time_col)
@@ -303,23 +306,26 @@ def _of_shards(folder: Path, shards: Collection[Path]) -> Source:
     return Source(str(folder), frame, folder, (Note(note, "parts of a table"),))
 
 
-def _directly(path: Path, keys: Collection[str | None]) -> pd.DataFrame | None:
+def _directly(path: Path, keys: Collection[str | None]) -> Source | None:
     """Return a Parquet file, which has its types, or a bare list of ids, which `read_table` refuses."""
     import pandas as pd
 
     if path.suffix.lower() in PARQUET:
-        return as_pandas(path.stem, read_parquet(path))
+        return Source(str(path), as_pandas(path.stem, read_parquet(path)), path.parent)
     if path.suffix.lower() in (*EXCEL, *STATISTICS):
         return None
-    with (
-        suppress(OSError, UnicodeDecodeError, csv.Error),
-        path.open(encoding="utf-8-sig", newline="") as file,
-    ):
-        rows = filter(None, csv.reader(file, strict=True))
-        name, *others = next(rows, [""])
+    with suppress(OSError, csv.Error):
+        name, *others = next(_filled_rows(read_beginning(path)), [""])
         if not others and find_name(filter(None, keys), name):
-            return pd.DataFrame({name: [",".join(row) for row in rows]}, dtype=object)
+            saved = decode_text(path, path.read_bytes())
+            cells = [",".join(row) for row in _filled_rows(saved.text)]
+            frame = pd.DataFrame({name: cells[1:]}, dtype=object)
+            return Source(str(path), frame, path.parent, saved.notes)
     return None
+
+
+def _filled_rows(text: str) -> Iterator[list[str]]:
+    return filter(None, csv.reader(io.StringIO(text, newline=""), strict=True))
 
 
 def _checked(source: Source, keys: Collection[str | None]) -> Source:

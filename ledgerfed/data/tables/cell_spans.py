@@ -133,7 +133,7 @@ class CellSpans:
         return np.frombuffer(self.data, np.uint8)
 
     def _decoded(self, cells: list[bytes]) -> list[str]:
-        text = b"\0".join(cells).decode(self.encoding, "replace").replace('""', '"')
+        text = b"\0".join(cells).decode(self.encoding).replace('""', '"')
         return list(map(str.strip, text.split("\0")))
 
     def _spans(self, cells: Integers) -> tuple[Integers, Integers]:
@@ -155,7 +155,10 @@ class CellSpans:
 
 
 def find_spans(data: bytes, encoding: str, separator: str, *, skipped: int = 0) -> CellSpans | None:
-    """Return all rows after the `skipped` first lines; None if only `csv` can tell their cells."""
+    """Return all rows after the `skipped` first lines; None if only `csv` can tell their cells.
+
+    The `encoding` is the one that `decode_text` has found for these bytes.
+    """
     if encoding not in _ENCODINGS or not separator.isascii() or separator in ' "' or b"\0" in data:
         return None
     wrapping = bytes(byte for byte in (_RETURN, _QUOTE, _SPACE) if byte in data)

@@ -1,6 +1,7 @@
-"""Counts the series of a wide CSV file from its first lines, so that too many are refused before it is read.
+"""Looks at the first lines of a CSV file, before the whole is read.
 
-Only the plain case is counted: different dates down the first column, and measurements in all others.
+They show whether it has only one column, or too many series. Only the plain case of series is counted:
+different dates down the first column, and measurements in all others.
 """
 
 from __future__ import annotations
@@ -11,11 +12,31 @@ from itertools import islice
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.saved_text import decode_text
+
 _LINES: Final = 20
 _BYTES: Final = 1 << 22
+_HEADING_BYTES: Final = 1 << 16
 _DATE: Final = re.compile(r"\d{4}-\d\d.*|\d\d?[./]\d\d?[./]\d{4}.*")
 _NUMBER: Final = re.compile(r"-?\d+([.,]\d*)?([eE][-+]?\d+)?")
 _FLAG: Final = re.compile(r"[01]([.,]0*)?")
+
+
+def read_beginning(path: Path, size: int = _HEADING_BYTES) -> str:
+    """Return the text of the lines within a file's first `size` bytes.
+
+    It is empty if the file cannot be read or is no text; the reader of the whole file says why.
+    """
+    try:
+        with path.open("rb") as file:
+            data = file.read(size)
+        if len(data) == size:  # the last letter may be cut
+            end = max(data.rfind(b"\n"), data.rfind(b"\r"), 0)
+            data = data[: end + end % 2]  # at an even place, as UTF-16 needs it
+        return decode_text(path, data).text
+    except (OSError, InvalidValueError):
+        return ""
 
 
 def series_in_columns(path: Path, least: int) -> int | None:
@@ -23,8 +44,7 @@ def series_in_columns(path: Path, least: int) -> int | None:
     try:
         if not path.is_file():  # a pipe can be read only once
             return None
-        with path.open("rb") as file:
-            lines = file.read(_BYTES).decode(errors="replace").split("\n", _LINES)[:-1]
+        lines = read_beginning(path, _BYTES).split("\n", _LINES)[:-1]
         separator = max(",;\t|", key=lines[0].count)
         header, *rows = islice(csv.reader(lines, delimiter=separator), _LINES)
     except (OSError, IndexError, csv.Error):

@@ -106,7 +106,7 @@ def test_date_and_time_of_day_in_two_typed_columns_are_read_together(tmp_path):
     assert table.values("day", Kind.TIME).tolist() == hours
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-32", "cp1252"])
 def test_the_encoding_is_read_off_the_file_and_said_where_it_is_a_guess(tmp_path, encoding):
     rows = [row.replace("riders", "Fahrgäste") for row in daily_rows("\t")]
     table = read_table(str(written(tmp_path / "a.txt", rows, encoding)))
@@ -115,9 +115,19 @@ def test_the_encoding_is_read_off_the_file_and_said_where_it_is_a_guess(tmp_path
 
 
 @pytest.mark.parametrize("encoding", ["cp1251", "gbk"])
-def test_letters_that_would_be_misread_are_refused(tmp_path, encoding):
+def test_another_code_page_is_read_as_windows_1252_and_a_note_says_so(tmp_path, encoding):
     rows = [row.replace("riders", "Пассажиры") for row in daily_rows()]
-    with pytest.raises(InvalidValueError, match="letters in line 1 that are not in UTF-8"):
+    table = read_table(str(written(tmp_path / "a.csv", rows, encoding)))
+    assert holds_the_rows(table, target="Пассажиры".encode(encoding).decode("cp1252"))
+    (note,) = table.notes
+    assert "a.csv was read as Windows-1252" in note
+
+
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be"])
+@pytest.mark.parametrize("target", ["riders", "Fahrgäste"])
+def test_utf_16_without_a_mark_is_refused(tmp_path, encoding, target):
+    rows = [row.replace("riders", target) for row in daily_rows()]
+    with pytest.raises(InvalidValueError, match="UTF-16 without a byte-order mark; save the table as CSV"):
         read_table(str(written(tmp_path / "a.csv", rows, encoding)))
 
 

@@ -72,6 +72,14 @@ def test_a_table_is_written_as_the_members_own_was_so_that_its_spreadsheet_reads
     assert new.read_text("utf-8-sig").splitlines() == ["Café", "Łódź"]
 
 
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32"])
+def test_a_table_is_written_with_a_mark_if_the_members_own_has_one(tmp_path, encoding):
+    own, new = tmp_path / "umsatz.csv", tmp_path / "week.csv"
+    own.write_text("Datum;Umsatz €\n01.09.2026;311,90\n02.09.2026;1.292,60\n", encoding)
+    write_table(new, {"Café": ["Süd"]}, written_like(str(own)))
+    assert new.read_bytes() == "Café\r\nSüd\r\n".encode(encoding)
+
+
 @pytest.mark.parametrize(
     ("cells", "written"),
     [

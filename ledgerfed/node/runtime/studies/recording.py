@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from ledgerfed.data.tables.source import Source
-from ledgerfed.files import written_text
+from ledgerfed.files import read_saved
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.node.runtime.studies.check_hash import rows_hash, settings_path
@@ -41,5 +41,5 @@ def about_data(home: Path, source: Source, modalities: Mapping[str, str]) -> dic
     )
     entry = {"data": next(names, "a table without a name"), "rows": rows_hash(source, modalities)}
     if (settings := settings_path(source)) is not None and settings.is_file():
-        entry["mapping"] = written_text(settings.read_bytes(), "replace")
+        entry["mapping"] = read_saved(settings)
     return entry

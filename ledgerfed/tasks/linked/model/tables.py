@@ -10,6 +10,7 @@ from ledgerfed.data.modalities.labels import listed
 from ledgerfed.data.modalities.source import Changed, Data, open_with_ids
 from ledgerfed.data.modalities.source import Source as OpenTable
 from ledgerfed.data.modalities.source_tables import main_table
+from ledgerfed.data.tables.first_lines import read_beginning
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import NotFoundError
 from ledgerfed.files import read_toml
@@ -19,8 +20,6 @@ from ledgerfed.tasks.risk.model.own_settings import OUTCOMES, OwnSettings
 ID: Final = "unique_id"
 TIME: Final = "ds"
 OUTCOME: Final = "y"
-_LONGEST_HEADING: Final = 200
-"""So much of a file is read to see whether it has one column."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,11 +112,8 @@ def _lone_heading(data: Data) -> str | None:
     """Return the heading of a CSV file with one column, which is read only if that heading is asked for."""
     if not isinstance(data, str | Path) or Path(data).suffix.lower() != ".csv":
         return None
-    try:
-        with Path(data).expanduser().open(encoding="utf-8-sig", errors="replace") as file:
-            heading = file.readline(_LONGEST_HEADING).strip().strip('"')
-    except OSError:  # the reader says why
-        return None
+    first_line, *_ = read_beginning(Path(data).expanduser()).splitlines() or [""]
+    heading = first_line.strip().strip('"')
     return None if any(separator in heading for separator in ",;\t|") else heading or None
 
 

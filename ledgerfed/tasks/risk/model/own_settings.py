@@ -29,6 +29,7 @@ from ledgerfed.data.modalities.source import Changed, Data, Source, plain, with_
 from ledgerfed.data.tables.named_format import named_format
 from ledgerfed.data.tables.read import settings_beside
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.files import read_saved
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.tasks.risk.model.data import RiskData, has_rows
@@ -206,7 +207,7 @@ def _read_file_beside(outcomes: Data) -> tuple[str, object]:
     if file is None:
         return "", {}
     try:
-        return file.name, tomllib.loads(file.read_text(encoding="utf-8-sig"))
+        return file.name, tomllib.loads(read_saved(file))
     except (OSError, ValueError) as error:
         raise InvalidValueError(f"{file} cannot be read as TOML: {error}; correct it") from error
 
