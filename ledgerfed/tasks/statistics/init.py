@@ -11,7 +11,8 @@ from typing import Any, Final
 from ledgerfed.data.tables.named_format import times_in
 from ledgerfed.data.tables.read import read_table
 from ledgerfed.data.tables.source import Source
-from ledgerfed.data.tables.table import Kind
+from ledgerfed.data.tables.table import Kind, Table
+from ledgerfed.display.notes import kind_of
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import read_toml
 from ledgerfed.membership.modality_tables import ModalitySettings
@@ -58,9 +59,16 @@ def propose(request: Request, earlier: StatisticsSettings | None = None) -> Prop
 
     # 2. Without a plan, the founder gets a template to fill in.
     if needs_template:
-        template = WrittenPlan(offered=_list_offered_columns(request.source), **request.options)
-        choices = tuple(_explain_template(settings, request.file))
-        return Proposal(request.founder(settings, subject=_SUBJECT, plan=template), choices=choices)
+        source = request.source
+        with times_in(source.time_format):
+            table = read_table(source.place, source.query, sheet=source.sheet, timed=False)
+        template = WrittenPlan(offered=_list_offered_columns(table, source), **request.options)
+        return Proposal(
+            request.founder(settings, subject=_SUBJECT, plan=template),
+            # The template has only the columns' names, which a wrong encoding garbles.
+            table_notes=[note for note in table.notes if kind_of(note) == "encoding"],
+            choices=tuple(_explain_template(settings, request.file)),
+        )
 
     # 3. The plan: the earlier one, that of the file, or the earlier one with the file's changes.
     before = None if earlier is None else as_written(earlier.require_plan())
@@ -118,10 +126,8 @@ def _make_plan(
     return written, written.finished()
 
 
-def _list_offered_columns(source: Source) -> dict[str, str]:
+def _list_offered_columns(table: Table, source: Source) -> dict[str, str]:
     """Return the columns of numbers and texts, each with the key that its entry is likely to need."""
-    with times_in(source.time_format):
-        table = read_table(source.place, source.query, sheet=source.sheet, timed=False)
     keys = dict.fromkeys(table.of(Kind.NUMBER), "range") | dict.fromkeys(table.of(Kind.TEXT), "levels")
     settings = SiteSettings.beside(source.place, source.mapping).columns
     listed = [name for name, setting in settings.items() if setting.listed]

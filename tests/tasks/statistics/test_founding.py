@@ -90,6 +90,12 @@ def found_by_hand() -> FederationFile:
     return file
 
 
+def test_a_template_says_that_its_column_names_were_read_as_windows_1252():
+    Path(INIT[1]).write_text(TABLE.replace("age", "âge"), "cp1252")
+    assert "was read as Windows-1252" in ok(*INIT).out
+    assert '# "âge" = {range = []}' in FILE.read_text("utf-8")
+
+
 def test_the_template_has_the_founders_column_names_and_no_value_and_its_examples_work():
     assert "FILL IN" in ok(*INIT).out
     text = FILE.read_text()
