@@ -32,7 +32,9 @@ from ledgerfed.tasks.forecast.model.selection import AUTO
 from ledgerfed.tasks.forecast.model.training.update import UpdateMaker
 from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
-from ledgerfed.tasks.forecast.simulation.rounds import Played, play
+from ledgerfed.tasks.forecast.simulation.played import Played
+from ledgerfed.tasks.forecast.simulation.rounds import play
+from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 
 ROUNDS: Final = 3
 SIZES: Final = (4, 8, 4, 5)
@@ -67,7 +69,7 @@ def played(panels: Sequence[Panel], families: Sequence[str], attacks: Mapping[st
     basis = chosen_basis(table, 1, (), logarithm=suits_logarithm(table.panels))
     dealt = {panel.name: family for panel, family in zip(table.panels, cycle(families))}
     hostile = {place: attacks[name] for place, name in enumerate(dealt) if name in attacks}
-    return play(table.panels, basis, 1, hostile, ROUNDS, lambda _: None, families=dealt)
+    return play(table.panels, basis, 1, TrainingPlan(rounds=ROUNDS, families=dealt, attacks=hostile))
 
 
 def honest_tally(found: Played) -> Tally:

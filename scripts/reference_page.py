@@ -148,7 +148,7 @@ def _use(command: Any, name: str, explained_in: dict[str, str]) -> Iterator[str]
     """
     examples = ("\n".join(example.lines(WIDTH)) for example in examples_in(command.help))
     yield "\n```sh\n" + "\n\n".join(examples) + "\n```\n"
-    shown = [p for p in command.params if not p.hidden and p.name != "as_json"]
+    shown = [p for p in command.params if not p.hidden and "--json" not in p.opts]
     arguments = [p for p in shown if p.param_type_name == "argument"]
     if shown:
         yield f"\nUsage: `{' '.join([name, *map(_spelled, arguments), '[options]'])}`\n\n| | |\n|---|---|\n"

@@ -35,7 +35,6 @@ from ledgerfed.data.series import Panel
 from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.network.basis import PLAIN, REFITTED
-from ledgerfed.sdk.simulate import ROUNDS as LINEAR_ROUNDS
 from ledgerfed.tasks.forecast.log_transform import suits_logarithm
 from ledgerfed.tasks.forecast.model.forecaster import Forecaster, OwnModels
 from ledgerfed.tasks.forecast.model.one_series import forecast
@@ -44,7 +43,9 @@ from ledgerfed.tasks.forecast.model.selection import AUTO
 from ledgerfed.tasks.forecast.model.validation import unseen_errors
 from ledgerfed.tasks.forecast.simulation.backtest import truth
 from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
+from ledgerfed.tasks.forecast.simulation.request import ROUNDS as LINEAR_ROUNDS
 from ledgerfed.tasks.forecast.simulation.rounds import play
+from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 from ledgerfed.tasks.network.clients.schedule import Schedule
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.transformer.model.forecast_client import ForecastClient, torch
@@ -145,14 +146,14 @@ def line(name: str, case: Case, directory: Path, *, scoring_loss: str, shuffle: 
         faulty = sorted(rows["unique_id"].unique())[1]
         rows = shuffle_member(rows, faulty)
     table = read_series(rows, h)
-    panels, names = table.panels, [panel.name for panel in table.panels]
+    panels = table.panels
     logarithm = suits_logarithm([panel.head(len(panel) - ahead) for panel in panels])
     basis = chosen_basis(table, ahead, (), logarithm=logarithm)
-    linear = play(panels, basis, ahead, {}, LINEAR_ROUNDS, lambda _: None, steps=h).model
-    given = panels, basis, ahead, {}, ROUNDS, lambda _: None
+    linear = play(panels, basis, ahead, TrainingPlan(rounds=LINEAR_ROUNDS, horizon=h)).model
+    training = TrainingPlan(rounds=ROUNDS, horizon=h)
     options = RoundOptions(NetworkPlan(scoring_loss=scoring_loss), Links())
     played = play_transformer(
-        *given, steps=h, owners=names, families={}, schedule=Schedule(), round_options=options
+        panels, basis, ahead, training, lambda _: None, schedule=Schedule(), round_options=options
     )
     network, losses, weights, inside = played.shared, [], [], []
     assert isinstance(network, ForecastTransformer), played.given_up

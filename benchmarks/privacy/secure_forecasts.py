@@ -36,7 +36,6 @@ from ledgerfed.node.training.bounded_update import Whitening, integers
 from ledgerfed.node.training.sum_task import SumStart
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.privacy import SECURE_SUM
-from ledgerfed.sdk.simulate import ROUNDS
 from ledgerfed.tasks.forecast.defaults import BATCHES
 from ledgerfed.tasks.forecast.log_transform import suits_logarithm
 from ledgerfed.tasks.forecast.model.cold_start import shared_paths
@@ -46,7 +45,10 @@ from ledgerfed.tasks.forecast.model.training.update import UpdateMaker
 from ledgerfed.tasks.forecast.model.views import shared_view
 from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
 from ledgerfed.tasks.forecast.simulation.backtest import backtest
-from ledgerfed.tasks.forecast.simulation.rounds import Played, play
+from ledgerfed.tasks.forecast.simulation.played import Played
+from ledgerfed.tasks.forecast.simulation.request import ROUNDS
+from ledgerfed.tasks.forecast.simulation.rounds import play
+from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 
 MEMBERS = 20
 HEADINGS = (
@@ -142,9 +144,10 @@ def measured(case: Case, panels: Sequence[Panel]) -> tuple[Floats, int]:
     basis = shared_columns("y", "", case.frequency, case.rows, logarithm=logarithm, yearly=True)
 
     def by_sums(attacks: dict[int, UpdateMaker]) -> Played:
-        return play(panels, basis, case.tested, attacks, BATCHES, lambda _: None, privacy=SECURE_SUM)
+        training = TrainingPlan(rounds=BATCHES, privacy=SECURE_SUM, attacks=attacks)
+        return play(panels, basis, case.tested, training)
 
-    played = [play(panels, basis, case.tested, {}, ROUNDS, lambda _: None, steps=case.h), by_sums({})]
+    played = [play(panels, basis, case.tested, TrainingPlan(rounds=ROUNDS, horizon=case.h)), by_sums({})]
     played += [by_sums(dict.fromkeys(range(round(len(panels) / 10)), attack)) for attack in ATTACKS]
     panels = panels[-(len(panels) // 4) :] if case.young else panels
     own, errors = [OwnModels(panel, basis, case.tested, "auto") for panel in panels], []

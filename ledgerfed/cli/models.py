@@ -17,7 +17,7 @@ from ledgerfed.cli.network_models import is_network, show_network
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.risk_export import export_risk_model
-from ledgerfed.cli.simulations.inputs import Asked, Country, Ignored, Jobs, Members, countries, trained
+from ledgerfed.cli.simulations.line import Country, Ignored, Jobs, Line, Members, countries
 from ledgerfed.cli.studies.linked import export_linked_model
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
 from ledgerfed.limits import checked_horizon, some_of
@@ -106,7 +106,6 @@ def models(
 
     Example: ledgerfed models --export model.json --round 5  # The risk model of round 5
     """
-    from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.tasks.products import is_risk, product_in
 
     steps = None if horizon is None else checked_horizon(horizon)
@@ -123,19 +122,28 @@ def models(
     if files and export is not None:
         raise ConfigurationError("--export writes the certified model of a node; name --dir, and no tables")
     if files and directory is None:
-        settings = {"keep_unusual": keep_unusual, "modalities": named_places(modality), "n_members": members}
-        asked = Asked(
-            files=files,
-            columns=(target, time, series_col),
-            sheet=sheet,
+        line = Line(
+            files,
+            horizon=None if steps is None else str(steps),
+            target=target,
+            time=time,
+            series=series_col,
+            keep_unusual=keep_unusual,
+            modality=modality,
             member_col=member_col,
-            horizon=steps or 7,
+            ignore=ignore,
+            freq=freq,
+            agg=agg,
+            timezone=timezone,
+            country=country,
+            sheet=sheet,
+            members=members,
             jobs=jobs,
-            timing=timing,
-            settings=settings | {"ignore": ignore or ()},
-            families=family or (),
+            family=family,
+            season=season,
+            time_format=time_format,
         )
-        _show(_of_tables(asked, series), as_json=as_json)
+        _show(_of_tables(line, series), as_json=as_json)
         return
     if files:
         raise ConfigurationError("name tables or --dir, not both")
@@ -201,10 +209,11 @@ def _require_absent(given: Mapping[str, object]) -> None:
             raise ConfigurationError(f"--{name.replace('_', '-')} is for tables; name one, or leave it out")
 
 
-def _of_tables(asked: Asked, series: str | None) -> _Chosen:
+def _of_tables(line: Line, series: str | None) -> _Chosen:
+    from ledgerfed.cli.simulations.forecast import trained
     from ledgerfed.tasks.forecast.model.tried import tried
 
-    with trained(asked, None) as (read, _, federation):
+    with trained(line) as (read, federation):
         if series is not None and series not in federation.member_of:
             raise NotFoundError(
                 f"no series {series!r}; there are {some_of([*federation.member_of])}. The column that names "
@@ -212,8 +221,9 @@ def _of_tables(asked: Asked, series: str | None) -> _Chosen:
             )
         found = federation.forecasts()
     shown = tried([forecast for forecast in found.found if series in (None, forecast.series)])
-    heading = f"the models of forecasts up to {asked.horizon} steps ahead"
-    return _Chosen(heading, shown, federation.played.families, (*read.notes, *federation.notes, *found.notes))
+    heading = f"the models of forecasts up to {federation.h} steps ahead"
+    notes = (*read.notes, *federation.notes, *found.notes)
+    return _Chosen(heading, shown, federation.played.training.families, notes)
 
 
 def _of_node(directory: Path, series: str | None, steps: int | None, jobs: int | None) -> _Chosen:

@@ -23,7 +23,7 @@ from ledgerfed.data.regression import model_to_theta
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.tasks.forecast.model.training.local import prepare, windows
-from ledgerfed.tasks.forecast.simulation.rounds import Played
+from ledgerfed.tasks.forecast.simulation.played import Played
 from ledgerfed.tasks.risk.model.imputation import completed
 from ledgerfed.tasks.risk.model.likelihood import risk_of
 from ledgerfed.tasks.risk.model.shared_model import in_floats

@@ -1,6 +1,7 @@
 """The command line of `ledgerfed simulate` as a value, whose typed fields declare its flags.
 
 The command's signature, the refusal of another task's flag and the printed commands follow from the fields.
+`compare` and `models` put their flags for tables into a `Line` too, and so read and train as `simulate` does.
 """
 
 # ruff: noqa: RUF009 (`_flag` returns a dataclass's field)
@@ -15,11 +16,12 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.flags import Command, with_flags
-from ledgerfed.cli.simulations.inputs import Country, Jobs, Members
 from ledgerfed.cli.simulations.unsettled import UnsettledTableError
 from ledgerfed.display.shell import shell_words
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.limits import checked_horizon
 from ledgerfed.options import Scope
-from ledgerfed.sdk.task_options import HEADINGS, by_name, chosen_among
+from ledgerfed.sdk.task_options import HEADINGS, built_in, by_name, chosen_among, read_options
 
 FORECASTS, RISKS, APPS = ("forecast",), ("risk",), ("network",)
 _TABLES, _ALL = FORECASTS + RISKS, FORECASTS + RISKS + APPS
@@ -27,32 +29,54 @@ _PRINTED_FIRST: Final = """task target event time horizon series time_format kee
     level freq agg season timezone country sheet jobs family byzantine plot"""
 _PRINTED_LAST: Final = "privacy members rounds output json"
 """Only the order of a printed command; a flag that neither names stands between them."""
+_ON_TIMES: Final = ("freq", "agg", "timezone", "season", "country")
+"""Of several flags that are refused, these are named last, and --plot first."""
 COLUMN: Final = "COLUMN"
 _PLACEHOLDERS: Final = re.compile(r" (COLUMN|HOW|(\w+=)?VALUE)( |$)")
 """The words in a printed command that the user is to replace."""
 _LISTED: Final = 12
+DEFAULT_HORIZON: Final = 7
 GROUPS: Final = 20
 """The members that too many series are grouped into."""
 
+Ignored = Annotated[
+    list[str] | None, typer.Option(metavar="COLUMN", help="A column that the model must not use; repeatable.")
+]
+Members = Annotated[
+    int | None,
+    typer.Option(
+        "--members", min=1, help="Split the series in turn, or the patients at random, into so many members."
+    ),
+]
+Country = Annotated[
+    str | None,
+    typer.Option(
+        help="Use this country's public holidays, such as DE or DE-BY; by member: north=DE,west=FR."
+    ),
+]
+Jobs = Annotated[
+    int | None, typer.Option(min=1, max=61, help="Worker processes; default: by table, cores and memory.")
+]
 
-def _flag(tasks: tuple[str, ...], text: str = "", *names: str, parameter: str = "", **shown: Any) -> Any:
+
+def _flag(tasks: tuple[str, ...], text: str = "", *names: str, **shown: Any) -> Any:
     """Return the field of a flag that these tasks take. Its help is the `text`, or else comes with its type.
 
-    `names` and `shown` are for `typer.Option`. `parameter` is its released name in the command's signature.
+    `names` and `shown` are for `typer.Option`.
     """
     heading = HEADINGS[tasks[0]] if len(tasks) == 1 else None
     option = typer.Option(*names, help=text, rich_help_panel=heading, **shown) if text else None
-    return field(default=None, metadata={"tasks": tasks, "option": option, "parameter": parameter})
+    return field(default=None, metadata={"tasks": tasks, "option": option})
 
 
-def _switch(tasks: tuple[str, ...], *declared: str, parameter: str = "") -> Any:
+def _switch(tasks: tuple[str, ...], *declared: str) -> Any:
     """Return the field of a `_flag` that takes no value."""
-    return field(default=False, metadata=_flag(tasks, *declared, parameter=parameter).metadata)
+    return field(default=False, metadata=_flag(tasks, *declared).metadata)
 
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """The tables and the options. Programs may pass flags by position, so a new one comes last.
+    """The tables and the options. `--help` lists the options in this order.
 
     An option that is no `_flag` is a setting, whose help and tasks are declared in `tasks/*/options.py`.
     """
@@ -72,7 +96,6 @@ class Line:
         "Make a member Byzantine, by 'sign flip' or 'free rider'; repeatable.",
         "--byzantine",
         "--hostile",
-        parameter="hostile",
         metavar="MEMBER=ATTACK",
     )
     rounds: int | None = _flag(
@@ -83,9 +106,9 @@ class Line:
     output: Path | None = _flag(
         _ALL, "Write all forecasts or risks, or an app's weights, to this file.", "--output", "-o"
     )
-    plot: options.Picture = _flag(FORECASTS, parameter="picture")
+    plot: options.Picture = _flag(FORECASTS)
     keep_unusual: options.KeepUnusual = _switch(FORECASTS)
-    json: options.AsJson = _switch(_ALL, parameter="as_json")
+    json: options.AsJson = _switch(_ALL)
     task: str | None = _flag(
         _TABLES, "forecast (default): a series' next values; risk: that of an event; network: a --client."
     )
@@ -141,7 +164,7 @@ class Line:
     @classmethod
     def read(cls, files: Sequence[Path], given: Mapping[str, Any]) -> Self:
         """Return the line for the keywords that a command `with_options` gets."""
-        flags = {name: given[_parameter(name)] for name in _FLAGS}
+        flags = {name: given[name] for name in _FLAGS}
         settings = chosen_among({name: given[name] for name in _SETTINGS}, Scope.SIMULATION)
         with_field = {name: settings.pop(name) for name in _OPTIONS if name in settings}
         return cls(files, settings, **flags, **with_field)
@@ -179,6 +202,26 @@ class Line:
     def flags_only_of(self, task: str) -> list[str]:
         """Return the names of the flags with a value that, of the tasks for tables, only this one takes."""
         return [name for name, value in self.flags.items() if value and {*tasks_of(name)} - {*APPS} == {task}]
+
+    def require_no_flags_of(self, task: str) -> None:
+        """Raise ConfigurationError if the line has a flag that only this other task takes."""
+        names = sorted(self.flags_only_of(task), key=lambda name: (name != "plot", name in _ON_TIMES))
+        if names:
+            raise ConfigurationError(f"{as_flag(names[0])} belongs to --task {task}; remove one of the two")
+
+    def forecast_horizon(self) -> int:
+        """Return how many rows to forecast; InvalidValueError: `horizon` is no such number."""
+        if self.horizon is None:
+            return DEFAULT_HORIZON
+        try:
+            rows: object = int(self.horizon)
+        except ValueError:
+            rows = self.horizon.strip()  # for the message that refuses it
+        return checked_horizon(rows)
+
+    def settings_for(self, task: str) -> dict[str, Any]:
+        """Return the given settings in the task's types; ConfigurationError: one is another task's."""
+        return read_options(task, built_in(task, Scope.SIMULATION), self.settings, Scope.SIMULATION)
 
     def named_columns(self, columns: Collection[str]) -> list[str]:
         """Return those of a table's columns to which the line gives a role."""
@@ -223,19 +266,30 @@ def tasks_of(name: str) -> tuple[str, ...]:
     return tuple(_FLAGS[name].metadata["tasks"] if name in _FLAGS else _SETTINGS[name])
 
 
+def as_flag(name: str) -> str:
+    """Return how an option is written on the command line."""
+    return f"--{name.replace('_', '-')}"
+
+
 def with_options(command: Command) -> Command:
     """Give a command that takes `files` and `**given` the options of `Line`, and all other settings."""
     files, given = signature(command, eval_str=True).parameters.values()
     flags = []
     for name, flag in _FLAGS.items():
         annotation: Any = Annotated[flag.type, flag.metadata["option"]]
-        flags.append(Parameter(_parameter(name), files.kind, default=flag.default, annotation=annotation))
+        flags.append(Parameter(name, files.kind, default=flag.default, annotation=annotation))
     vars(command)["__signature__"] = signature(command).replace(parameters=[files, *flags, given])
-    return with_flags(files.name, *map(_parameter, _OPTIONS))(command)
+    return with_flags(files.name, *_OPTIONS)(command)
 
 
-def _parameter(name: str) -> str:
-    return (_FLAGS[name].metadata["parameter"] or name) if name in _FLAGS else name
+def countries(text: str | None) -> str | dict[str, str] | None:
+    """Return one country, or that of each member."""
+    if text is None or "=" not in text:
+        return text
+    pairs = [pair.rpartition("=") for pair in text.split(",")]
+    if not all(member.strip() for member, _, _ in pairs):
+        raise InvalidValueError(f"--country is one such as DE, or north=DE,west=FR for members, got {text!r}")
+    return {member.strip(): country for member, _, country in pairs}
 
 
 def ask(question: str, line: Line, hints: Sequence[str], meaning: str) -> UnsettledTableError:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass
-from pathlib import Path
+from dataclasses import asdict
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.cli import risk_text
 from ledgerfed.cli.output import aligned, emit
+from ledgerfed.cli.simulations.line import Line
 from ledgerfed.cli.simulations.text import FEW_ROWS, report, verdict, with_gains
 from ledgerfed.display.notes import distinct, from_warning, kind_of
 
@@ -22,24 +22,13 @@ WIDEST: Final = -100.0
 """An interval from a gain to twice the log loss says nothing, and is printed as a dash."""
 
 
-@dataclass(frozen=True, slots=True)
-class Shown:
-    """The options that choose what is printed and written."""
-
-    cases: Path | None
-    output: Path | None
-    level: float
-    by_modality: bool
-    details: bool
-    as_json: bool
-
-
-def print_report(federation: RiskSimulation, shown: Shown, notes: Sequence[str]) -> None:
+def print_report(federation: RiskSimulation, line: Line, notes: Sequence[str]) -> None:
     """Print whether joining pays, with the training's notes; with cases or an output also the risks."""
     from ledgerfed.data.modalities.variables import UNUSED_COLUMNS
     from ledgerfed.tasks.risk.simulation.single_predictors import describe_predictors
 
-    level, output, details = shown.level, shown.output, shown.details
+    level = line.level[0] if line.level else 95
+    output, details = line.output, line.details
     with warnings.catch_warnings(record=True) as warned:
         warnings.simplefilter("always", UserWarning)
         found = {
@@ -50,10 +39,10 @@ def print_report(federation: RiskSimulation, shown: Shown, notes: Sequence[str])
             "members": federation.cases(),
         }
         splits = federation.splits
-        if shown.by_modality:
+        if line.by_modality:
             found["by_modality"] = federation.compare(by="modality")
-        if shown.cases is not None or output is not None:
-            found["risks"] = risk_text.ranked(federation.predict(shown.cases, level=level))
+        if line.cases is not None or output is not None:
+            found["risks"] = risk_text.ranked(federation.predict(line.cases, level=level))
     notes = distinct((*notes, *map(from_warning, warned)))
     document: dict[str, object] = {"notes": notes}
     document |= {name: risk_text.json_columns(frame) for name, frame in found.items()}
@@ -65,9 +54,9 @@ def print_report(federation: RiskSimulation, shown: Shown, notes: Sequence[str])
     tables = [*_tables(federation, found, level, details=details)]
     tables[0] += describe_predictors(federation.single_predictors)
     last = [] if details else ["for calibration and odds ratios, add --details; --json has all"]
-    if len(federation.basis.modalities) > 1 and not shown.by_modality:
+    if len(federation.basis.modalities) > 1 and not line.by_modality:
         last.append("--by-modality shows what each modality adds")
-    if shown.cases is None:  # the notes of the training have named these columns
+    if line.cases is None:  # the notes of the training have named these columns
         notes = [note for note in notes if note in federation.notes or kind_of(note) != UNUSED_COLUMNS]
     if (risks := found.get("risks")) is not None:
         notes = [*notes, *risk_text.kind_lines(risks)]
@@ -79,7 +68,7 @@ def print_report(federation: RiskSimulation, shown: Shown, notes: Sequence[str])
     first, notes = [*_verdict(federation)], [*federation.held_out().summary()[1:], *notes]
     heading = [federation.heading]
     lines = report(first, *tables, notes=notes, last=last, heading=heading, details=details)
-    emit(document, as_json=shown.as_json, lines=lines)
+    emit(document, as_json=line.json, lines=lines)
 
 
 def _verdict(federation: RiskSimulation) -> Iterator[str]:

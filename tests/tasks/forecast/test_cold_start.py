@@ -17,6 +17,7 @@ from ledgerfed.tasks.forecast.model.predict import forecast_all
 from ledgerfed.tasks.forecast.model.training.local import until
 from ledgerfed.tasks.forecast.model.views import shared_view
 from ledgerfed.tasks.forecast.simulation.rounds import play
+from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 
 DAYS = 200
 BASIS = shared_columns("y", "", DAY, DAYS)
@@ -31,7 +32,7 @@ def panels():
 @pytest.fixture(scope="module")
 def model(panels):
     """What seven members with long series know."""
-    return play(panels[1:], BASIS, 7, {}, 1, lambda _: None).model
+    return play(panels[1:], BASIS, 7, TrainingPlan(rounds=1)).model
 
 
 def errors(found, truth):
@@ -93,7 +94,7 @@ def test_a_column_that_a_member_fills_in_only_from_now_on_keeps_no_forecast_from
     rows = daily(DAYS + 7, NAMES[:5]).assign(closed=0.0)
     rows.loc[rows["ds"].dt.day == 9, "closed"] = 1
     basis = shared_columns("y", "", DAY, DAYS, [ChannelTerm(KNOWN, ("closed",), 0, ANY)])
-    model = play(read_series(rows, 0, known=["closed"]).panels, basis, 7, {}, 1, lambda _: None).model
+    model = play(read_series(rows, 0, known=["closed"]).panels, basis, 7, TrainingPlan(rounds=1)).model
     own = rows[rows["unique_id"] == NAMES[0]].reset_index(drop=True)
     own.loc[DAYS:, "y"] = np.nan
     own.loc[: DAYS + first - 1, "closed"] = np.nan

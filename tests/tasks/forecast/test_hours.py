@@ -10,6 +10,7 @@ from ledgerfed.tasks.forecast.model.forecaster import trained
 from ledgerfed.tasks.forecast.model.predict import forecast_all
 from ledgerfed.tasks.forecast.model.training.local import until
 from ledgerfed.tasks.forecast.simulation.rounds import play
+from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 
 KNOWN, AHEAD = 14 * 24, 24
 BASIS = shared_columns("load", "MW", 3600, KNOWN)
@@ -29,7 +30,7 @@ def plant(seed, hours=KNOWN):
 @pytest.fixture(scope="module")
 def played():
     panels = [until(plant(seed), AHEAD) for seed in range(6)]
-    return play(panels, BASIS, AHEAD, {}, 2, lambda _: None)
+    return play(panels, BASIS, AHEAD, TrainingPlan(rounds=2))
 
 
 def test_two_weeks_of_hours_make_a_shared_model(played):

@@ -19,6 +19,7 @@ from ledgerfed.tasks.forecast.log_transform import suits_logarithm
 from ledgerfed.tasks.forecast.model.forecaster import trained
 from ledgerfed.tasks.forecast.model.predict import forecast
 from ledgerfed.tasks.forecast.simulation.rounds import play
+from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 
 DAYS = 300
 LEVELS = (80, 95)
@@ -83,7 +84,7 @@ def test_members_with_zeros_and_refunds_share_the_logarithms_without_harm(shops)
     zeros = changed(shops[1], dict.fromkeys(range(5, 415, 31), 0.0))
     refunds = changed(shops[2], dict.fromkeys(range(5, 415, 61), -60.0))
     members = (zeros, refunds, *shops[3:])
-    played = [play(members, basis, 60, {}, 2, lambda _: None) for basis in (OWN, LOGARITHM)]
+    played = [play(members, basis, 60, TrainingPlan(rounds=2)) for basis in (OWN, LOGARITHM)]
     assert {verdict.admitted for verdict in played[1].decided[-1].verdicts[:4]} == {True}
     for own, logarithm in zip(*(one.members[:2] for one in played), strict=True):
         errors = [np.abs(one.values - _paths(one, 7))[:, one.trained :] for one in (own, logarithm)]

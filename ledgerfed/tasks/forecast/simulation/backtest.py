@@ -34,8 +34,7 @@ from ledgerfed.tasks.forecast.model.parallel import each
 from ledgerfed.tasks.forecast.model.plugins import NONE, AddedModels, added_models
 from ledgerfed.tasks.forecast.model.predict import affordable, failure, forecast_all, newest
 from ledgerfed.tasks.forecast.model.result import Forecast, Forecasts
-from ledgerfed.tasks.forecast.model.selection import AUTO
-from ledgerfed.tasks.forecast.simulation.rounds import Played
+from ledgerfed.tasks.forecast.simulation.played import Played
 
 LEAST_TESTED: Final = 60
 MOST_WINDOWS: Final = 6
@@ -44,53 +43,52 @@ MODELS: Final = ("naive", "alone", "together")
 
 @dataclass(frozen=True, slots=True)
 class Backtest:
-    """The squared errors of MODELS by series, up to `h` rows ahead, and a sentence for each that `failed`."""
+    """The squared errors of MODELS by series, up to the `horizon`, and a sentence for each that `failed`."""
 
-    h: int
+    horizon: int
     losses: Mapping[str, Losses] = field(default_factory=dict)
     failed: Mapping[str, str] = field(default_factory=dict)
     short: frozenset[str] = frozenset()
     """The series with at most a season before the tested rows, whose naive forecast is the last value."""
 
 
-def most_tested(panels: Sequence[Panel], h: int) -> int:
+def most_tested(panels: Sequence[Panel], horizon: int) -> int:
     """Return how many of the newest known rows to test on: four horizons or 60, at most a quarter of all.
 
     Members with too few rows for a test of four horizons are ignored, unless most have as few.
     """
     lengths = sorted((int((~np.isnan(panel.target)).sum()) for panel in panels), reverse=True)
     most = max(FEWEST_TOLERANT, len(lengths) // 2 + 1)
-    counting = [length for length in lengths if length >= 16 * h] if len(lengths) > most else lengths
+    counting = [length for length in lengths if length >= 16 * horizon] if len(lengths) > most else lengths
     shortest = (counting if len(counting) >= most else lengths)[-1]
-    return max(h, min(shortest // 4, max(4 * h, LEAST_TESTED)))
+    return max(horizon, min(shortest // 4, max(4 * horizon, LEAST_TESTED)))
 
 
-def places(rows: int, h: int) -> list[int]:
-    """Return the cutoffs for tests of `h` rows, as rows before the newest value, oldest first.
+def places(rows: int, horizon: int) -> list[int]:
+    """Return the cutoffs for tests up to the horizon, as rows before the newest value, oldest first.
 
-    They lie within the newest `rows`, one row more than `h` apart, so that they begin at different times of a
-    day or week.
+    They lie within the newest `rows`, one row more than the horizon apart, so that they begin at different
+    times of a day or week.
     """
-    windows = min(MOST_WINDOWS, 1 + max(0, rows - h) // (h + 1))
-    return [h + (h + 1) * window for window in reversed(range(windows))]
+    windows = min(MOST_WINDOWS, 1 + max(0, rows - horizon) // (horizon + 1))
+    return [horizon + (horizon + 1) * window for window in reversed(range(windows))]
 
 
-def backtest(members: Sequence[Forecaster], h: int, rows: int) -> dict[str, dict[str, float]]:
+def backtest(members: Sequence[Forecaster], horizon: int, rows: int) -> dict[str, dict[str, float]]:
     """Return the errors by model of members that were trained without their newest `rows` values.
 
-    They are root mean squares over the tested rows and all horizons up to `h`, in the target's unit. A
+    They are root mean squares over the tested rows and all steps of the horizon, in the target's unit. A
     forecast counts if it was made from the last row that was trained on or a later one, and every model made
     one. Where a member trained on less than a season, the naive forecast repeats the last value instead. One
     without any forecast that counts is left out.
     """
-    tested = {m.name: _from_every_row(m, np.arange(len(m.values)), h, rows) for m in members}
+    tested = {m.name: _from_every_row(m, np.arange(len(m.values)), horizon, rows) for m in members}
     return {name: losses.errors() for name, losses in tested.items() if losses.keys.size}
 
 
 def backtested(
     panels: Sequence[Panel],
     played: Played,
-    h: int,
     rows: int,
     executor: Executor | None,
     on_progress: Callable[[str], None],
@@ -101,12 +99,12 @@ def backtested(
         basis=played.basis,
         model=played.shared,
         ahead=played.ahead,
-        h=h,
+        horizon=played.training.horizon,
         rows=rows,
         last=newest(panels),
         added=added,
     )
-    asked = [(panel, played.family_of(panel.name)) for panel in panels]
+    asked = [(panel, played.training.family_of(panel.name)) for panel in panels]
     losses: dict[str, Losses] = {}
     failed: dict[str, str] = {}
     for panel, found in zip(panels, each(test, asked, executor, large=added != NONE), strict=True):
@@ -115,7 +113,8 @@ def backtested(
         elif found is not None and found.keys.size:
             losses[panel.name] = found
         on_progress(f"testing {panel.name}")
-    return Backtest(h, losses, failed, frozenset(panel.name for panel in panels if test.is_short(panel)))
+    short = frozenset(panel.name for panel in panels if test.is_short(panel))
+    return Backtest(test.horizon, losses, failed, short)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -125,7 +124,7 @@ class _Test:
     basis: Basis
     model: Shared
     ahead: int
-    h: int
+    horizon: int
     rows: int
     last: np.datetime64
     added: AddedModels
@@ -151,19 +150,25 @@ class _Test:
     def _fitted_once(self, panel: Panel, family: str) -> Losses | None:
         if self.added != NONE:
             return None
-        recent = affordable(panel, self.basis, self.h, self.ahead)
+        recent = affordable(panel, self.basis, self.horizon, self.ahead)
         try:
             member = trained(recent, self.basis, self.ahead, self.model, family)
         except InvalidValueError:  # its forecast takes the cold start then, or says why not
             return None
-        return _from_every_row(member, recent.instants(member.own.panel.times), self.h, self.rows)
+        return _from_every_row(member, recent.instants(member.own.panel.times), self.horizon, self.rows)
 
     def _from_cutoffs(self, panel: Panel, family: str) -> Losses:
         made: list[Forecast] = []
-        for cutoff in places(self.rows, self.h):
+        for cutoff in places(self.rows, self.horizon):
             earlier, after = _before([panel], self.last, cutoff)
             found = forecast_all(
-                earlier, self.basis, self.model, steps=self.h, after=after, added=self.added, family=family
+                earlier,
+                self.basis,
+                self.model,
+                steps=self.horizon,
+                after=after,
+                added=self.added,
+                family=family,
             )
             if found.found and self.is_short(panel):
                 known = earlier[0].target[~np.isnan(earlier[0].target)]
@@ -176,13 +181,13 @@ class _Test:
         return Losses.of_errors(np.concatenate([forecast.times for forecast in made]), missed)
 
 
-def _from_every_row(member: Forecaster, times: Times | Integers, h: int, rows: int) -> Losses:
+def _from_every_row(member: Forecaster, times: Times | Integers, horizon: int, rows: int) -> Losses:
     """Return the losses of a member's models on the `rows` after those that they were trained on."""
     lag = member.prepared.whole.basis.frequency.season
     tested = slice(member.trained, member.trained + rows)
-    together, alone = map(member.in_unit, member.standard_paths(h))
-    naive = earlier_seasons(member.values, lag if lag < member.trained else 1, h)
-    unseen = np.arange(len(times[tested])) >= np.arange(h)[:, None]
+    together, alone = map(member.in_unit, member.standard_paths(horizon))
+    naive = earlier_seasons(member.values, lag if lag < member.trained else 1, horizon)
+    unseen = np.arange(len(times[tested])) >= np.arange(horizon)[:, None]
     missed = {
         model: np.where(unseen, member.values[tested] - paths[:, tested], np.nan)
         for model, paths in zip(MODELS, (naive, alone, together), strict=True)
@@ -192,34 +197,33 @@ def _from_every_row(member: Forecaster, times: Times | Integers, h: int, rows: i
 
 def forecasts_at(
     panels: Sequence[Panel],
-    basis: Basis,
-    model: Shared,
+    played: Played,
     cutoffs: Sequence[int],
-    h: int,
-    levels: Sequence[float] = (),
+    horizon: int,
     *,
-    family: str | Mapping[str, str] = AUTO,
+    levels: Sequence[float] = (),
     executor: Executor | None = None,
     on_progress: Callable[[str], None] = lambda _: None,
 ) -> Iterator[Forecasts]:
-    """Yield the members' forecasts of `h` rows from each cutoff, as rows before the newest value of all.
+    """Yield the members' forecasts from each cutoff, which counts rows before the newest value of all.
 
-    Each member's own model is fitted again at each cutoff; the shared `model` stays the same. Series that
-    begin later are left out. `family`, `executor` and `on_progress` are those of `forecast_all`.
+    Each member's own model is fitted again at each cutoff; the shared model stays the same. Series that
+    begin later are left out. `executor` and `on_progress` are those of `forecast_all`.
     """
     last = newest(panels)
     added = added_models()
+    model = played.shared
     for cutoff in cutoffs:
         earlier, after = _before(panels, last, cutoff)
         yield forecast_all(
             earlier,
-            basis,
+            played.basis,
             model,
-            steps=h,
+            steps=horizon,
             levels=levels,
             after=after,
             added=added,
-            family=family,
+            family=played.training.families,
             executor=executor,
             on_progress=on_progress,
         )
@@ -233,40 +237,12 @@ def _before(panels: Sequence[Panel], last: np.datetime64, cutoff: int) -> tuple[
     return [panel.head(stop) for panel, stop in zip(panels, stops, strict=True) if stop], after
 
 
-def windows(
-    panels: Sequence[Panel],
-    basis: Basis,
-    model: Shared,
-    cutoffs: Sequence[int],
-    h: int,
-    levels: Sequence[float],
-    names: Columns,
-    warn: Callable[[str], None],
-    *,
-    family: str | Mapping[str, str] = AUTO,
-    executor: Executor | None = None,
-    on_progress: Callable[[str], None] = lambda _: None,
+def window_table(
+    panels: Sequence[Panel], forecasts: Sequence[Forecast], names: Columns
 ) -> dict[str, list[Any]]:
-    """Return a table of forecasts of `h` rows from each cutoff, with the true values and the naive forecasts.
-
-    `warn` is called with a message for each series that cannot be forecast; `forecasts_at` has the rest.
-    """
-    found: list[tuple[Panel, Forecast]] = []
+    """Return a table of forecasts from several cutoffs, with the true values and the naive forecasts."""
     by_name = {panel.name: panel for panel in panels}
-    for forecasts in forecasts_at(
-        panels,
-        basis,
-        model=model,
-        cutoffs=cutoffs,
-        h=h,
-        levels=levels,
-        family=family,
-        executor=executor,
-        on_progress=on_progress,
-    ):
-        found += [(by_name[forecast.series], forecast) for forecast in forecasts.found]
-        for note in forecasts.notes:
-            warn(note)
+    found = [(by_name[forecast.series], forecast) for forecast in forecasts]
     found.sort(key=lambda item: (item[1].series, item[1].after))
     columns = forecast_columns([forecast for _, forecast in found], names.series, names.time)
     first = {name: columns.pop(name) for name in (names.series, names.time)}
@@ -281,7 +257,7 @@ def windows(
 
 
 def truth(panel: Panel, forecast: Forecast) -> Floats:
-    """Return the true values for a forecast's times, float64 [h]; NaN where they are missing."""
+    """Return the true values for a forecast's times, float64 [horizon]; NaN where they are missing."""
     rows = panel.rows_at(forecast.times)
     known = np.full(max(len(panel), int(rows[-1]) + 1), np.nan)
     known[: len(panel)] = panel.target

@@ -7,6 +7,7 @@ several columns name it, by a tuple of their cells.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from datetime import date, datetime, time
 from typing import Any, Final
 
@@ -25,42 +26,36 @@ ATTACKS: Final[Mapping[str, UpdateMaker]] = {"sign flip": SignFlip(), "free ride
 """The attacks that a simulated member can make: send a falsified model, or copy another member's."""
 
 
-class ByMember(dict[str, str]):
-    """The families of some members, and the family of the `others`."""
+@dataclass(frozen=True, slots=True)
+class Families:
+    """The names of the members' model families: those `by_member`, and the `default` for all others."""
 
-    def __init__(self, families: Mapping[str, str], others: str) -> None:
-        super().__init__(families)
-        self.others = others
+    default: str = AUTO
+    by_member: Mapping[Any, str] = field(default_factory=dict)
 
+    def __post_init__(self) -> None:
+        for name in (*self.by_member.values(), self.default):
+            if not isinstance(name, str):
+                raise InvalidValueError(
+                    f"family is a name such as 'arima', or a mapping from member to name, got {name!r}"
+                )
+            require_family(name)
 
-def require_families(family: object) -> None:
-    """Raise unless this is the name of a family that loads, or a mapping to such names."""
-    for name in (*family.values(), _others(family)) if isinstance(family, Mapping) else [family]:
-        if not isinstance(name, str):
-            raise InvalidValueError(
-                f"family is a name such as 'arima', or a mapping from member to name, got {name!r}"
-            )
-        require_family(name)
-
-
-def families_of(family: str | Mapping[Any, str], members: Sequence[str], frames: Frames) -> dict[str, str]:
-    """Return the family of each member, by its name; NotFoundError: there is no such member."""
-    if isinstance(family, str):
-        return dict.fromkeys(members, family)
-    return dict.fromkeys(members, _others(family)) | _by_name(family, members, frames, "to give a family to")
+    def of_each(self, members: Sequence[str], frames: Frames) -> dict[str, str]:
+        """Return the family of each member, by its name; NotFoundError: there is no such member."""
+        named = _by_name(self.by_member, members, frames, "to give a family to")
+        return dict.fromkeys(members, self.default) | named
 
 
-def attacks_of(hostile: Mapping[Any, str], members: Sequence[str], frames: Frames) -> dict[int, UpdateMaker]:
+def attacks_of(
+    byzantine: Mapping[Any, str], members: Sequence[str], frames: Frames
+) -> dict[int, UpdateMaker]:
     """Return the attacks by the member's position; NotFoundError: there is no such member or attack."""
-    named = _by_name(hostile, members, frames, "to be Byzantine")
+    named = _by_name(byzantine, members, frames, "to be Byzantine")
     for attack in named.values():
         if attack not in ATTACKS:
             raise NotFoundError(f"no attack {attack!r}; there are {', '.join(ATTACKS)}")
     return {members.index(member): ATTACKS[attack] for member, attack in named.items()}
-
-
-def _others(family: Mapping[Any, str]) -> str:
-    return family.others if isinstance(family, ByMember) else AUTO
 
 
 def _by_name(

@@ -17,20 +17,16 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.gain import Gain, Losses, gain_over_time
-from ledgerfed.data.regression import Basis
 from ledgerfed.data.series import Panel
 from ledgerfed.data.series.arrays import Floats, Integers, Times
 from ledgerfed.limits import some_of
 from ledgerfed.tasks.forecast.families.chronos import MEDIAN
-from ledgerfed.tasks.forecast.model.network import Shared
 from ledgerfed.tasks.forecast.model.parallel import each
 from ledgerfed.tasks.forecast.model.plugins import added_models
 from ledgerfed.tasks.forecast.model.result import Forecast
-from ledgerfed.tasks.forecast.model.selection import AUTO
-from ledgerfed.tasks.forecast.simulation.backtest import MOST_WINDOWS as MOST_WINDOWS
 from ledgerfed.tasks.forecast.simulation.backtest import forecasts_at, truth
-from ledgerfed.tasks.forecast.simulation.backtest import places as places
 from ledgerfed.tasks.forecast.simulation.baselines import by_best_own, known_rows, own_models, pooled
+from ledgerfed.tasks.forecast.simulation.played import Played
 
 NO_DIFFERENCE: Final = 2.0
 """Differences below this, in per cent of the error, are not worth acting on."""
@@ -72,19 +68,16 @@ class Worth:
 
 def against_rivals(
     panels: Sequence[Panel],
-    basis: Basis,
-    model: Shared,
+    played: Played,
     cutoffs: Sequence[int],
-    h: int,
     on_progress: Callable[[str], None],
     *,
     baselines: bool = True,
-    family: str | Mapping[str, str] = AUTO,
     executor: Executor | None = None,
 ) -> tuple[Worth, ...]:
-    """Return for each series the errors of all methods on `h` rows from each cutoff (`forecasts_at`).
+    """Return for each series the errors of all methods up to the horizon from each cutoff (`forecasts_at`).
 
-    The shared `model` must be trained on no row after the first cutoff. `on_progress` is called for each
+    The rounds must be `played` on no row after the first cutoff. `on_progress` is called for each
     series at each cutoff. Without `baselines`, the two methods that need the extra `compare` are left out,
     `best own` and `pooled`, and `own` is empty. A series without a value in the tested rows is left out.
     Raises:
@@ -93,14 +86,17 @@ def against_rivals(
     """
     if baselines:
         own_models()  # before any work, say what is not installed
+    horizon = played.training.horizon
     pretrained = added_models().pretrained
     by_name = {panel.name: panel for panel in panels}
     best: dict[str, str] = {}
     missed: dict[str, dict[str, list[Floats]]] = {}
     times: dict[str, list[Times]] = {}
-    for forecasts in forecasts_at(panels, basis, model, cutoffs, h, family=family, executor=executor):
+    for forecasts in forecasts_at(panels, played, cutoffs, horizon, executor=executor):
         places_of = {f.series: _rows_ahead(by_name[f.series], f) for f in forecasts.found}
-        steps = max(h, *(int(ahead[-1]) + 1 for ahead in places_of.values()))  # a clock may skip an hour
+        steps = max(
+            horizon, *(int(ahead[-1]) + 1 for ahead in places_of.values())
+        )  # a clock may skip an hour
         known = {f.series: known_rows(by_name[f.series], f.after, steps) for f in forecasts.found}
         everybody = dict(zip(known, pooled([*known.values()], steps), strict=True)) if baselines else {}
         asked = [(rows, best.get(name)) for name, rows in known.items() if baselines]
@@ -128,7 +124,8 @@ def against_rivals(
         name: Losses.of_errors(np.concatenate(times[name]), {w: np.concatenate(e) for w, e in ways.items()})
         for name, ways in missed.items()
     }
-    return tuple(Worth(name, best[name], of.errors(), of, h) for name, of in losses.items() if of.keys.size)
+    tested = {name: own for name, own in losses.items() if own.keys.size}
+    return tuple(Worth(name, best[name], own.errors(), own, horizon) for name, own in tested.items())
 
 
 def average(found: Sequence[Worth], way: str = TOGETHER, to: str = OWN) -> float:

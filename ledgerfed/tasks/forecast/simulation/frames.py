@@ -88,11 +88,6 @@ class Frames:
         bare = replace(bare, series_type=table[series].dtype, known=tuple(known), key_cells=cells)
         return replace(bare, timing=timing, style=style)
 
-    @staticmethod
-    def like(frame: Any, names: Columns) -> Frames:
-        """Return a `Frames` that makes frames like this one."""
-        return Frames.of(frame, names.keys or names.series, names.time, names.target)
-
     @property
     def zone(self) -> str | None:
         """The name of the local clock, if the user has named one or the times have one."""

@@ -16,7 +16,7 @@ from ledgerfed.limits import MOST_NAMED, some_of
 from ledgerfed.tasks.forecast.model.notes import condensed
 from ledgerfed.tasks.forecast.simulation.backtest import Backtest
 from ledgerfed.tasks.forecast.simulation.comparison import ALONE, MODEL_NAMES, NAIVE, NO_DIFFERENCE, TOGETHER
-from ledgerfed.tasks.forecast.simulation.rounds import Played
+from ledgerfed.tasks.forecast.simulation.played import Played
 
 ENOUGH_HORIZONS: Final = 4
 """With fewer tested horizons the summary says how few rows it rests on."""
@@ -25,19 +25,19 @@ Rows = Mapping[str, Mapping[str, float | None]]
 """The cells of a table of errors, by member or series and by column."""
 
 
-def compared(found: Backtest, owners: Mapping[str, str] | None, *, together: bool) -> Rows:
-    """Return the rows of `Simulation.compare` by member, or without `owners` by series.
+def compared(found: Backtest, member_of: Mapping[str, str] | None, *, together: bool) -> Rows:
+    """Return the rows of `Simulation.compare` by member, or without `member_of` by series.
 
     Without a federation they have only `naive` and `alone`. An interval that there is not has None for ends.
     """
-    losses = found.losses if owners is None else _by_member(found, owners)
+    losses = found.losses if member_of is None else _by_member(found, member_of)
     if not together:
         errors = {name: own.errors() for name, own in losses.items()}
         return {name: {NAIVE: own[NAIVE], ALONE: own[TOGETHER]} for name, own in errors.items()}
     rows: dict[str, Mapping[str, float | None]] = {}
     measurable = _measurable(losses)
     for name, own in losses.items():
-        gain = gain_over_time([own], TOGETHER, ALONE, found.h).document()
+        gain = gain_over_time([own], TOGETHER, ALONE, found.horizon).document()
         rows[name] = {**own.errors(), **(gain if name in measurable else dict.fromkeys(gain))}
     return rows
 
@@ -55,10 +55,10 @@ def by_model(rows: Sequence[Mapping[str, Any]], names: Columns) -> list[dict[str
     ]
 
 
-def average_gain(found: Backtest, owners: Mapping[str, str]) -> Gain | None:
+def average_gain(found: Backtest, member_of: Mapping[str, str]) -> Gain | None:
     """Return the members' mean gain from joining; None if none was compared."""
-    losses = [*_measurable(_by_member(found, owners)).values()]
-    return gain_over_time(losses, TOGETHER, ALONE, found.h) if losses else None
+    losses = [*_measurable(_by_member(found, member_of)).values()]
+    return gain_over_time(losses, TOGETHER, ALONE, found.horizon) if losses else None
 
 
 def does_naive_suffice(errors: Iterable[Mapping[str, Any]]) -> bool:
@@ -68,12 +68,12 @@ def does_naive_suffice(errors: Iterable[Mapping[str, Any]]) -> bool:
 
 
 def worth_joining(
-    found: Backtest, owners: Mapping[str, str], tested: int, frequency: Frequency
+    found: Backtest, member_of: Mapping[str, str], tested: int, frequency: Frequency
 ) -> Iterator[str]:
     """Yield sentences on the gain from joining in the newest `tested` rows, and on who was not compared."""
-    everybody = _by_member(found, owners)
+    everybody = _by_member(found, member_of)
     losses = _measurable(everybody)
-    gain = average_gain(found, owners)
+    gain = average_gain(found, member_of)
     if gain is None:
         yield "no series could be tested" if found.failed else "too few rows to say whether joining helps"
     elif gain.shown() == 1 and does_naive_suffice(own.errors() for own in everybody.values()):
@@ -82,20 +82,22 @@ def worth_joining(
         worth = gain.of_joining()
         if gain.shown() and abs(gain.percent) < NO_DIFFERENCE:
             worth = f"joining makes practically no difference ({gain.interval()})"
-        horizon = span(found.h, frequency)
+        horizon = span(found.horizon, frequency)
         yield f"at a horizon of {horizon}, {worth}, as the geometric mean of {len(losses)} members"
-        each = {name: gain_over_time([own], TOGETHER, ALONE, found.h) for name, own in losses.items()}
+        each = {name: gain_over_time([own], TOGETHER, ALONE, found.horizon) for name, own in losses.items()}
         yield from standing_out(each, NO_DIFFERENCE)
-        if tested < ENOUGH_HORIZONS * found.h:
+        if tested < ENOUGH_HORIZONS * found.horizon:
             yield decisive(f"the comparison rests on the newest {span(tested, frequency)} only")
         if exact := [name for name in everybody if name not in losses]:
             yield decisive(f"the mean gain leaves out {some_of(exact)}, whose naive forecast has no error")
-        tried = {*everybody, *(owners[series] for series in found.failed)}
-        if young := [name for name in dict.fromkeys(owners.values()) if name not in tried]:
+        tried = {*everybody, *(member_of[series] for series in found.failed)}
+        if young := [name for name in dict.fromkeys(member_of.values()) if name not in tried]:
             yield decisive(f"too few rows to compare: {some_of(young)}")
     errors = {name: own.errors() for name, own in losses.items()}
     if naive := [name for name, e in errors.items() if e[NAIVE] < min(e[ALONE], e[TOGETHER])]:
-        repeated = repeated_by_naive(found, frequency, [name for name in owners if owners[name] in naive])
+        repeated = repeated_by_naive(
+            found, frequency, [name for name in member_of if member_of[name] in naive]
+        )
         yield decisive(f"repeating {repeated} was better than both models for {some_of(naive)}")
 
 
@@ -104,11 +106,11 @@ def not_compared(found: Backtest) -> tuple[str, ...]:
     return condensed([*found.failed.values()])
 
 
-def _by_member(found: Backtest, owners: Mapping[str, str]) -> dict[str, Losses]:
+def _by_member(found: Backtest, member_of: Mapping[str, str]) -> dict[str, Losses]:
     """Return each member's losses; its errors are the root mean squares of those of its series."""
     own: dict[str, list[Losses]] = {}
     for series, losses in found.losses.items():
-        own.setdefault(owners[series], []).append(losses)
+        own.setdefault(member_of[series], []).append(losses)
     return {member: Losses.pooled(parts) for member, parts in own.items()}
 
 

@@ -63,7 +63,7 @@ class Grouping:
             return "n_members (--members) says how many, and each needs a series"
         return f"each value of {self.column or frames.names.series!r} is one"
 
-    def owners(self, frames: Frames, series: Sequence[str]) -> dict[str, str]:
+    def member_of(self, frames: Frames, series: Sequence[str]) -> dict[str, str]:
         """Return the member of each series, by its name."""
         if self.column is not None:
             return {name: frames.parts(name)[self.place] for name in series}
@@ -71,7 +71,9 @@ class Grouping:
             return {name: name for name in series}
         return {name: f"{DEALT} {1 + place % self.dealt}" for place, name in enumerate(series)}
 
-    def require_few_enough(self, df: Any, keys: str | Sequence[str], h: int, *, ledger: bool = False) -> int:
+    def require_few_enough(
+        self, df: Any, keys: str | Sequence[str], horizon: int, *, ledger: bool = False
+    ) -> int:
         """Return how many series the `keys` tell apart in a user's frame, without reading its times.
 
         InvalidValueError: there are more series, members or forecasts than the limits allow.
@@ -87,7 +89,7 @@ class Grouping:
             min(series, self.dealt or series) if self.column is None else distinct[self.column].n_unique()
         )
         require_few_members(members, grouped=self.groups, ledger=ledger)
-        checked_horizon(h, series)
+        checked_horizon(horizon, series)
         return series
 
     def by_series(self, timing: Timing, frames: Frames, series: Sequence[str]) -> Timing:
@@ -98,22 +100,26 @@ class Grouping:
         if not isinstance(timing.country, Mapping):
             return timing
         countries = {str(member): country for member, country in timing.country.items()}
-        owners = self.owners(frames, series) if self.column is not None else {name: name for name in series}
-        members = dict.fromkeys(owners.values())
+        member_of = (
+            self.member_of(frames, series) if self.column is not None else {name: name for name in series}
+        )
+        members = dict.fromkeys(member_of.values())
         if unknown := [member for member in countries if member not in members]:
             raise NotFoundError(f"country names {unknown[0]!r}, and the table has only {some_of([*members])}")
         if lacking := [member for member in members if member not in countries]:
             raise NotFoundError(f"country names no country for {some_of(lacking)}; give one for each")
-        return replace(timing, country={name: countries[member] for name, member in owners.items()})
+        return replace(timing, country={name: countries[member] for name, member in member_of.items()})
 
-    def notes(self, frames: Frames, owners: Mapping[str, str]) -> Iterator[str]:
+    def notes(self, frames: Frames, member_of: Mapping[str, str]) -> Iterator[str]:
         """Yield how the series were grouped, and which names several members have."""
         if not self.groups:
             return
         how = "dealt in turn" if self.column is None else f"by {self.column!r}"
-        yield Note(f"{len(owners):,} series in {len(set(owners.values())):,} members, {how}", "grouping")
+        yield Note(
+            f"{len(member_of):,} series in {len(set(member_of.values())):,} members, {how}", "grouping"
+        )
         having: dict[str, list[str]] = {}
-        for name, member in owners.items() if self.column is not None else ():
+        for name, member in member_of.items() if self.column is not None else ():
             parts = frames.parts(name)
             having.setdefault(JOIN.join(parts[: self.place] + parts[self.place + 1 :]), []).append(member)
         if shared := [name for name, members in having.items() if name and len(members) > 1]:
@@ -122,9 +128,6 @@ class Grouping:
                 f"{shared[0]!r} has rows in the members {some_of(having[shared[0]])}, and is a series of its "
                 f"own in each{others}"
             )
-
-
-UNGROUPED: Final = Grouping()
 
 
 def grouped(

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.series import Panel
@@ -16,8 +16,7 @@ from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.tasks.forecast.model.forecaster import Forecaster, trained
 from ledgerfed.tasks.forecast.model.network import Shared
-from ledgerfed.tasks.forecast.model.selection import AUTO
-from ledgerfed.tasks.forecast.model.training.update import UpdateMaker
+from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -27,14 +26,20 @@ if TYPE_CHECKING:
 class Played:
     """The result of simulated rounds.
 
-    `model` is the last certified model, on the columns of `basis`. `names` are the members that took part, by
-    registry index, and `panels` the series that were trained on, without their last `ahead` rows. `decided`
-    are the manifests of the certified rounds; `given_up` has the reason for each aborted round. `families`
-    has the name of each series' family, and `notes` say which series were not trained on as asked, and why.
-    `sat_out` are the members that sent no update in a round. Rounds in memory also leave the `models` of all
-    certified rounds, and the `payload_sizes` of each round's updates in bytes, by index.
+    Attributes:
+        training: the plan that was played.
+        names: the members that took part, by registry index.
+        panels: the series that were trained on, without their last `ahead` rows.
+        model: the last certified model, on the columns of `basis`.
+        decided: the manifests of the certified rounds.
+        given_up: the reason for each aborted round.
+        notes: which series were not trained on as asked, and why.
+        sat_out: the members that sent no update in a round.
+        models: those of all certified rounds; only of rounds in memory.
+        payload_sizes: the bytes of each round's updates, by index; only of rounds in memory.
     """
 
+    training: TrainingPlan
     names: tuple[str, ...]
     panels: tuple[Panel, ...]
     ahead: int
@@ -42,15 +47,10 @@ class Played:
     model: GlobalModel
     decided: tuple[Manifest, ...]
     given_up: tuple[str, ...]
-    families: Mapping[str, str] = field(default_factory=dict)
     notes: tuple[str, ...] = ()
     sat_out: tuple[SatOut, ...] = ()
     models: tuple[GlobalModel, ...] = ()
     payload_sizes: tuple[Mapping[int, int], ...] = ()
-
-    def family_of(self, series: str) -> str:
-        """Return the name of a series' family; AUTO if it has none."""
-        return self.families.get(series, AUTO)
 
     @property
     def together(self) -> bool:
@@ -66,7 +66,7 @@ class Played:
     def members(self) -> tuple[Forecaster, ...]:
         """The models of each of the `panels`."""
         return tuple(
-            trained(panel, self.basis, self.ahead, self.shared, self.family_of(panel.name))
+            trained(panel, self.basis, self.ahead, self.shared, self.training.family_of(panel.name))
             for panel in self.panels
         )
 
@@ -81,19 +81,5 @@ class Played:
         raise InvalidValueError('only a network has weights to save; give client="transformer" to simulate')
 
 
-class PlayClient(Protocol):
-    """Trains a model in place of the linear one, in memory; the arguments are those of `rounds.play`."""
-
-    def __call__(
-        self,
-        panels: Sequence[Panel],
-        basis: Basis,
-        ahead: int,
-        attacks: Mapping[int, UpdateMaker],
-        rounds: int,
-        on_progress: Callable[[str], None],
-        *,
-        steps: int,
-        owners: Sequence[str],
-        families: Mapping[str, str],
-    ) -> Played: ...
+PlayClient = Callable[[Sequence[Panel], Basis, int, TrainingPlan, Callable[[str], None]], Played]
+"""Trains a model in place of the linear one, in memory; the arguments are the first five of `rounds.play`."""

@@ -12,7 +12,7 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import Executor
 from dataclasses import dataclass
 from functools import partial
@@ -49,8 +49,9 @@ from ledgerfed.tasks.forecast.model.training.local import (
 )
 from ledgerfed.tasks.forecast.model.training.task import ForecastTask
 from ledgerfed.tasks.forecast.model.training.update import UpdateMaker, honest_update
-from ledgerfed.tasks.forecast.simulation.played import Played as Played
+from ledgerfed.tasks.forecast.simulation.played import Played
 from ledgerfed.tasks.forecast.simulation.secure_rounds import ALL_BATCHES, secure_configuration, sum_tasks
+from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 
 _Fit = tuple[PreparedSeries, LocalModel]
 
@@ -86,87 +87,86 @@ def play(
     panels: Sequence[Panel],
     basis: Basis,
     ahead: int,
-    attacks: Mapping[int, UpdateMaker],
-    rounds: int,
-    on_progress: Callable[[str], None],
-    workspace: Path | None = None,
+    training: TrainingPlan,
+    on_progress: Callable[[str], None] = lambda _: None,
     *,
-    owners: Sequence[str] | None = None,
+    workspace: Path | None = None,
     executor: Executor | None = None,
-    families: Mapping[str, str] | None = None,
-    steps: int = 1,
-    privacy: str = OPEN,
 ) -> Played:
-    """Return the shared model after `rounds` rounds on all but the last `ahead` rows of the panels.
+    """Return the shared model after the rounds of `training` on all but the last `ahead` rows of the panels.
 
     If fewer members can train than a round needs, there are no rounds and no shared model.
     Args:
-        attacks: by the member's position, in the order in which `owners` first names them.
         on_progress: is called for each series that is fitted, each update, and each round: `steps_of` counts.
         workspace: a new directory. The rounds run on a chain in it, and it can be served and audited.
-        owners: the member of each panel; by default each panel is one.
         executor: fits the series.
-        families: the family that makes a series' update, by its name; by default AUTO.
-        steps: the horizon for which AUTO selects.
-        privacy: with secure sums, `rounds` is the most batches that a history is cut into.
     Raises:
         InvalidValueError: no panel has enough rows for any forecast, or too few members for a chain.
         ConfigurationError: the workspace is not empty.
     """
     if workspace is not None:
         require_empty(workspace)
-    families = families or {}
-    keys: Sequence[object] = range(len(panels)) if owners is None else owners
-    everybody = [panel.name for panel in panels] if owners is None else [*dict.fromkeys(owners)]
-    is_secure = privacy != OPEN and rounds > 0
+    is_secure = training.privacy != OPEN and training.rounds > 0
+
+    # 1. Fit the model that makes each series' update. Only open updates need more than exact statistics.
     exact = set(range(len(panels)))
     on_exact: tuple[str, ...] = ()
-    if rounds and not is_secure:
-        exact, on_exact = _exact(panels, keys, families, ahead)
+    if training.rounds and not is_secure:
+        exact, on_exact = _exact(panels, ahead, training)
     named = [
-        (panel, own_family(basis).name if index in exact else families.get(panel.name, AUTO))
+        (panel, own_family(basis).name if index in exact else training.family_of(panel.name))
         for index, panel in enumerate(panels)
     ]
-    fits, on_fits = _who_trains(named, basis, ahead, steps=steps, on_progress=on_progress, executor=executor)
-    held = _by_member(keys, fits)
-    trainers = [
-        _Trainer(
-            name=everybody[place],
-            panels=[panels[index].head(len(panels[index]) - ahead) for index in series],
-            fits=[fits[index] for index in series],
-            attack=attacks.get(place),
-        )
-        for place, series in held.items()
-    ]
+    fits, on_fits = _who_trains(named, basis, ahead, training.horizon, on_progress, executor)
+
+    # 2. Seat the members, first those with a series that can train.
+    trainers: list[_Trainer] = []
+    others: list[str] = []
+    members = training.by_member(panels)
+    for place, (member, series) in enumerate(members.items()):
+        if fitted := [index for index in series if index in fits]:
+            trainer = _Trainer(
+                name=member,
+                panels=[panels[index].head(len(panels[index]) - ahead) for index in fitted],
+                fits=[fits[index] for index in fitted],
+                attack=training.attacks.get(place),
+            )
+            trainers.append(trainer)
+        else:
+            others.append(member)
     names = tuple(trainer.name for trainer in trainers)
-    others = [name for place, name in enumerate(everybody) if place not in held]
-    seats = seats_among(len(everybody), len(trainers))
+    seats = seats_among(len(members), len(trainers))
     config = configuration(NAME, basis, seats)
     seated = [*names, *others][:seats]
     is_possible = len(trainers) >= config.min_updates
     if workspace is not None and not is_possible:
         raise InvalidValueError(
-            f"only {len(trainers)} of {len(everybody)} members have enough rows for a model of their own; a "
+            f"only {len(trainers)} of {len(members)} members have enough rows for a model of their own; a "
             f"federation on a ledger needs {config.min_updates}"
         )
+
+    # 3. Play the rounds.
     tasks = [trainer.task(on_progress) for trainer in trainers]
     run: TaskRun | SumRun
     with one_thread():
         if is_secure and is_possible:
-            run = _sum_run(config, basis, trainers, batches=rounds, seats=seats)
+            run = _sum_run(config, basis, trainers, batches=training.rounds, seats=seats)
             until = ALL_BATCHES
         else:
             run = _open_run(config, tasks, seats)
-            until = Until(rounds=rounds if is_possible else 0)
+            until = Until(rounds=training.rounds if is_possible else 0)
         check = partial(_require_a_sum, run.config, seated)
         record = play_task(
             run, until, announcing(on_progress), workspace=workspace, names=seated, check_rehearsal=check
         )
+
+    # 4. Note who was left out or skipped a round.
     sat_out = tuple(one for one in record.sat_out if one.index < len(names))  # the others are silent seats
     left_out = (one for task in tasks for one in task.left_out)
     notes = (*on_fits, *on_exact, *absences(names, sat_out, left_out))
     notes += caveats(run.config) if is_possible else ()
     return Played(
+        training=training,
         names=names,
         panels=tuple(panels[index] for index in fits),
         ahead=ahead,
@@ -174,21 +174,11 @@ def play(
         model=record.model,
         decided=record.decided,
         given_up=_given_up(record, on_chain=workspace is not None, is_secure=is_secure),
-        families=families,
-        notes=notes if rounds else (),
+        notes=notes if training.rounds else (),
         sat_out=sat_out,
         models=record.models,
         payload_sizes=record.payload_sizes,
     )
-
-
-def _by_member(keys: Sequence[object], series: Iterable[int]) -> dict[int, list[int]]:
-    """Return the positions of these series by their member's, in the order in which `keys` first has them."""
-    places = {key: place for place, key in enumerate(dict.fromkeys(keys))}
-    held: dict[int, list[int]] = {}
-    for index in sorted(series, key=lambda index: places[keys[index]]):
-        held.setdefault(places[keys[index]], []).append(index)
-    return held
 
 
 def _open_run(config: FederationConfig, tasks: Sequence[_ReportingTask], seats: int) -> TaskRun:
@@ -225,21 +215,16 @@ def _given_up(record: PlayedRounds, *, on_chain: bool, is_secure: bool) -> tuple
     return tuple(record.aborted.values())
 
 
-def _exact(
-    panels: Sequence[Panel], keys: Sequence[object], families: Mapping[str, str], ahead: int
-) -> tuple[set[int], tuple[str, ...]]:
+def _exact(panels: Sequence[Panel], ahead: int, training: TrainingPlan) -> tuple[set[int], tuple[str, ...]]:
     """Return the series that send exact statistics as their member has too many, and a note."""
-    members: dict[object, list[int]] = {}
-    for index, (key, panel) in enumerate(zip(keys, panels, strict=True)):
-        if families.get(panel.name, AUTO) == AUTO:
-            members.setdefault(key, []).append(index)
     exact: set[int] = set()
     notes: list[str] = []
-    for key, series in members.items():
-        selected = selected_for_update([len(panels[index]) - ahead for index in series])
-        if selected < len(series):
-            exact.update(series[selected:])
-            notes.append(f"{key}: {unselected(selected, len(series))}")
+    for member, series in training.by_member(panels).items():
+        selecting = [index for index in series if training.family_of(panels[index].name) == AUTO]
+        selected = selected_for_update([len(panels[index]) - ahead for index in selecting])
+        if selected < len(selecting):
+            exact.update(selecting[selected:])
+            notes.append(f"{member}: {unselected(selected, len(selecting))}")
     if len(notes) > 1:
         return exact, (f"{notes[0]}; likewise other members",)
     return exact, tuple(notes)
@@ -254,8 +239,7 @@ def _who_trains(
     named: Sequence[tuple[Panel, str]],
     basis: Basis,
     ahead: int,
-    *,
-    steps: int,
+    horizon: int,
     on_progress: Callable[[str], None],
     executor: Executor | None,
 ) -> tuple[dict[int, _Fit], tuple[str, ...]]:
@@ -267,7 +251,7 @@ def _who_trains(
     able: dict[int, _Fit] = {}
     notes: list[str] = []
     panels = [panel for panel, _ in named]
-    work = partial(_fit, basis=basis, ahead=ahead, steps=steps)
+    work = partial(_fit, basis=basis, ahead=ahead, horizon=horizon)
     for index, (fit, note) in enumerate(each(work, named, executor)):
         if fit is not None:
             able[index] = fit
@@ -285,14 +269,14 @@ def _known_values(panel: Panel, ahead: int) -> int:
     return int((~np.isnan(panel.target[: max(0, len(panel) - ahead)])).sum())
 
 
-def _fit(named: tuple[Panel, str], basis: Basis, ahead: int, steps: int) -> tuple[_Fit | None, str]:
+def _fit(named: tuple[Panel, str], basis: Basis, ahead: int, horizon: int) -> tuple[_Fit | None, str]:
     """Return a series' rows and the model that makes its update, if it has one, and a note or nothing."""
     panel, family = named
     least = SAMPLES_PER_COLUMN * basis.width
     try:
         prepared = prepare(panel, windows(panel, basis, ahead), basis)
         if (rows := int(prepared.train.rows.sum())) >= least:  # gate V5 refuses an update of fewer rows
-            local, note = fit_or_select(prepared, named_family(family), steps)
+            local, note = fit_or_select(prepared, named_family(family), horizon)
             return (prepared, local), note
         cause = f"it has {rows} rows to train on, and an update needs {least}"
     except Exception as error:  # noqa: BLE001  the others train without it, and the note has the cause

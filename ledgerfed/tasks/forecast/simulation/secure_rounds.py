@@ -72,7 +72,7 @@ def sum_tasks(members: Sequence[Sequence[Panel]], attacks: Mapping[int, UpdateMa
     return tasks
 
 
-def of_sums(played: Played, *, hostile: bool) -> str:
+def of_sums(played: Played) -> str:
     """Return a note on the sums that were opened."""
     sizes = sorted({len(manifest.sums.roster) for manifest in played.decided if manifest.sums})
     members = " to ".join(map(str, dict.fromkeys(sizes[:1] + sizes[-1:])))
@@ -81,6 +81,6 @@ def of_sums(played: Played, *, hostile: bool) -> str:
     note = f"updates are hidden; {count} {noun} of {members} members made the model"
     if count < BATCHES:
         note += f". {PRICE_OF_HIDING.capitalize()}: `--privacy open` shows how much here"
-    if hostile:
+    if played.training.attacks:
         note += ". A Byzantine member is limited by the bounds, and is neither rejected nor named"
-    return Note(note, "sums", Weight.DECISIVE if hostile else Weight.ORDINARY)
+    return Note(note, "sums", Weight.DECISIVE if played.training.attacks else Weight.ORDINARY)

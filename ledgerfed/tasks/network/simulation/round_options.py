@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from typing import Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import some_of
@@ -51,6 +50,3 @@ class RoundOptions:
         training = Training(exempt=tuple(index for index, name in enumerate(names) if name in self.exempt))
         usual = network_config(NAME, basis, members, training=training, rules=RULES_10.version)
         return self.plan.for_founding(has_refitted_loss=basis.builtin is not None).applied(usual)
-
-
-USUAL_ROUNDS: Final = RoundOptions(NetworkPlan(), Links())

@@ -28,6 +28,7 @@ from ledgerfed.tasks.forecast.model.network import Shared, linear_part
 from ledgerfed.tasks.forecast.model.training.update import UpdateMaker
 from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
 from ledgerfed.tasks.forecast.simulation.played import Played
+from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 from ledgerfed.tasks.network.clients.clients import ClientLearner, found
 from ledgerfed.tasks.network.clients.export import write_safetensors
 from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained, Vector
@@ -35,7 +36,7 @@ from ledgerfed.tasks.network.clients.schedule import Schedule
 from ledgerfed.tasks.network.clients.vectors import read_model
 from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.simulation.attacks import SignFlipping
-from ledgerfed.tasks.network.simulation.round_options import USUAL_ROUNDS, RoundOptions
+from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
 from ledgerfed.tasks.network.simulation.sizes import with_agreed_sizes
 from ledgerfed.tasks.transformer.model.forecast_model import ForecastTransformer
@@ -84,17 +85,13 @@ def play_transformer(
     panels: Sequence[Panel],
     basis: Basis,
     ahead: int,
-    attacks: Mapping[int, UpdateMaker],
-    rounds: int,
+    training: TrainingPlan,
     on_progress: Callable[[str], None],
     *,
-    steps: int,
-    owners: Sequence[str],
-    families: Mapping[str, str],
     schedule: Schedule,
-    round_options: RoundOptions = USUAL_ROUNDS,
+    round_options: RoundOptions,
 ) -> PlayedNetwork:
-    """Return the Transformer for `steps` rows after so many `rounds`; the arguments are those of `play`.
+    """Return the Transformer after the rounds of `training`; the first five arguments are those of `play`.
 
     `schedule` says how a member trains in a round, and `round_options` what becomes of its update.
     Raises:
@@ -103,30 +100,31 @@ def play_transformer(
     """
     from ledgerfed.tasks.transformer.model.forecast_client import ForecastClient
 
-    seen: dict[str, list[Panel]] = {member: [] for member in owners}
-    for member, panel in zip(owners, panels, strict=True):
-        if len(panel) > ahead:
-            seen[member].append(panel.head(len(panel) - ahead))
+    members = training.by_member(panels)
+    seen: dict[str, list[Panel]] = {}
+    for member, series in members.items():
+        own = (panels[index] for index in series)
+        seen[member] = [panel.head(len(panel) - ahead) for panel in own if len(panel) > ahead]
     counts = [int((~np.isnan(panel.target)).sum()) for held in seen.values() for panel in held]
-    plan = plan_for(basis, steps, int(np.median(counts or [0])))
+    plan = plan_for(basis, training.horizon, int(np.median(counts or [0])))
     able, notes = _who_trains(plan, seen)
 
     def client(member: str, seed: int) -> ForecastClient:
         return ForecastClient(plan, lambda _: able[member], schedule, seed)
 
     network, shards = found(client("", 0), builtin=plan.text())
-    training = {
-        member: _attacking(ClientLearner(client(member, place), network), attacks.get(place))
+    learner_of = {
+        member: _attacking(ClientLearner(client(member, place), network), training.attacks.get(place))
         for place, member in enumerate(seen)
         if member in able
     }
     seats = seats_among(len(seen), len(able))
-    planned = round_options.configuration(network, seats, [*training])
-    config, learners = with_agreed_sizes(round_options.sizes, planned, training, shards)
+    planned = round_options.configuration(network, seats, [*learner_of])
+    config, learners = with_agreed_sizes(round_options.sizes, planned, learner_of, shards)
     learners += [_Absent()] * (seats - len(able))
     run = NetworkRun(config, learners, shards, round_options.links)
     is_possible = len(able) >= run.config.min_updates
-    record = play_task(run, Until(rounds=rounds if is_possible else 0), announcing(on_progress))
+    record = play_task(run, Until(rounds=training.rounds if is_possible else 0), announcing(on_progress))
     names = tuple(able)
     sat_out = tuple(one for one in record.sat_out if one.index < len(able))  # the others are empty seats
     notes += absences(names, sat_out, ())
@@ -135,16 +133,17 @@ def play_transformer(
     certified = {one.round: one.model for one in record.decided}
     if is_possible:
         notes += (*draw_notes(run.config, len(learners)), *finish_notes(record.finish), *caveats(run.config))
+    trained_on = sorted(index for member in able for index in members[member])
     return PlayedNetwork(
+        training=training,
         names=names,
-        panels=tuple(panel for member, panel in zip(owners, panels, strict=True) if member in able),
+        panels=tuple(panels[index] for index in trained_on),
         ahead=ahead,
         basis=basis,
         model=record.model,
         decided=record.decided,
         given_up=tuple(record.aborted.values()),
-        families=families,
-        notes=tuple(notes) if rounds else (),
+        notes=tuple(notes) if training.rounds else (),
         sat_out=sat_out,
         plan=plan,
         network=network,

@@ -14,6 +14,7 @@ from ledgerfed.data.gain import Losses
 from ledgerfed.data.series.frequency import DAY
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.tasks.forecast.simulation import baselines as rivals
+from ledgerfed.tasks.forecast.simulation.backtest import places
 from ledgerfed.tasks.forecast.simulation.baselines import Rows, choose, own_models
 from ledgerfed.tasks.forecast.simulation.comparison import (
     ALONE,
@@ -23,7 +24,6 @@ from ledgerfed.tasks.forecast.simulation.comparison import (
     TOGETHER,
     Worth,
     details,
-    places,
     verdict,
 )
 
@@ -120,7 +120,7 @@ def test_a_table_gets_its_verdict_and_a_picture(tmp_path, capsys, monkeypatch):
     monkeypatch.setattr(rivals, "TRIALS", 1)  # takes a third of the time
     daily(90, NAMES[:4]).to_csv(tmp_path / "shops.csv", index=False)
     picture = tmp_path / "worth.png"
-    compare([tmp_path / "shops.csv"], picture=picture, as_json=True)
+    compare([tmp_path / "shops.csv"], plot=picture, as_json=True)
     document = json.loads(capsys.readouterr().out)
     assert {row["own"] for row in document["errors"]} <= {
         *("AutoETS", "AutoARIMA", "AutoTheta", "MSTL", "LightGBM", "the last season again")

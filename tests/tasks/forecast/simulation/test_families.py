@@ -15,7 +15,7 @@ from ledgerfed.data.tables.timing import Timing
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.tasks.forecast.model.tried import COLUMNS
 from ledgerfed.tasks.forecast.simulation import rounds
-from ledgerfed.tasks.forecast.simulation.choices import families_of
+from ledgerfed.tasks.forecast.simulation.choices import Families
 from ledgerfed.tasks.forecast.simulation.frames import Frames
 
 FOUR = NAMES[:4]
@@ -53,7 +53,7 @@ def test_the_family_of_one_member_changes_the_shared_model():
     ],
 )
 def test_an_unknown_family_or_member_is_refused_before_the_series_are_read(monkeypatch, family, error, said):
-    monkeypatch.delattr("ledgerfed.sdk.simulate.read_series")
+    monkeypatch.delattr("ledgerfed.tasks.forecast.simulation.member_series.read_series")
     with pytest.raises(error, match=said):
         lf.simulate(daily(40, FOUR), 2, family=family)
 
@@ -75,7 +75,7 @@ def test_a_member_is_named_by_a_cell_of_any_type(kind, cells, key):
     frames = Frames.of(
         kind({"unique_id": cells, "ds": [1, 1], "y": [1, 2]}), "unique_id", "ds", "y", Timing()
     )
-    assert families_of({key: "ma"}, frames.known, frames) == dict(
+    assert Families(by_member={key: "ma"}).of_each(frames.known, frames) == dict(
         zip(frames.known, ("auto", "ma"), strict=True)
     )
 
@@ -83,7 +83,7 @@ def test_a_member_is_named_by_a_cell_of_any_type(kind, cells, key):
 def test_a_member_with_two_key_columns_is_named_by_a_tuple():
     df = pd.DataFrame({"shop": ["a", "a"], "item": [1, 2], "ds": [1, 1], "y": [1, 2]})
     frames = Frames.of(df, ["shop", "item"], "ds", "y", Timing())
-    assert families_of({("a", 2): "ma"}, frames.known, frames) == dict(
+    assert Families(by_member={("a", 2): "ma"}).of_each(frames.known, frames) == dict(
         zip(frames.known, ("auto", "ma"), strict=True)
     )
 

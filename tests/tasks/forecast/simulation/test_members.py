@@ -17,6 +17,7 @@ from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.tasks.forecast.model import named_fit, selection
 from ledgerfed.tasks.forecast.simulation.rounds import play
+from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 
 FIRMS = ("alm", "birch", "cedar", "dale", "elm")
 
@@ -59,14 +60,16 @@ def test_newer_rows_of_one_member_give_forecasts_of_its_series(attacked):
     assert found.ds.min() == newer.ds.max() + pd.Timedelta(days=1)
 
 
+def members_of(panels, members):
+    return {panel.name: member for panel, member in zip(panels, members, strict=True)}
+
+
 @pytest.mark.slow
 def test_a_member_sends_the_rows_of_all_its_series():
     panels = read_series(daily(70), 1).panels[:4]
     basis = shared_columns("y", "", DAY, 69)
-    paired, halved = (
-        play(some, basis, 1, {}, 1, lambda _: None, owners=owners)
-        for some, owners in ((2 * panels, "abcdabcd"), (panels, "abcd"))
-    )
+    training = TrainingPlan(rounds=1, member_of=members_of(panels, "abcd"))
+    paired, halved = (play(some, basis, 1, training) for some in (2 * panels, panels))
     assert paired.names == ("a", "b", "c", "d")
     assert paired.model.contributors == halved.model.contributors == 4
     sent = [
@@ -140,9 +143,8 @@ def test_a_member_with_many_series_selects_for_its_update_only_within_a_budget(m
     monkeypatch.setattr(selection, "_ranked", lambda rows, h: selected.append(rows.name) or ranked(rows, h))
     panels = read_series(daily(70), 1).panels[:4]
     many = [replace(panels[0], name=f"more {place}") for place in range(3)]
-    played = play(
-        [*panels, *many], shared_columns("y", "", DAY, 69), 1, {}, 1, lambda _: None, owners="abcdaaa"
-    )
+    training = TrainingPlan(rounds=1, member_of=members_of([*panels, *many], "abcdaaa"))
+    played = play([*panels, *many], shared_columns("y", "", DAY, 69), 1, training)
     assert selected == [*(panel.name for panel in panels), "more 0"]
     assert len(played.panels) == 7
     assert any(note.startswith("a: the first 2 of 4 series make their update") for note in played.notes)

@@ -12,6 +12,7 @@ from ledgerfed.tasks.forecast.families.chronos import QUANTILES
 from ledgerfed.tasks.forecast.model.predict import forecast
 from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
 from ledgerfed.tasks.forecast.simulation.rounds import play
+from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 
 
 @pytest.mark.slow
@@ -109,7 +110,7 @@ def test_a_pretrained_model_does_not_halve_the_sensors_effect():
     df.loc[119, "sensor"] = 2.0
     table = read_series(df, 1)
     basis = chosen_basis(table, 1, (), logarithm=False)
-    model = play(table.panels, basis, 1, {}, 0, lambda _: None).model
+    model = play(table.panels, basis, 1, TrainingPlan(rounds=0)).model
     found = forecast(table.panels[0], basis, model, 1, [80], pretrained=Climatology())
     assert found.mean[0] == pytest.approx(120, abs=1)
     assert np.ptp(found.bands[80]) < 6

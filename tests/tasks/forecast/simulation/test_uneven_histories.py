@@ -12,6 +12,7 @@ from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.series import Panel
 from ledgerfed.data.series.frequency import DAY
 from ledgerfed.tasks.forecast.simulation.rounds import play
+from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 
 ROWS = (120, 120, 200, 200, 200, 1460, 1460, 1460)
 
@@ -32,7 +33,7 @@ def history(number: int, rows: int) -> Panel:
 @pytest.mark.parametrize("draw", range(5))
 def test_honest_members_with_months_and_with_years_of_rows_are_all_admitted(draw: int) -> None:
     panels = [history(100 * draw + number, rows) for number, rows in enumerate(ROWS)]
-    played = play(panels, shared_columns("y", "", DAY, 200), 1, {}, 2, lambda _: None)
+    played = play(panels, shared_columns("y", "", DAY, 200), 1, TrainingPlan(rounds=2))
     assert not played.given_up
     assert all(verdict.admitted for manifest in played.decided for verdict in manifest.verdicts)
 

@@ -14,6 +14,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.forecast.model.narrowing import narrowed
 from ledgerfed.tasks.forecast.model.training.reading import read_rows, read_table, survey_with
 from ledgerfed.tasks.forecast.simulation.rounds import play
+from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 
 DAY = 86_400
 DF = sensed(members="a", lag=2, useless=2).drop(columns="unique_id").rename(columns={"ds": "day"})
@@ -61,7 +62,7 @@ def test_members_are_admitted_and_drop_the_useless_columns_that_a_founder_names(
     panels = read_series(sensed(300, useless=20), 1).panels
     named = [Observed.from_document(name) for name in ("sensor", *(f"noise{k}" for k in range(20)))]
     basis = shared_columns("y", "", DAY, 300, observed=named)
-    played = play(panels, basis, 1, {}, 2, lambda _: None)
+    played = play(panels, basis, 1, TrainingPlan(rounds=2))
     assert [verdict.admitted for manifest in played.decided for verdict in manifest.verdicts] == [True] * 8
     kept = [narrowed(panel, basis, played.model, 1)[0].channels for panel in panels]
     assert all(terms[0].channels == ("sensor",) for terms in kept)

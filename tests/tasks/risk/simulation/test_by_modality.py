@@ -6,7 +6,8 @@ import numpy as np
 import pytest
 from support.risk.risk_sites import sites, trained
 
-from ledgerfed.cli.simulations.risk import Asked, simulate_risk
+from ledgerfed.cli.simulations.line import Line
+from ledgerfed.cli.simulations.risk import simulate_risk
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 
@@ -46,9 +47,9 @@ def test_nothing_more_is_trained_by_default_or_for_a_single_modality(monkeypatch
 def test_the_command_cross_validates_each_also_if_a_member_lacks_one(privacy, tmp_path, capsys):
     for name, table in {"outcomes": OUTCOMES, **TABLES, "labs": TABLES["labs"][100:]}.items():
         table.to_csv(tmp_path / f"{name}.csv", index=False)
-    places = {name: str(tmp_path / f"{name}.csv") for name in TABLES}
-    asked = Asked([tmp_path / "outcomes.csv"], places, "site", *[None] * 5, (), privacy, by_modality=True)
-    simulate_risk(asked, None, as_json=True)
+    places = [f"{name}={tmp_path / name}.csv" for name in TABLES]
+    line = Line([tmp_path / "outcomes.csv"], modality=places, member_col="site", privacy=privacy, json=True)
+    simulate_risk(line.changed(by_modality=True))
     printed = json.loads(capsys.readouterr().out)
     losses = printed["by_modality"]["log_loss"]
     assert losses[2::3] == printed["compare"]["log_loss"][1::3]

@@ -6,7 +6,8 @@ import pytest
 
 import ledgerfed as lf
 from ledgerfed.cli.jobs import pool
-from ledgerfed.cli.simulations.risk_report import Shown, print_report
+from ledgerfed.cli.simulations.line import Line
+from ledgerfed.cli.simulations.risk_report import print_report
 from ledgerfed.tasks.risk.simulation import splits
 from ledgerfed.tasks.risk.simulation.fold_workers import folds_on
 
@@ -22,7 +23,7 @@ def patients(count, effect, seed=0):
 def test_a_clear_gain_takes_one_split_and_says_so(monkeypatch, capsys):
     monkeypatch.setattr(splits, "SPLITS", 5)
     fed = lf.simulate_risk(patients(480, effect=0.7), n_members=8)
-    print_report(fed, Shown(None, None, 95, by_modality=False, details=False, as_json=False), [])
+    print_report(fed, Line(()), [])
     assert len(fed.splits.each) == 1
     assert "One split into folds was enough" in capsys.readouterr().out
     assert "one split into folds was enough" in fed.summary()[0]

@@ -7,7 +7,8 @@ import pandas as pd
 import pytest
 
 import ledgerfed as lf
-from ledgerfed.cli.simulations.risk_report import Shown, print_report
+from ledgerfed.cli.simulations.line import Line
+from ledgerfed.cli.simulations.risk_report import print_report
 from ledgerfed.data.gain import Losses, gain_over_splits, gain_over_units
 from ledgerfed.data.metrics import expit
 from ledgerfed.protocol.charter import StudyProposal
@@ -136,7 +137,7 @@ def test_joining_does_not_pay_by_fitting_less_noise(fed, lead, answer, capsys):
     made_up, held_out = replace(fed), HeldOut(cohorts, risks)
     vars(made_up).update(_cross_validated=held_out, splits=splits.Splits((held_out,)))
     assert held_out.gain().shown() == 1
-    print_report(made_up, Shown(None, None, 95, by_modality=False, details=False, as_json=False), [])
+    print_report(made_up, Line(()), [])
     heading, _, verdict, *_ = capsys.readouterr().out.splitlines()
     assert (heading, verdict.partition(":")[0]) == (fed.heading, answer)
     assert any("event rate alone" in line for line in made_up.summary()) == (not lead)
