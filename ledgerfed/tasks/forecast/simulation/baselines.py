@@ -64,17 +64,17 @@ class Rows:
         return replace(self, values=self.values[:row])
 
 
-def known_rows(panel: Panel, after: np.datetime64, h: int) -> Rows:
-    """Return the part of a series that was known at the instant `after`, to forecast `h` rows."""
+def known_rows(panel: Panel, after: np.datetime64, horizon: int) -> Rows:
+    """Return the part of a series that was known at the instant `after`, to forecast the horizon."""
     known = int(panel.rows_at([after])[0]) + 1
     first = int(np.flatnonzero(~np.isnan(panel.target))[0])
-    beyond = (0, max(0, known + h - len(panel)))  # a series that reports late ends sooner
+    beyond = (0, max(0, known + horizon - len(panel)))  # a series that reports late ends sooner
     columns = [m.values for m in align(panel).modalities if m.name in (KNOWN, CALENDAR)]
     channels = np.pad(np.nan_to_num(np.hstack([np.empty((len(panel), 0)), *columns])), (beyond, (0, 0)))
     target = np.pad(panel.target, beyond, constant_values=np.nan)
     values = _without_gaps(target[first:known], panel.frequency.season)
-    times = panel.grid(range(first, known + h))
-    return Rows(values, times, channels[first : known + h], panel.period, panel.rule)
+    times = panel.grid(range(first, known + horizon))
+    return Rows(values, times, channels[first : known + horizon], panel.period, panel.rule)
 
 
 def _without_gaps(values: Floats, cycle: int) -> Floats:
@@ -116,40 +116,40 @@ def own_models() -> Mapping[str, Model]:
         "AutoARIMA": _of_statsforecast(arima),
         "AutoTheta": _of_statsforecast(lambda rows: AutoTheta(rows.frequency.season)),
         "MSTL": _of_statsforecast(mstl),
-        LIGHTGBM: lambda rows, steps: pooled([rows], steps)[0],
+        LIGHTGBM: lambda rows, horizon: pooled([rows], horizon)[0],
         AGAIN: _last_season,
     }
 
 
-def choose(models: Mapping[str, Model], rows: Rows, steps: int) -> str:
-    """Return the name of the model with the smallest error on the newest TRIALS windows of `steps` rows."""
-    cuts = [len(rows.values) - steps * trial for trial in range(TRIALS, 0, -1)]
+def choose(models: Mapping[str, Model], rows: Rows, horizon: int) -> str:
+    """Return the name of the model with the smallest error on the newest TRIALS windows of the horizon."""
+    cuts = [len(rows.values) - horizon * trial for trial in range(TRIALS, 0, -1)]
     cuts = [cut for cut in cuts if cut >= len(rows.values) // 2] or cuts[-1:]
     if cuts[0] < _FEWEST_ROWS:
         return AGAIN
 
     def missed(model: Model) -> float:
-        errors = [model(rows.until(cut), steps) - rows.values[cut : cut + steps] for cut in cuts]
+        errors = [model(rows.until(cut), horizon) - rows.values[cut : cut + horizon] for cut in cuts]
         total = float(np.square(errors).sum())
         return total if np.isfinite(total) else np.inf
 
     return min(models, key=lambda name: missed(models[name]))
 
 
-def by_best_own(asked: tuple[Rows, str | None], h: int) -> tuple[str, Floats]:
+def by_best_own(asked: tuple[Rows, str | None], horizon: int) -> tuple[str, Floats]:
     """Return the name of a series' best own model, which is chosen now unless it is given, and its forecast.
 
     Where the model cannot be fitted, the last season stands in.
     """
     rows, name = asked
     models = own_models()
-    name = name or choose(models, rows, h)
-    found = models[name](rows, h)
-    return name, found if np.isfinite(found).all() else models[AGAIN](rows, h)
+    name = name or choose(models, rows, horizon)
+    found = models[name](rows, horizon)
+    return name, found if np.isfinite(found).all() else models[AGAIN](rows, horizon)
 
 
-def pooled(series: Sequence[Rows], steps: int) -> list[Floats]:
-    """Return forecasts of all series by one LightGBM trained on all of them, float64 [steps] each.
+def pooled(series: Sequence[Rows], horizon: int) -> list[Floats]:
+    """Return forecasts of all series by one LightGBM trained on all of them, float64 [horizon] each.
 
     Each series is standardised on its own. The forecast of a row is used as its value in the rows that
     follow.
@@ -176,8 +176,8 @@ def pooled(series: Sequence[Rows], steps: int) -> list[Floats]:
         "verbose": -1,
     }
     model = lightgbm.train(options, lightgbm.Dataset(X, y), _TREES)
-    longer = [np.concatenate([values, np.zeros(steps)]) for values in standard]
-    for step in range(steps):
+    longer = [np.concatenate([values, np.zeros(horizon)]) for values in standard]
+    for step in range(horizon):
         places = [len(values) + step for values in standard]
         now = [
             _features(values, rows, np.array([place]))
@@ -185,37 +185,37 @@ def pooled(series: Sequence[Rows], steps: int) -> list[Floats]:
         ]
         for values, place, found in zip(longer, places, model.predict(np.concatenate(now)), strict=True):
             values[place] = found
-    return [mean + sd * values[-steps:] for values, (mean, sd) in zip(longer, scales, strict=True)]
+    return [mean + sd * values[-horizon:] for values, (mean, sd) in zip(longer, scales, strict=True)]
 
 
 def _of_statsforecast(made: Callable[[Rows], Any]) -> Model:
     """Return a model that returns NaN where statsforecast's cannot be fitted, as some cannot to few rows."""
 
-    def forecast(rows: Rows, steps: int) -> Floats:
+    def forecast(rows: Rows, horizon: int) -> Floats:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")
             try:
-                found = made(rows).forecast(y=rows.values[-MOST_ROWS:], h=steps, **_columns(rows, steps))[
+                found = made(rows).forecast(y=rows.values[-MOST_ROWS:], h=horizon, **_columns(rows, horizon))[
                     "mean"
                 ]
             except Exception:  # noqa: BLE001  whatever it fails of, the member would take another model
-                return np.full(steps, np.nan)
+                return np.full(horizon, np.nan)
         return np.asarray(found, dtype=np.float64)
 
     return forecast
 
 
-def _columns(rows: Rows, steps: int) -> dict[str, Floats]:
+def _columns(rows: Rows, horizon: int) -> dict[str, Floats]:
     """Return the columns that are known ahead as statsforecast's arguments; only AutoARIMA uses them."""
     now = len(rows.values)
     seen = rows.known[max(0, now - MOST_ROWS) : now]
-    ahead = rows.known[now : now + steps]
+    ahead = rows.known[now : now + horizon]
     moving = np.ptp(seen, axis=0) > 0
     return {"X": seen[:, moving], "X_future": ahead[:, moving]} if moving.any() else {}
 
 
-def _last_season(rows: Rows, steps: int) -> Floats:
-    return np.resize(rows.values[-rows.frequency.season :], steps)
+def _last_season(rows: Rows, horizon: int) -> Floats:
+    return np.resize(rows.values[-rows.frequency.season :], horizon)
 
 
 def _lags(frequency: Frequency) -> list[int]:

@@ -100,7 +100,7 @@ def against_rivals(
         known = {f.series: known_rows(by_name[f.series], f.after, steps) for f in forecasts.found}
         everybody = dict(zip(known, pooled([*known.values()], steps), strict=True)) if baselines else {}
         asked = [(rows, best.get(name)) for name, rows in known.items() if baselines]
-        own = each(partial(by_best_own, h=steps), asked, executor)
+        own = each(partial(by_best_own, horizon=steps), asked, executor)
         for forecast, chosen in zip(forecasts.found, own if baselines else [None] * len(known), strict=True):
             name = forecast.series
             rows = known[forecast.series]
