@@ -17,13 +17,14 @@ from ledgerfed.cli.network_models import is_network, show_network
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.risk_export import export_risk_model
-from ledgerfed.cli.simulations.line import Country, Ignored, Jobs, Line, Members, countries
+from ledgerfed.cli.simulations.table_flags import Country, Ignored, Jobs, Members, countries
 from ledgerfed.cli.studies.linked import export_linked_model
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
 from ledgerfed.limits import checked_horizon, some_of
 from ledgerfed.protocol.task import LINKED
 
 if TYPE_CHECKING:
+    from ledgerfed.cli.simulations.line import Line
     from ledgerfed.tasks.forecast.model.tried import Tried
 
 
@@ -122,6 +123,8 @@ def models(
     if files and export is not None:
         raise ConfigurationError("--export writes the certified model of a node; name --dir, and no tables")
     if files and directory is None:
+        from ledgerfed.cli.simulations.line import Line
+
         line = Line(
             files,
             horizon=None if steps is None else str(steps),

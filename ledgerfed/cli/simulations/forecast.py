@@ -12,7 +12,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.cli.jobs import default_jobs, pool
-from ledgerfed.cli.simulations.line import Line, countries
+from ledgerfed.cli.simulations.line import Line
+from ledgerfed.cli.simulations.table_flags import countries
 from ledgerfed.data.tables.regular import CounterWarning
 from ledgerfed.data.tables.simulation_files import Found, read_files
 from ledgerfed.data.tables.table import names_among

@@ -16,9 +16,10 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.flags import Command, with_flags
+from ledgerfed.cli.simulations.table_flags import Country, Jobs, Members
 from ledgerfed.cli.simulations.unsettled import UnsettledTableError
 from ledgerfed.display.shell import shell_words
-from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.errors import ConfigurationError
 from ledgerfed.limits import checked_horizon
 from ledgerfed.options import Scope
 from ledgerfed.sdk.task_options import HEADINGS, built_in, by_name, chosen_among, read_options
@@ -38,25 +39,6 @@ _LISTED: Final = 12
 DEFAULT_HORIZON: Final = 7
 GROUPS: Final = 20
 """The members that too many series are grouped into."""
-
-Ignored = Annotated[
-    list[str] | None, typer.Option(metavar="COLUMN", help="A column that the model must not use; repeatable.")
-]
-Members = Annotated[
-    int | None,
-    typer.Option(
-        "--members", min=1, help="Split the series in turn, or the patients at random, into so many members."
-    ),
-]
-Country = Annotated[
-    str | None,
-    typer.Option(
-        help="Use this country's public holidays, such as DE or DE-BY; by member: north=DE,west=FR."
-    ),
-]
-Jobs = Annotated[
-    int | None, typer.Option(min=1, max=61, help="Worker processes; default: by table, cores and memory.")
-]
 
 
 def _flag(tasks: tuple[str, ...], text: str = "", *names: str, **shown: Any) -> Any:
@@ -280,16 +262,6 @@ def with_options(command: Command) -> Command:
         flags.append(Parameter(name, files.kind, default=flag.default, annotation=annotation))
     vars(command)["__signature__"] = signature(command).replace(parameters=[files, *flags, given])
     return with_flags(files.name, *_OPTIONS)(command)
-
-
-def countries(text: str | None) -> str | dict[str, str] | None:
-    """Return one country, or that of each member."""
-    if text is None or "=" not in text:
-        return text
-    pairs = [pair.rpartition("=") for pair in text.split(",")]
-    if not all(member.strip() for member, _, _ in pairs):
-        raise InvalidValueError(f"--country is one such as DE, or north=DE,west=FR for members, got {text!r}")
-    return {member.strip(): country for member, _, country in pairs}
 
 
 def ask(question: str, line: Line, hints: Sequence[str], meaning: str) -> UnsettledTableError:
