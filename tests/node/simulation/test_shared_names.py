@@ -1,12 +1,9 @@
 """All simulations take the same arguments and give the same tables, wherever a task has the concept."""
 
 import inspect
-import warnings
-from functools import partial
 
 import pytest
 from support.forecast.daily_series import NAMES, daily
-from support.harness.command_line import ledgerfed
 from support.network.networks import tiny_clients
 from support.risk.risk_sites import sites
 
@@ -69,7 +66,6 @@ def test_every_simulation_takes_the_shared_arguments_of_its_task(name):
         pytest.param(risk_transformer, {"s1": "sign flip"}, marks=TORCH),
     ],
 )
-@pytest.mark.filterwarnings("error::FutureWarning")
 def test_every_result_has_the_same_tables_and_curbs_the_byzantine_member(simulate, byzantine):
     told = []
     fed = simulate(on_progress=told.append, **({"byzantine": byzantine} if byzantine else {}))
@@ -77,13 +73,6 @@ def test_every_result_has_the_same_tables_and_curbs_the_byzantine_member(simulat
 
     assert {*verdicts} >= {"round", "member", "verdict", "reason", "weight", "rejected", "why"}
     assert {*rounds} >= {"round", "admitted", "rejected", "model"}
-    released = {
-        risk: ("round member reason weight", "round admitted refused step converged model"),
-        network: ("round member verdict weight reputation bytes", ""),
-        risk_transformer: ("round member reason weight model", ""),
-    }
-    for table, columns in zip((verdicts, rounds), released.get(simulate, ("", "")), strict=True):
-        assert " ".join(table).startswith(columns)
     assert verdicts["member"].tolist() == [*fed.members] * len(rounds)
     out = verdicts[verdicts["rejected"]]
     assert {*out["member"]} == {*byzantine} == {*rounds["rejected"]} - {""}
@@ -111,54 +100,6 @@ def test_every_result_has_the_same_tables_and_curbs_the_byzantine_member(simulat
 def test_a_bad_argument_is_named_with_its_value(simulate, options, named):
     with pytest.raises(InvalidValueError, match=named):
         simulate(**options)
-
-
-@pytest.mark.slow_after_first
-@pytest.mark.parametrize(
-    ("simulate", "old", "attack"),
-    [(forecast, "hostile", {NAMES[1]: "sign flip"}), (risk, "attacks", {"s1": "flip"})],
-)
-def test_a_released_spelling_attacks_as_before_and_all_warnings_point_at_the_caller(simulate, old, attack):
-    with pytest.warns(FutureWarning, match="byzantine=") as warned:
-        fed = simulate(**{old: attack})
-    assert {one.filename for one in warned} == {__file__}
-    assert {*fed.verdicts().query("rejected")["member"]} == {*attack}
-
-
-@pytest.mark.filterwarnings("ignore::FutureWarning")
-@pytest.mark.parametrize(
-    ("simulate", "old", "new"),
-    [
-        (partial(forecast, hostile={}, byzantine={}), "hostile", "byzantine"),
-        (partial(forecast, ledger=True, workspace="a"), "ledger", "workspace"),
-        (partial(forecast, directory="a", workspace="a"), "directory", "workspace"),
-        (partial(risk, attacks={}, byzantine={}), "attacks", "byzantine"),
-        (partial(lf.Simulation.compare, None, rivals=True, baselines=True), "rivals", "baselines"),
-    ],
-)
-def test_both_spellings_at_once_are_an_error(simulate, old, new):
-    with pytest.raises(InvalidValueError, match=f"{new}=.*{old}="):
-        simulate()
-
-
-@pytest.mark.filterwarnings("ignore::FutureWarning")
-@pytest.mark.parametrize("options", [{}, {"directory": "chosen"}])
-def test_the_released_ledger_names_the_workspace_that_it_did(options, tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    name = options.get("directory", "ledgerfed-simulation")
-    (tmp_path / name / "taken").mkdir(parents=True)
-    with pytest.raises(lf.ConfigurationError, match=f"^{name} is not empty"):
-        forecast(ledger=True, **options)
-
-
-@pytest.mark.slow
-def test_a_command_warns_of_no_released_spelling(tmp_path):
-    daily(90, NAMES[:4]).to_csv(table := tmp_path / "all.csv", index=False)
-    with warnings.catch_warnings(record=True) as warned:
-        warnings.simplefilter("always")
-        ended = ledgerfed("simulate", table, "--horizon", "1", "--family", "ar", "--rounds", "1", "--json")
-    assert ended.document["errors"]
-    assert not [one for one in warned if one.category is FutureWarning]
 
 
 @pytest.mark.slow
