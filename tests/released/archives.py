@@ -14,7 +14,17 @@ from ledgerfed.audit.bundle import encode_archive
 from ledgerfed.protocol.canonical import canonical_json
 
 STORED = Path(__file__).parent / "stored"
-RELEASES = ("80fc69b", "f92c6ee", "55f9e6c", "2e47c226", "13704274", "d8bc4538", "177d5a9e", "4d1742ff")
+RELEASES = (
+    "80fc69b",
+    "f92c6ee",
+    "55f9e6c",
+    "2e47c226",
+    "13704274",
+    "d8bc4538",
+    "177d5a9e",
+    "4d1742ff",
+    "326cf49c",
+)
 WITH_HISTORIES = RELEASES[:3]
 """The releases that stored histories with disputes and aborts, besides their demonstration."""
 

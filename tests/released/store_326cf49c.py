@@ -35,8 +35,9 @@ from released.stored_midway import (
     STATISTICS,
     STUDIES,
     TRANSFORMER,
-    await_end,
-    final_questions,
+    end_studies,
+    export_and_verify,
+    final_answers,
     midway_questions,
 )
 from released.stored_studies import HOSPITALS, SHORT, final_bundle
@@ -118,12 +119,6 @@ def begin_studies(program, clinics, studies):
         node.process.wait()
 
 
-def export_and_verify(program, folder, study):
-    bundle = folder / f"{study}.zip"
-    program("audit", "export", "--study", study, "--dir", folder / FOUNDER, "-o", bundle)
-    return program("audit", "verify", bundle)
-
-
 def store_midway(program, stored, scratch):
     """Pack a consortium in the middle of its studies. Then end them, and keep only the answers of that."""
     folder, port, studies = stored.made_in, founder_port(), STUDIES[stored]
@@ -139,18 +134,9 @@ def store_midway(program, stored, scratch):
     pack(folder, stored.archive)
     said |= {what: program(*words) for what, words in midway_questions(folder, stored).items()}
     assert {study["state"] for study in said["list"]["studies"]} == {"stopped"}, "one has ended; try again"
-
-    with running(folder) as clinics:
-        if FORECAST in studies:
-            clinics.pass_days(1)
-        for name in MEMBERS:
-            clinics.start(name, program)
-        for study in studies:
-            await_end(clinics, study)
-        clinics.stop()
+    end_studies(folder, stored, program)
     for study in studies:
-        results = {what: program(*words) for what, words in final_questions(folder, study).items()}
-        said[f"end of {study}"] = results | {"verify": export_and_verify(program, folder, study)}
+        said[f"end of {study}"] = final_answers(program, folder, study)
     write_answers(stored, said)
 
 

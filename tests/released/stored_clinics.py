@@ -87,12 +87,19 @@ WITH_SITE = Stored("d8bc4538", "consortium")
 WITH_CODEBOOK = Stored("177d5a9e", "consortium")
 WITH_COPIES = Stored("4d1742ff", "consortium")
 """Its partners have checked copies of the embedded chain in `founders-chain`."""
-CONSORTIA = (CONSORTIUM, Stored("13704274", "consortium"), WITH_SITE, WITH_CODEBOOK, WITH_COPIES)
+CONSORTIUM_OF_326CF49C = Stored("326cf49c", "consortium")
+CONSORTIA = (
+    CONSORTIUM,
+    Stored("13704274", "consortium"),
+    WITH_SITE,
+    WITH_CODEBOOK,
+    WITH_COPIES,
+    CONSORTIUM_OF_326CF49C,
+)
 FURTHER_STUDIES = Stored("177d5a9e", "studies")
 """The consortium that `stored_studies` describes."""
 WITH_HORIZON = Stored("4d1742ff", "horizon")
 """The consortium that `stored_horizon` describes."""
-CONSORTIUM_OF_326CF49C = Stored("326cf49c", "consortium")
 HORIZON_OF_326CF49C = Stored("326cf49c", "horizon")
 """Its validation is under rules 12. It also has the closed network `short` of `stored_studies`."""
 MIDWAY, MIDWAY_TRANSFORMER = Stored("326cf49c", "midway"), Stored("326cf49c", "midway-transformer")

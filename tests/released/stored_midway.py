@@ -7,13 +7,14 @@ North, south and east are in every study, so no round is certified without all t
 - `stroke` is a risk model with open updates.
 - `regression` is a network.
 - `alarm` has linked outcomes. North is its service; south and east are its hospitals.
-- `patches` trains the Transformer on the tutorial's tables. It needs PyTorch, and has a consortium of its own.
+- `patches` trains the Transformer on the tutorial's tables. It needs PyTorch, and has its own consortium.
 
 All patients are generated.
 """
 
 from __future__ import annotations
 
+from released.clinics import running
 from released.plans import FOUNDER
 from released.stored_clinics import MIDWAY, MIDWAY_TRANSFORMER
 from released.stored_consortium import hear
@@ -23,6 +24,7 @@ MEMBERS = (FOUNDER, "south", "east")
 FORECAST, STATISTICS, RISK, NETWORK, LINKED = "visits", "cox", "stroke", "regression", "alarm"
 TRANSFORMER = "patches"
 STUDIES = {MIDWAY: (FORECAST, STATISTICS, RISK, NETWORK, LINKED), MIDWAY_TRANSFORMER: (TRANSFORMER,)}
+LAST_ROUNDS = {FORECAST: 2, LINKED: 5}
 ACCENTED_PASSPHRASE = "Grüße-aus-Besançon-é€ 2026"
 """South's backup is encrypted with it."""
 
@@ -57,10 +59,39 @@ def final_questions(folder, study):
 
 
 def await_end(clinics, study):
-    """Wait until the nodes that run now have the last results of a study."""
+    """Wait until the members' nodes have the last results of a study."""
     if study == LINKED:
         await_linked_results(clinics, study)
-        return
-    last_event = {FORECAST: "certified", NETWORK: "finished", TRANSFORMER: "finished"}.get(study, "converged")
     for name in MEMBERS:
-        hear(clinics, name, last_event, study)
+        if study in LAST_ROUNDS:
+            hear(clinics, name, "certified", study, round=LAST_ROUNDS[study])
+        elif study in (NETWORK, TRANSFORMER):
+            hear(clinics, name, "finished", study)
+        else:
+            hear(clinics, name, "converged", study)
+
+
+def end_studies(folder, stored, program):
+    """Let nodes of one program end the studies of an unpacked consortium."""
+    with running(folder) as clinics:
+        if FORECAST in STUDIES[stored]:
+            clinics.pass_days(1)
+        for name in MEMBERS:
+            clinics.start(name, program)
+        for study in STUDIES[stored]:
+            await_end(clinics, study)
+        clinics.stop()
+
+
+def export_and_verify(ask, folder, study):
+    """Write the founder's bundle of a study as NAME.zip, and return its report; `ask` runs a command."""
+    bundle = folder / f"{study}.zip"
+    bundle.unlink(missing_ok=True)
+    ask("audit", "export", "--study", study, "--dir", folder / FOUNDER, "-o", bundle)
+    return ask("audit", "verify", bundle)
+
+
+def final_answers(ask, folder, study):
+    """Return what members are told about an ended study, and as `verify` the report on its bundle."""
+    results = {what: ask(*words) for what, words in final_questions(folder, study).items()}
+    return results | {"verify": export_and_verify(ask, folder, study)}

@@ -11,6 +11,7 @@ from released.stored_clinics import (
     BACKED_UP,
     CONSORTIA,
     CONSORTIUM,
+    CONSORTIUM_OF_326CF49C,
     PASSPHRASE,
     WITH_COPIES,
     WITH_SITE,
@@ -28,7 +29,7 @@ from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 
 pytestmark = pytest.mark.integration
 
-QUICK = (CONSORTIUM, WITH_SITE, WITH_COPIES)
+QUICK = (CONSORTIUM, WITH_SITE, CONSORTIUM_OF_326CF49C)
 """The others are like one of these, and run only in the full suite."""
 
 
@@ -90,7 +91,9 @@ def test_a_studys_bundle_verifies_in_both_verifiers_and_is_exported_again(tmp_pa
 
 
 @pytest.mark.ci
-@pytest.mark.parametrize("stored", [WITH_COPIES], ids=str)
+@pytest.mark.parametrize(
+    "stored", [pytest.param(WITH_COPIES, marks=pytest.mark.slow), CONSORTIUM_OF_326CF49C], ids=str
+)
 def test_a_partner_exports_a_study_from_its_copy_of_the_chain(tmp_path, stored, port):
     shutil.rmtree(tmp_path / FOUNDER)
     again, said = tmp_path / "again.zip", answers(stored)[f"verify {FINISHED}"]

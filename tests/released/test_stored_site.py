@@ -12,6 +12,7 @@ from released.agreement import require_same, run
 from released.clinics import TODAY, running
 from released.plans import FOUNDER
 from released.stored_clinics import (
+    CONSORTIUM_OF_326CF49C,
     PASSPHRASE,
     WITH_CODEBOOK,
     WITH_COPIES,
@@ -32,7 +33,8 @@ KEYS = answers(WITH_SITE)["keys"]
 DRAFT_PATH = f"/v1/drafts/{DRAFT['name']}"
 WITH_CODEBOOKS = [
     pytest.param(WITH_CODEBOOK, marks=pytest.mark.slow),
-    pytest.param(WITH_COPIES, marks=pytest.mark.ci),
+    pytest.param(WITH_COPIES, marks=pytest.mark.slow),
+    pytest.param(CONSORTIUM_OF_326CF49C, marks=pytest.mark.ci),
 ]
 
 
@@ -72,8 +74,8 @@ def test_the_codebook_stays_confirmed_and_shows_researchers_only_its_listed_colu
     assert said["confirmed_by"]
     require_same(custodian.get(CODEBOOK_PATH).json(), said)
     shown = custodian.get("/v1/datasets/coded", headers=bearer(answers(stored)["keys"]["researcher"]))
-    listed = {WITH_CODEBOOK: {"days", "dead", "arm"}, WITH_COPIES: {"days", "dead", "arm", "half_years"}}
-    assert {entry["name"] for entry in shown.json()["codebook"]} == listed[stored]
+    listed = {"days", "dead", "arm"} if stored == WITH_CODEBOOK else {"days", "dead", "arm", "half_years"}
+    assert {entry["name"] for entry in shown.json()["codebook"]} == listed
 
 
 @pytest.mark.parametrize(

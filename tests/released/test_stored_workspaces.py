@@ -15,7 +15,7 @@ from ledgerfed.audit.verify import verify_bundle
 
 pytestmark = pytest.mark.integration
 
-NOT_IN_CI = ("177d5a9e",)
+NOT_IN_CI = ("177d5a9e", "4d1742ff")
 """CI has a workspace of the same formats from an earlier release and from a later one."""
 
 
