@@ -4,6 +4,7 @@ Every certified model is the release's, bit for bit, with two exceptions. There 
 
 - The hospitals of a linked study draw new noise for their replies in every run.
 - A node that is restarted for its upgrade drops what rounding has left out of a network's last update.
+  On a busy machine, it can also miss one of the network's rounds.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from released.stored_clinics import MIDWAY, MIDWAY_TRANSFORMER, answers, unpack
 from released.stored_midway import (
     FORECAST,
     LINKED,
+    MEMBERS,
     NETWORK,
     RISK,
     STATISTICS,
@@ -42,6 +44,8 @@ LEAST_CORRELATION = 0.7
 """Of the scores of two runs of the linked study; it is usually near 0.98."""
 ROUNDING = 0.05
 """How far dropped remainders of 8-bit updates may move a network, as a share of its way since round 1."""
+MISSED_ROUND = 0.3
+"""The same, once a round has gone on without a member that was still starting."""
 
 
 def certified_models(said):
@@ -115,11 +119,16 @@ def weights(folder, study, number):
     return np.frombuffer(content[8 + header_bytes :], "<f4")
 
 
-def require_near_weights(folder, alone, study, last_round):
-    assert np.array_equal(weights(folder, study, 2), weights(alone, study, 2))  # before the first restart
-    midway, end = weights(alone, study, 1), weights(alone, study, last_round)
-    distance = np.linalg.norm(weights(folder, study, last_round) - end)
-    assert distance < ROUNDING * np.linalg.norm(end - midway), study
+def require_near_weights(folder, alone, study, rounds):
+    """Round 2 comes before the first restart, and is the same. Later ones differ as restarts explain."""
+    assert np.array_equal(weights(folder, study, 2), weights(alone, study, 2)), study
+    midway, limit = weights(alone, study, 1), ROUNDING
+    for entry in rounds[2:]:
+        if len(entry["admitted"]) < len(MEMBERS):
+            limit = MISSED_ROUND
+        expected = weights(alone, study, entry["number"])
+        distance = np.linalg.norm(weights(folder, study, entry["number"]) - expected)
+        assert distance < limit * np.linalg.norm(expected - midway), (study, entry)
 
 
 def require_same_results(study, found, said):
@@ -149,14 +158,14 @@ def require_results_of_the_release(folder, stored, release, *, had_restarts):
             continue
         # A site computes its update in floats, whose last digit can differ from the machine that stored the
         # answers, and these hold no weights. In both cases the release's own nodes end the studies here.
-        is_rounded_otherwise = had_restarts and study in (NETWORK, TRANSFORMER)
-        if is_rounded_otherwise or certified_models(found) != certified_models(said):
+        is_restarted_network = had_restarts and study in (NETWORK, TRANSFORMER)
+        if is_restarted_network or certified_models(found) != certified_models(said):
             if not alone.exists():
                 unpack(alone, stored)
                 end_studies(alone, stored, release)
             said = final_answers(release, alone, study)
-        if is_rounded_otherwise:
-            require_near_weights(folder, alone, study, len(certified_models(said)))
+        if is_restarted_network:
+            require_near_weights(folder, alone, study, found["verify"]["rounds"])
         else:
             require_same_results(study, found, said)
 
