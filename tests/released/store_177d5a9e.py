@@ -38,7 +38,7 @@ from released.storing import back_up, pack, store_each, write_answers
 from support.harness.waiting import until
 from support.linked import linked_data
 
-from ledgerfed.store import BlobStore
+from ledgerfed.store.blobs import BlobStore
 
 PARTNERS = ("south", "east")
 """The founder's partners in the studies that west is not in."""

@@ -20,6 +20,7 @@ from released.stored_clinics import (
     CONSORTIUM_OF_326CF49C,
     HORIZON_OF_326CF49C,
     MIDWAY,
+    MIDWAY_DESCENT,
     MIDWAY_TRANSFORMER,
     answers,
     signed,
@@ -27,12 +28,14 @@ from released.stored_clinics import (
 from released.stored_consortium import hear
 from released.stored_midway import (
     ACCENTED_PASSPHRASE,
+    DESCENT,
     FORECAST,
     LINKED,
     MEMBERS,
     NETWORK,
     RISK,
     STATISTICS,
+    STOPPED_AFTER,
     STUDIES,
     TRANSFORMER,
     end_studies,
@@ -79,6 +82,7 @@ def own_files(folder, study, name):
         FORECAST: (folder / f"{name}.csv",),
         STATISTICS: (folder / f"patients-{name}.csv",),
         RISK: (folder / f"outcomes-{name}.csv",),
+        DESCENT: (folder / f"outcomes-{name}.csv",),
         NETWORK: ("--client", f"{folder}/client.py:Regression", "--option", f"seed={NAMES.index(name)}"),
         LINKED: users if name == FOUNDER else (folder / "linked" / f"outcomes-{name}.csv",),
         TRANSFORMER: (folder / f"{name}.csv", "--option", "steps=5"),
@@ -91,6 +95,7 @@ def settings(folder, study):
         FORECAST: ("--target", "visits", "--privacy", "open"),
         STATISTICS: ("--task", "statistics", "--option", f"plan={folder}/plan.toml"),
         RISK: ("--task", "risk", "--privacy", "open", "--publish-units"),
+        DESCENT: ("--task", "risk"),
         NETWORK: ("--rounds", 6),
         LINKED: ("--task", "linked", "--id-kind", "insurance number"),
         TRANSFORMER: ("--target", "visits", "--client", "transformer", "--rounds", 3),
@@ -98,7 +103,7 @@ def settings(folder, study):
 
 
 def begin_studies(program, clinics, studies):
-    """Start the studies together, and stop all nodes as soon as each study has a certified round."""
+    """Start the studies together, and stop all nodes as soon as each has its first certified rounds."""
     folder = clinics.folder
     for study in studies:
         proposal = *own_files(folder, study, FOUNDER), *settings(folder, study)
@@ -112,7 +117,7 @@ def begin_studies(program, clinics, studies):
     clinics.start("east", program)
     for study in studies:
         for name in MEMBERS:
-            hear(clinics, name, "certified", study)
+            hear(clinics, name, "certified", study, round=STOPPED_AFTER.get(study, 1))
     for node in clinics.nodes.values():
         node.process.send_signal(signal.SIGINT)
     for node in clinics.nodes.values():
@@ -151,5 +156,5 @@ def store(program, stored, scratch):
 
 
 if __name__ == "__main__":
-    consortia = CONSORTIUM_OF_326CF49C, HORIZON_OF_326CF49C, MIDWAY, MIDWAY_TRANSFORMER
+    consortia = CONSORTIUM_OF_326CF49C, HORIZON_OF_326CF49C, MIDWAY, MIDWAY_TRANSFORMER, MIDWAY_DESCENT
     store_each("326cf49c", [stored.name for stored in consortia], store)

@@ -103,6 +103,7 @@ WITH_HORIZON = Stored("4d1742ff", "horizon")
 HORIZON_OF_326CF49C = Stored("326cf49c", "horizon")
 """Its validation is under rules 12. It also has the closed network `short` of `stored_studies`."""
 MIDWAY, MIDWAY_TRANSFORMER = Stored("326cf49c", "midway"), Stored("326cf49c", "midway-transformer")
+MIDWAY_DESCENT = Stored("326cf49c", "midway-descent")
 """The consortia that `stored_midway` describes."""
 ARCHIVE, ANSWERS = FIRST.archive, FIRST.answers
 

@@ -8,6 +8,8 @@ North, south and east are in every study, so no round is certified without all t
 - `regression` is a network.
 - `alarm` has linked outcomes. North is its service; south and east are its hospitals.
 - `patches` trains the Transformer on the tutorial's tables. It needs PyTorch, and has its own consortium.
+- `relapse` is a risk model with the defaults of a study, so it is fitted by descent under secure aggregation.
+  It takes many rounds, and has a consortium of its own too.
 
 All patients are generated.
 """
@@ -16,14 +18,20 @@ from __future__ import annotations
 
 from released.clinics import running
 from released.plans import FOUNDER
-from released.stored_clinics import MIDWAY, MIDWAY_TRANSFORMER
+from released.stored_clinics import MIDWAY, MIDWAY_DESCENT, MIDWAY_TRANSFORMER
 from released.stored_consortium import hear
 from released.stored_studies import await_linked_results
 
 MEMBERS = (FOUNDER, "south", "east")
 FORECAST, STATISTICS, RISK, NETWORK, LINKED = "visits", "cox", "stroke", "regression", "alarm"
-TRANSFORMER = "patches"
-STUDIES = {MIDWAY: (FORECAST, STATISTICS, RISK, NETWORK, LINKED), MIDWAY_TRANSFORMER: (TRANSFORMER,)}
+TRANSFORMER, DESCENT = "patches", "relapse"
+STUDIES = {
+    MIDWAY: (FORECAST, STATISTICS, RISK, NETWORK, LINKED),
+    MIDWAY_TRANSFORMER: (TRANSFORMER,),
+    MIDWAY_DESCENT: (DESCENT,),
+}
+STOPPED_AFTER = {DESCENT: 6}
+"""The rounds that a stored study has at least, if more than one. The first sums only prepare a descent."""
 LAST_ROUNDS = {FORECAST: 2, LINKED: 5}
 ACCENTED_PASSPHRASE = "Grüße-aus-Besançon-é€ 2026"
 """South's backup is encrypted with it."""
@@ -46,7 +54,7 @@ def final_questions(folder, study):
         return {"forecast": ("forecast", "--horizon", "3", *partner)}
     if study == STATISTICS:
         return {"results": ("results", *partner)}
-    if study == RISK:
+    if study in (RISK, DESCENT):
         return {"predict": ("predict", folder / "outcomes-west.csv", *partner)}
     if study == NETWORK:
         return {"models": ("models", *partner)}

@@ -15,14 +15,16 @@ import pytest
 from released.agreement import require_same, require_same_forecast, require_same_statistics, run
 from released.clinics import ROUND_SECONDS, TODAY, released, running
 from released.plans import FOUNDER
-from released.stored_clinics import MIDWAY, MIDWAY_TRANSFORMER, answers, unpack
+from released.stored_clinics import MIDWAY, MIDWAY_DESCENT, MIDWAY_TRANSFORMER, answers, unpack
 from released.stored_midway import (
+    DESCENT,
     FORECAST,
     LINKED,
     MEMBERS,
     NETWORK,
     RISK,
     STATISTICS,
+    STOPPED_AFTER,
     STUDIES,
     TRANSFORMER,
     await_end,
@@ -53,9 +55,9 @@ def certified_models(said):
 
 
 def newest_round(node, study):
-    """Return the newest certified round that a node has told of; the stored studies have round 1."""
+    """Return the newest certified round that a node has told of, or else that the stored study has."""
     told = (line for line in node.said if (line["event"], line.get("study")) == ("certified", study))
-    return max((line["round"] for line in told), default=1)
+    return max((line["round"] for line in told), default=STOPPED_AFTER.get(study, 1))
 
 
 def await_further_rounds(node, stored):
@@ -137,7 +139,7 @@ def require_same_results(study, found, said):
         require_same_forecast(found["forecast"], said["forecast"])
     elif study == STATISTICS:
         require_same_statistics(found["results"], said["results"])
-    elif study == RISK:
+    elif study in (RISK, DESCENT):
         require_same(found["predict"], said["predict"], FITTED)
     else:
         require_same(found["models"], said["models"])
@@ -176,7 +178,13 @@ def release(tmp_path_factory):
 
 
 each_consortium = pytest.mark.parametrize(
-    "stored", [MIDWAY, pytest.param(MIDWAY_TRANSFORMER, marks=pytest.mark.torch)], ids=str
+    "stored",
+    [
+        MIDWAY,
+        pytest.param(MIDWAY_TRANSFORMER, marks=pytest.mark.torch),
+        pytest.param(MIDWAY_DESCENT, marks=pytest.mark.slow),
+    ],
+    ids=str,
 )
 
 
