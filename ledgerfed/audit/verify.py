@@ -130,7 +130,7 @@ NO_TRUST = TrustInputs()
 
 
 def verify_bundle(
-    path: Path,
+    path: str | Path,
     trust: TrustInputs = NO_TRUST,
     workers: int = 1,
     progress: Progress | None = None,
@@ -142,7 +142,7 @@ def verify_bundle(
 
     Parameters
     ----------
-    path : pathlib.Path
+    path : str or pathlib.Path
         The bundle, as `ledgerfed audit export` writes it.
     trust : TrustInputs, optional
         Facts from outside, such as another member's hashes. Without them, the bundle can only be consistent
@@ -179,7 +179,7 @@ def verify_bundle(
     >>> report.passed, report.trusted  # consistent in itself; `trust` would tie it to a known federation
     (True, False)
     """
-    case = Case(path, trust, workers, progress, weights_of, row_progress)
+    case = Case(Path(path), trust, workers, progress, weights_of, row_progress)
     results: list[StepResult] = []
 
     # Steps 1 to 13.
