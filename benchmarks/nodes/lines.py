@@ -182,7 +182,6 @@ def parse_arguments() -> tuple[dict[str, Case], argparse.Namespace]:
     parser.add_argument("cases", nargs="*", metavar="CASE", help="by default all")
     for option, (kind, meaning) in OPTIONS.items():
         parser.add_argument(f"--{option}", type=kind, help=meaning)
-    parser.add_argument("--old", action="store_true", help="all sites run 0.2.0")
     parser.add_argument("--patience", type=float, default=1800, help="seconds until a case is given up")
     parser.add_argument("--logs", type=Path, help="keep the nodes' logs and files in LOGS/CASE")
     arguments = parser.parse_args()
@@ -205,10 +204,9 @@ def main() -> int:
     cases, arguments = parse_arguments()
     results, all_checks = {}, []
     for name, case in cases.items():
-        old = range(case.sites) if arguments.old else ()
         with (
             tempfile.TemporaryDirectory() as scratch,
-            Sites(Path(arguments.logs or scratch, name), case.sites, old) as sites,
+            Sites(Path(arguments.logs or scratch, name), case.sites) as sites,
         ):
             try:
                 play(name, case, sites, arguments.patience)

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import argparse
 import sys
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -38,11 +38,11 @@ class Counting(InProcessTransport):
         self.own: Final = members - 1
         self.received = 0
 
-    def publish(self, topic: str, sender: int, data: bytes) -> None:
-        """Send to every other subscriber of a topic."""
-        if sender != self.own:
+    def publish_to(self, topic: str, sender: int, receivers: Collection[int], data: bytes) -> None:
+        """Send to these subscribers of a topic."""
+        if sender != self.own and self.own in receivers:
             self.received += CREDENTIALS + len(topic) + len(data)
-        super().publish(topic, sender, data)
+        super().publish_to(topic, sender, receivers, data)
 
     def request(self, peer: int, protocol: str, data: bytes, sender: int) -> bytes:
         """Ask one peer and return its answer."""

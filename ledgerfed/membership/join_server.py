@@ -41,21 +41,20 @@ from ledgerfed.transport.web_server import listen, web_server
 
 PATH, NODE_PATH = "/v1/join", "/v1/node"
 LISTS_HEADER, TOKEN_HEADER = "Ledgerfed-Lists", "Ledgerfed-Token"
-"""With the first a partner says that it reads lists of endpoints, as released ones do not. The second has the
+"""The first makes an inviter of 0.5.0 name all endpoints of a chain, and not only one. The second has the
 token of another member's invitation."""
 CONNECT_SECONDS: Final = 3.0
 MAX_QUESTION_BYTES: Final = 1 << 14
 INVITED, ASKED, APPROVED, MEMBER = "invited", "asked", "approved", "member"
 ANSWER_KEYS: Final = ("state", "decisions", "chain", "federation")
 FIXED: Final = "fixed"
-"""A further key, once a federation on the scheme `sum` is founded; no release without it can join one."""
+"""A further key, once a federation on the scheme `sum` is founded: the size that it has fixed."""
 TAKES_SIZES: Final = "takes_sizes"
-"""The key that a network's answers have until the founding; an earlier release refuses a declared size."""
+"""The key that a network's answers have until the founding: the partner may declare a size."""
 ONE_PORT: Final = "one_port"
-"""A further key if the federation's addresses are one ports; no release without it can join there."""
+"""A further key if the federation's addresses are one ports."""
 NO_CHAIN, NO_ANCHOR_CHAIN = "none; give your own with --rpc", "http://"
-"""What an answer says in place of a URL. Released partners refuse any further key, quote the first of these
-in their error, and demand that the second begins as a URL does."""
+"""What an answer says in place of a URL. Partners demand that the second begins as a URL does."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,10 +81,10 @@ class Host:
         """The URL of the anchors' chain for partners, empty for none."""
         return for_partners(self.decisions.anchor_chain, self.public_anchor_chain)
 
-    def answer(self, question: bytes, token: bytes | None = None, *, lists: bool = False) -> bytes:
+    def answer(self, question: bytes, token: bytes | None = None) -> bytes:
         """Return the signed answer to a partner's question; a question with a key is a request to join.
 
-        `token` is that of another member's invitation. Without `lists`, one endpoint of each chain is named.
+        `token` is that of another member's invitation.
         """
         guests = self._expected(token)
         name, body = read_question(question, {name: guest.secret for name, guest in guests.items()})
@@ -95,9 +94,7 @@ class Host:
             guest = self.book.change(name, lambda known: _current(known, guest).with_node(node))
         file = self.federation()
         state = _state(name, guest, file)
-        chain, anchors = (
-            ",".join(endpoints(urls)[: None if lists else 1]) for urls in (self.chain_url, self.anchor_url)
-        )
+        chain, anchors = (",".join(endpoints(urls)) for urls in (self.chain_url, self.anchor_url))
         anchors = (anchors or NO_ANCHOR_CHAIN) if self.decisions.anchor_every else ""
         decisions = self.decisions if file is None else self.decisions.in_force(file.config, len(file.places))
         said: dict[str, Any] = {
@@ -221,7 +218,7 @@ def reception(
         return None if shown is None else from_hex("the token", shown, SECRET_BYTES)
 
     def answer(question: bytes, request: Request) -> bytes:
-        return present().answer(question, token_of(request), lists=LISTS_HEADER in request.headers)
+        return present().answer(question, token_of(request))
 
     async def tell(_: Request) -> Response:
         return Response(await run_in_threadpool(lambda: present().presence()))

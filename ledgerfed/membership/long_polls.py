@@ -17,7 +17,7 @@ from ledgerfed.errors import LedgerFedError
 from ledgerfed.store.wakeups import watching
 
 KNOWN_HEADER: Final = "LedgerFed-Known-State"
-"""The state that the invitee was last told. Earlier releases ignore it, and answer at once."""
+"""The state that the invitee was last told."""
 HOLD_SECONDS: Final = 25.0
 LOOK_SECONDS, SHORTEST_PAUSE = 1.0, 0.1
 

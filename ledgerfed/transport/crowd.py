@@ -2,8 +2,8 @@
 
 Rules:
 - from CROWD members on, nodes say to all only what all need, and their timers grow with the `crowd_factor`;
-- a session ends with the program's version and a tag. Releases before 0.2.0 take both for random, and theirs
-  have no tag. So every introduction says whether its sender understands light members and a resting chain.
+- a session ends with the program's version and a tag. So every introduction says which version its sender
+  runs, and a member that must upgrade can be named. A session without the tag is of the version `EARLIER`.
 """
 
 from __future__ import annotations

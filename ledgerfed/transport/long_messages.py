@@ -1,7 +1,6 @@
 """Long messages are announced, and each receiver pulls them in `pieces`: pushed, they would fill slow links.
 
 Rules:
-- a message is pushed whole if one of its receivers takes no pieces;
 - a member's long messages are pulled one at a time, in their order, so one that trickles delays only its own.
   Short messages overtake them;
 - like any message, a long one may be lost with its link.

@@ -2,8 +2,7 @@
 
 A zenoh router that passes a message to a full link reads nothing else from its sender meanwhile, and ends
 that link after some seconds. So receivers keep the links from filling. Rules:
-- a request says how many bytes its first piece may have. Nodes up to 0.2.0 neither say nor read that, and
-  get and give whole answers;
+- a request says how many bytes its first piece may have. A request to all does not, and gets whole answers;
 - a piece is sized to wait about PIECE_SECONDS on the way, so other messages wait no longer behind it;
 - the transfers to one node share WINDOW_BYTES, for which a router's queue has room;
 - both sides keep an unfinished transfer for KEPT_SECONDS, and the same request continues it;

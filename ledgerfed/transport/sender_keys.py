@@ -4,7 +4,7 @@ Rules:
 - a node draws a key for one set of readers, and keeps it in memory. Any change of the set makes a new key,
   so a removed member reads nothing new;
 - a reader fetches the key when a message names it. Until it must have it, messages carry a sealed content
-  key for it too; nodes of 2e47c226 never ask;
+  key for it too;
 - a message that comes before its key waits for it, within the limits of an inbox.
 """
 

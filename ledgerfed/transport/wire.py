@@ -361,7 +361,7 @@ class Wire:
 
 
 def first_bytes_of(query: zenoh.Query) -> int | None:
-    """Return how long the first piece of the answer may be; None: the asker takes only whole answers."""
+    """Return how long the first piece of the answer may be; None: the asker wants it whole."""
     try:
         return max(0, int(query.parameters.get(_FIRST) or ""))
     except ValueError:

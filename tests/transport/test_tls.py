@@ -1,4 +1,4 @@
-"""A node's TLS key: it is the one of earlier releases, links with their nodes, and serves pinned clients."""
+"""A node's TLS key: it is the one of earlier releases, and serves pinned clients."""
 
 from __future__ import annotations
 
@@ -8,22 +8,18 @@ import socket
 import ssl
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
 from pathlib import Path
 
 import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-from support.harness.ports import reserved_port
-from support.harness.waiting import until
 
 from ledgerfed.errors import VerificationError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.transport.tls import TlsKey, require_signed
-from ledgerfed.transport.wire import Plan, Wire
 
 RELEASED = json.loads(Path(__file__).with_name("released_tls.json").read_text("utf-8"))
-"""What the release f92c6ee makes of the first key, with the second as the other member."""
+"""What the release f92c6ee makes of the first key."""
 FIRST, SECOND = TlsKey(demo_key(3, 0)), TlsKey(demo_key(3, 1))
 
 
@@ -33,18 +29,6 @@ def test_pass_and_signatures_are_those_of_earlier_releases() -> None:
     for public, signature in ((SECOND.public, FIRST.sign(b"x")), (b"no key", b""), (FIRST.public, b"junk")):
         with pytest.raises(VerificationError):
             require_signed(public, b"x", signature)
-
-
-@pytest.mark.parametrize("released_listens", [True, False])
-def test_a_node_links_with_a_released_one(released_listens: bool) -> None:
-    both, url = [FIRST.vouched, SECOND.vouched], f"tls://127.0.0.1:{reserved_port()}"
-    shown = {f"{side}_certificate_base64": RELEASED["certificate"] for side in ("listen", "connect")}
-    old = FIRST.configuration("127.0.0.1", both) | shown | {"root_ca_certificate_base64": RELEASED["trusted"]}
-    new = SECOND.configuration("127.0.0.1", both)
-    with closing(Wire()) as listening, closing(Wire()) as dialling:
-        listening.follow(Plan(url, (), old if released_listens else new))
-        dialling.follow(Plan(None, (url,), new if released_listens else old))
-        until(lambda: dialling.neighbours() == {listening.identity})
 
 
 def test_a_server_shows_the_key_of_its_pin_and_leaves_no_file(

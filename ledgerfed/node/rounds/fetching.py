@@ -136,7 +136,7 @@ class Fetcher:
             yield self.ask(first_peer, BLOB, digest, at_most)
 
         # Place 4. The `crowd_factor` is above 1 only in a large federation.
-        if self._chain.is_light(self._transport) and self._transport.crowd_factor > 1:
+        if self._chain.is_light and self._transport.crowd_factor > 1:
             is_any_busy = False
             for peer in validators:
                 try:

@@ -12,7 +12,7 @@ that no round belongs to both. Rules:
 5. The node sees no certificate of an epoch that is not confirmed.
 
 A node keeps all handovers in its journal, and asks its peers for those that it lacks. So the signers may all
-have left. Running nodes also pass them on in their announcements, the only way known to 0.4.0 and earlier.
+have left. Running nodes also pass them on in their announcements, which wake a node that waits.
 """
 
 from __future__ import annotations

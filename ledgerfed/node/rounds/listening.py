@@ -125,7 +125,7 @@ class Listener:
                 with suppress(InvalidValueError):
                     self._inbox.pool.merge(read_evidence(answer), peer)
             # A light node stops asking once it has the sealed leaves.
-            if chain.is_light(self._transport) and self._inbox.pool.sealed is not None:
+            if chain.is_light and self._inbox.pool.sealed is not None:
                 return
 
     def serve_held(self, _sender: int, opened_at: bytes) -> bytes:

@@ -36,8 +36,8 @@ SIGNATURE = "signature"
 TOPICS = (EVIDENCE, PAYLOAD, PROPOSAL, RECEIPT, SIGNATURE)
 """The topics that fill a node's inbox, processed in this order."""
 SETTLED = "settled"
-"""The 32-byte transcript that is final on the sending validator's chain. It confirms a seal or a change of
-members to nodes whose own chain endpoint could have made that up."""
+"""The 32-byte transcript that is final on the sending validator's chain. It confirms a seal to nodes
+whose own chain endpoint could have made that up."""
 STATEMENT = "statement"
 """The hash of a document that the member has signed, and a secret. Together they hash to the salt of its
 opened leaf, which ties the document to the update. It has nothing to do with the class `Statement`."""

@@ -219,7 +219,7 @@ class Recovery:
         """Ask all others what this key has signed; return whether enough validators have answered."""
         question, others = self._chain.view.transcript, len(self._chain.view.members) - 1
         pause = min(4 * (others // CROWD), self._chain.config.windows.commit // PARTS_OF_A_WINDOW)
-        if self._chain.is_light(self._transport):  # outside the committee, it usually asks only validators
+        if self._chain.is_light:  # outside the committee, it usually asks only validators
             pause = 0
         if self._first_asked_in is not None and 0 <= self._chain.head - self._last_asked_in < pause:
             return False
@@ -230,7 +230,7 @@ class Recovery:
             if self._take_answer(peer, answer):
                 answered.add(peer)
             # One validator alone may have heard something, so a validator takes every answer that comes.
-            may_stop = self._chain.is_light(self._transport) or answered >= validators
+            may_stop = self._chain.is_light or answered >= validators
             if may_stop and not self._witnesses.missing(answered):
                 break
         missing = self._witnesses.missing(answered)
@@ -252,7 +252,7 @@ class Recovery:
     def _collect_answers(self, question: bytes) -> Iterator[tuple[int, bytes]]:
         """Yield the peers' answers. A member outside the committee asks only validators, one by one."""
         chain = self._chain
-        if not chain.is_light(self._transport):
+        if not chain.is_light:
             yield from self._transport.request_all(WORD, question, chain.index)
             return
         for peer in chain.view.turns:

@@ -40,9 +40,7 @@ if TYPE_CHECKING:
     from ledgerfed.transport import InProcessTransport
 
 FIRST_WAIT, LONGEST_WAIT = 60.0, 240.0
-"""Seconds for one shard; a peer that does not deliver within them gets twice as many next time.
-
-A node of 0.2.0 still answers a request that is given up, so a short wait would fill a slow line."""
+"""Seconds for one shard; a peer that does not deliver within them gets twice as many next time."""
 QUICK: Final = 0.25
 """Seconds for one shard that are no reason to look for another source."""
 SLOWER: Final = 4

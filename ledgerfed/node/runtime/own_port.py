@@ -24,7 +24,6 @@ from ledgerfed.transport.tunnel.address import is_one_port, place_of, usual_cont
 if TYPE_CHECKING:
     from ledgerfed.ledger.keys import Signer
     from ledgerfed.membership.founder_file import Founder
-    from ledgerfed.node.runtime.progress import Reporter
 
 _CERTIFICATE: Final = re.compile(rb"-----BEGIN CERTIFICATE-----[\w+/=\s]+?-----END CERTIFICATE-----")
 _MAX_AUTHORITIES_BYTES: Final = 1 << 22
@@ -81,13 +80,6 @@ def require_one_port(options: PortOptions, *addresses: str | None) -> None:
 def usual_address(home: Path, text: str) -> str:
     """Return an address as typed, with the scheme of a one port if the federation has those."""
     return usual_contact(text) if read_port_note(home).is_usual else text
-
-
-def listening_address(home: Path, text: str, tell: Reporter) -> str:
-    """Return the `usual_address` of a partner's `--listen`; warn of one that earlier releases refuse."""
-    if is_one_port(text) and not read_port_note(home).is_usual:
-        tell.once("warning", f"members on an earlier release cannot follow a federation with {text} in it")
-    return usual_address(home, text)
 
 
 def further_addresses(home: Path) -> tuple[str | None, ...]:

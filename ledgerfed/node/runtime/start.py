@@ -23,9 +23,9 @@ from ledgerfed.node.runtime.node_setup import Run
 from ledgerfed.node.runtime.own_port import (
     PortOptions,
     further_addresses,
-    listening_address,
     remember_options,
     require_one_port,
+    usual_address,
 )
 from ledgerfed.node.runtime.partner import with_client
 from ledgerfed.node.runtime.storage.closing import settle_founders_privacy
@@ -91,7 +91,7 @@ def start_node(
         if startup is not None:
             if listen is None and startup.address is None:
                 listen = usual_listening(directory)
-            listen = listen and listening_address(directory, listen, control.tell)
+            listen = listen and usual_address(directory, listen)
             require_one_port(port, listen or startup.address, *further_addresses(directory))
         remember_options(directory, port)
         if startup is None:

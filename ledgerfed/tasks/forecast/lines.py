@@ -49,7 +49,7 @@ _SHORT_TERM: Final = """\
 short_term = true  # the global model is not linear in the newest values, and serves from the first hours on
 """
 _LAST_WEEK: Final = """\
-last_week = true  # it tells weekends from working days; remove this line if a partner runs ledgerfed 0.4.0
+last_week = true  # it tells weekends from working days
 """
 _OBSERVED: Final = """\
 observed = [  # known up to the present, and used so many rows later; a member may lack them

@@ -4,8 +4,7 @@ New outcomes start a round only if more than f members have some (`node.rounds.r
 cannot wait for that. Rules:
 - a call names the open round by its transcript, and says nothing else;
 - a node follows the calls of each member in at most MOST_ROUNDS rounds a day, which is one longest fit. So a
-  hostile member costs the others a bounded amount of gas;
-- a node of an earlier release does not hear calls. It joins once more than f others have committed.
+  hostile member costs the others a bounded amount of gas.
 """
 
 from __future__ import annotations

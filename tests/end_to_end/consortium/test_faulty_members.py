@@ -48,8 +48,16 @@ class Pair:
             index=1,
             on_refused=lambda _, error: self.refused.append(str(error)),
         )
-        # Like a node of 0.3.0, it has no answer to a question that lists what the asker has.
-        self.transport.serve(0, DOSSIER, lambda _, question: self.dossiers.get(question, b""))
+        self.transport.serve(0, DOSSIER, self._answer)
+
+    def _answer(self, _sender, question):
+        """Return all of a dossier, also the documents that the asker has listed as its own."""
+        proposal, listed = question[:32], question[32:]
+        data = self.dossiers.get(proposal, b"")
+        if not data or not listed:
+            return data
+        dossier = exchange._Dossier.from_bytes(data)
+        return exchange._Supplement(dossier.answers, dossier.start).to_bytes()
 
     def send(self, proposal=PROPOSAL, answers=(), start=None):
         data = exchange._Dossier(signed_proposal(proposal), tuple(answers), start).to_bytes()

@@ -1,4 +1,4 @@
-"""Members send each other only the answers that the other lacks, and all to one of an earlier release."""
+"""Members send each other only the answers that the other lacks."""
 
 from unittest.mock import Mock
 
@@ -12,8 +12,7 @@ from ledgerfed.protocol.charter import Stance
 from ledgerfed.transport import InProcessTransport
 
 
-@pytest.mark.parametrize("is_released", [False, True])
-def test_only_the_missing_answer_travels(founded_on_paper, tmp_path, monkeypatch, is_released):
+def test_only_the_missing_answer_travels(founded_on_paper, tmp_path, monkeypatch):
     monkeypatch.setattr("ledgerfed.node.runtime.repeating.FIRST_PAUSE", 0)
     sites, transport, sent = copied(founded_on_paper, tmp_path), InProcessTransport(), []
     books = [StudyBook(sites.home(name)) for name in ("north", "south")]
@@ -25,7 +24,7 @@ def test_only_the_missing_answer_travels(founded_on_paper, tmp_path, monkeypatch
     )
 
     def serve(sender, question):
-        sent.append(b"" if is_released and len(question) != 32 else giver._serve(sender, question))
+        sent.append(giver._serve(sender, question))
         return sent[-1]
 
     transport.serve(0, exchange.DOSSIER, serve)
@@ -38,7 +37,7 @@ def test_only_the_missing_answer_travels(founded_on_paper, tmp_path, monkeypatch
     (given,), (taken,) = giver.look(ADDRESSES), taker.look(ADDRESSES)
 
     assert taken.answers == given.answers
-    assert [data.count(b'"stance"') for data in sent if data] == ([2, 3, 4] if is_released else [2, 1, 1])
+    assert [data.count(b'"stance"') for data in sent if data] == [2, 1, 1]
 
 
 def test_a_node_that_knows_no_members_yet_pauses_although_its_inventory_is_due():

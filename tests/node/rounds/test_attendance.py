@@ -29,7 +29,7 @@ NOTHING = Reading(())
 
 
 class Watch:
-    """What the nodes of a world would note down; those that are `silent` run an earlier release."""
+    """What the nodes of a world would note down; those that are `silent` say nothing of their turnout."""
 
     def __init__(self, world, silent=()):
         self.world, self.now = world, 1.0

@@ -15,19 +15,11 @@ WINDOWS = Windows(commit=160, force=3, score=160, certify=160, challenge=3)
 
 
 class Post(InProcessTransport):
-    """Holds each message of a round until the test delivers it; members outside the committee are light."""
-
-    has_released_member = False
+    """Holds each message of a round until the test delivers it."""
 
     def __init__(self):
         super().__init__()
         self.held, self.sent = [], []
-
-    def publish(self, topic, sender, data):
-        self.publish_to(topic, sender, self._listeners(topic, sender), data)
-
-    def send(self, topic, sender, receiver, data):
-        self.publish_to(topic, sender, [receiver], data)
 
     def publish_to(self, topic, sender, receivers, data):
         copies = [(peer, Message(topic, sender, data)) for peer in receivers if peer != sender]

@@ -20,7 +20,7 @@ from ledgerfed.membership.endpoint_note import EndpointNote, read_endpoint_note,
 from ledgerfed.membership.endpoint_notices import EndpointNotice, Expected, write_notices
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.founder_file import Founder
-from ledgerfed.membership.invitation import Invitation, node_document, write_question
+from ledgerfed.membership.invitation import Invitation, node_document
 from ledgerfed.membership.invitees import Invitees, invited
 from ledgerfed.membership.join_client import ask
 from ledgerfed.membership.join_server import ASKED, MEMBER, reception
@@ -112,7 +112,7 @@ def _founders_door(founder: Founder):
 def test_a_new_federation_is_private_and_its_door_is_the_pinned_one(founder: Founder) -> None:
     invitation = _invite("south", "north")
     assert is_private(Path("north"))
-    assert invitation.to_text().rpartition(":")[2].startswith("for-newer-"), "released programs quote it"
+    assert invitation.to_text().rpartition(":")[2].startswith("for-newer-"), "partners of 0.5.0 expect that"
     other = invitation.url.partition("#")[0] + TlsKey(demo_key(8, 9)).pin
     with _founders_door(founder) as warnings:
         assert (ask(invitation).chain_url, warnings) == ("http://a,http://b", [])
@@ -131,8 +131,6 @@ def test_an_invitation_of_an_earlier_release_still_works_and_the_founder_is_told
     with _founders_door(founder) as (warning,):
         assert ask(earlier, ASKING).state == ASKED
     assert "`ledgerfed up --private`" in warning
-    answer = host_of(home, own_signer(home), read_endpoint_note(home)).answer(write_question(earlier, {}))
-    assert b'"chain":"http://a"' in answer, "a released partner takes one endpoint"
 
 
 @pytest.mark.usefixtures("founder")

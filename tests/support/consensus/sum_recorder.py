@@ -55,9 +55,9 @@ class Recorder(LossyTransport):
         self.dead: set[int] = set()
         self.letters: Counter[int] = Counter()
 
-    def publish(self, topic: str, sender: int, data: bytes) -> None:
+    def publish_to(self, topic: str, sender: int, receivers: Collection[int], data: bytes) -> None:
         self.said.append(message := Message(topic, sender, data))
-        super().publish(topic, sender, data)
+        super().publish_to(topic, sender, receivers, data)
         if sender in self.doomed and self._dies(sender, step_of(message)):
             raise KilledError
 

@@ -26,7 +26,7 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Any
 
-from released.clinics import ROOT, released
+from released.clinics import ROOT
 
 from support.harness.command_line import Ended
 from support.harness.ports import reserved_port
@@ -36,8 +36,6 @@ from support.harness.waiting import PATIENCE, until
 from support.lines.relay import LOOPBACK, Relay
 from support.lines.site_main import SETUP
 
-RELEASE = "d8bc4538"
-"""The commit of 0.2.0."""
 POLL_SECONDS = 0.05
 
 Event = dict[str, Any]
@@ -159,19 +157,16 @@ class Site:
 
 
 class Sites:
-    """So many sites in a folder, of which the `old` ones run 0.2.0; `with` ends all their processes."""
+    """So many sites in a folder; `with` ends all their processes."""
 
-    def __init__(self, folder: Path, count: int, old: Collection[int] = ()) -> None:
+    def __init__(self, folder: Path, count: int) -> None:
         self.folder = folder.absolute()
         self.folder.mkdir(parents=True, exist_ok=True)
         adopt_orphans()
         with ExitStack() as stack:
             self.relay = stack.enter_context(Relay(count))
-            programs = dict.fromkeys(range(count), stack.enter_context(closing(_preload(ROOT))))
-            if old:
-                source = released(RELEASE, self.folder / RELEASE).source
-                programs |= dict.fromkeys(old, stack.enter_context(closing(_preload(source))))
-            self._sites = [Site(number, self.folder, self.relay, programs[number]) for number in range(count)]
+            program = stack.enter_context(closing(_preload()))
+            self._sites = [Site(number, self.folder, self.relay, program) for number in range(count)]
             for site in self._sites:
                 stack.callback(site.kill)
             self._stack = stack.pop_all()
@@ -218,11 +213,11 @@ class Sites:
         self.wait("started")
 
 
-def _preload(source: Path) -> Preloaded:
+def _preload() -> Preloaded:
     return Preloaded(
         "from support.lines.site_main import main; main()",
-        PYTHONPATH=os.pathsep.join(map(str, (source, source / "api", ROOT / "tests"))),
-        PYTHONSAFEPATH="1",  # the working directory has today's code
+        PYTHONPATH=os.pathsep.join(map(str, (ROOT, ROOT / "api", ROOT / "tests"))),
+        PYTHONSAFEPATH="1",
         PYTHONDONTWRITEBYTECODE="",  # else each copy compiles the modules that it imports
         OMP_NUM_THREADS="1",
         OPENBLAS_NUM_THREADS="1",

@@ -35,9 +35,6 @@ class LossyTransport(InProcessTransport):
         self._under_way: dict[tuple[str, int], list[tuple[int, int, Message]]] = defaultdict(list)
         self._looks: dict[tuple[str, int], int] = defaultdict(int)
 
-    def publish(self, topic: str, sender: int, data: bytes) -> None:
-        self.publish_to(topic, sender, self._listeners(topic, sender), data)
-
     def publish_to(self, topic, sender, receivers, data):
         message = Message(topic, sender, data)
         with self._lock:

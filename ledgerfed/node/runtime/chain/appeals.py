@@ -43,5 +43,5 @@ def appeal(links: ZenohTransport, host: bytes, copy: Blocks) -> None:
     addresses = [peer.address for peer in links.peers]
     if host in addresses and len(copy):
         newest = hash_of(copy.read(len(copy) - 1, 1)[0])
-        with suppress(WaitTimeoutError):  # it is away, asks already, or is of an earlier release
+        with suppress(WaitTimeoutError):  # it is away, or asks already
             links.request(addresses.index(host), APPEAL, newest, links.index)

@@ -1,8 +1,8 @@
 """Makes the rest of a window's blocks at once on the embedded chain, if every member has waived it.
 
 Rules:
-- all present members of the consortium count, whatever their studies. One that is away, silent or of an
-  earlier release has not waived;
+- all present members of the consortium count, whatever their studies. One that is away or silent has not
+  waived;
 - a waiver counts for VALID_SECONDS, longer in a crowd, while the blocks that it names are on the chain, and
   none of its contracts has had an event since;
 - nothing is skipped while a transaction waits: it may be an objection;

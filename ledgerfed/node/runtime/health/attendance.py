@@ -208,7 +208,7 @@ class Attendance:
 
     def _unsigned(self) -> tuple[int, ...]:
         view, pool = self._node.chain.view, self._node.inbox.last_pool
-        is_light = self._node.chain.is_light(self._node.ports.transport)
+        is_light = self._node.chain.is_light
         if is_light or not view.aborted or pool is None or pool.view.round != view.aborted[-1].round:
             return ()
         parts = {Phase.SEALED: pool.commitments.keys(), Phase.SCORED: pool.certificates.keys()}

@@ -1,8 +1,7 @@
 """Finds out who sits out, and whether too few members send for a round to be certified.
 
 Rules:
-- a member sits out if it says so. Of one that says nothing, as a node of an earlier release, the last
-  certified round tells;
+- a member sits out if it says so. Of one that says nothing, the last certified round tells;
 - a round is wanted once more than f members have committed in it, since then all others join who can. The
   round for the first model, and each round of a task that trains in every round, is always wanted;
 - updates lack if a wanted round has had too few for PATIENCE_SECONDS. Members of such a task, and those that

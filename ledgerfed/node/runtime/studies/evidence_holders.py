@@ -31,7 +31,7 @@ from ledgerfed.transport.node_transport import NodeTransport
 
 FILE: Final = "evidence-holders.json"
 ASK_SECONDS: Final = 5.0
-"""A node asks for so long: a resting study of 0.2.0 answers only after a first request has woken it."""
+"""A node asks for so long: a request or its answer may be lost."""
 WAIT_SECONDS, LOOK_SECONDS = 30.0, 0.1
 """How long a command waits for its node, and between two looks."""
 

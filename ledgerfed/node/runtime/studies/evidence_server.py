@@ -4,8 +4,8 @@ Rules:
 - it answers on the study's own transport, so only the study's members are heard, and all is encrypted;
 - the chain must have shown lately that the asker is still a member;
 - a member that was away needs the handovers of each epoch before it uses its rounds;
-- a member that starts needs validators' `word` before it signs, and one of 0.4.0 before it uses any round. A
-  node that hears no round gives it only if the study is over for all, so that nothing more is signed;
+- a member that starts needs validators' `word` before it signs. A node that hears no round gives it only if
+  the study is over for all, so that nothing more is signed;
 - it takes no lock and writes nothing, so the study can be erased under it.
 """
 

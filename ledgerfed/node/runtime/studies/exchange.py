@@ -3,8 +3,7 @@
 Rules:
 - a node publishes an inventory, one hash for each study, and fetches the studies in which another's differs.
   It fetches no state of a study twice, and does not hurry to publish one that another member has published;
-- of a study that it knows, a node names the documents that it has, and gets only the others. A node of 0.3.0
-  or earlier gives no answer to that, and is asked for the whole dossier;
+- of a study that it knows, a node names the documents that it has, and gets only the others;
 - in a crowd, inventories pass through the committee (`inventory_relay`);
 - a document counts by its author's signature, whoever brings it;
 - a start counts for its author once another member holds it. Until then it gives way to one that is in use,
@@ -233,14 +232,17 @@ class StudyExchange:
 
         Return None if the member has just started again and has none yet; it then sends a new inventory.
         """
-        if (held := self._held.get(proposal)) is not None:
-            record = held[1]
-            marks = b"".join(digest[:_MARK_BYTES] for digest in (proposal, *_hashes(record)))
-            if data := self._transport.request(member, DOSSIER, proposal + marks, self._index):
-                lacking = _Supplement.from_bytes(data)
-                return _Dossier(record.signed, lacking.answers, lacking.start)
-        data = self._transport.request(member, DOSSIER, proposal, self._index)
-        return _Dossier.from_bytes(data) if data else None
+        held = self._held.get(proposal)
+        if held is None:
+            data = self._transport.request(member, DOSSIER, proposal, self._index)
+            return _Dossier.from_bytes(data) if data else None
+        record = held[1]
+        marks = b"".join(digest[:_MARK_BYTES] for digest in (proposal, *_hashes(record)))
+        data = self._transport.request(member, DOSSIER, proposal + marks, self._index)
+        if not data:
+            return None
+        lacking = _Supplement.from_bytes(data)
+        return _Dossier(record.signed, lacking.answers, lacking.start)
 
     def _refuse(self, sender: int, error: Exception) -> None:
         """Tell a fault; its sender chooses part of the words, and must not fill the log with them."""
