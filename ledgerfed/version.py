@@ -3,6 +3,8 @@
 from typing import Final
 
 VERSION: Final = "0.5.0"
+OLDEST_PEER: Final = "0.5.0"
+"""The oldest release whose nodes speak the protocol of this one."""
 EARLIER: Final = "0.1.0"
 """What every release before 0.2.0 calls itself."""
 

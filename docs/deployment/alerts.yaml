@@ -74,6 +74,10 @@ groups:
         for: 5m
         annotations:
           summary: The node here does not hear all members. `ledgerfed status` names them.
+      - alert: MembersOutdated
+        expr: ledgerfed_members_outdated == 1
+        annotations:
+          summary: Members must upgrade ledgerfed. `ledgerfed status` names them.
       - alert: CertificateExpires
         expr: ledgerfed_certificate_expires == 1
         for: 1m

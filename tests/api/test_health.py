@@ -121,6 +121,20 @@ def test_a_missing_quorum_fails_health_and_a_change_that_waits_is_listed(serve) 
     assert "member 2" not in health(2, 3)[1]["quorum-missing"]
 
 
+@pytest.mark.usefixtures("note_time")
+def test_health_metrics_and_the_page_name_a_member_that_must_upgrade(serve) -> None:
+    served = serve(hosts="testserver")
+    write_names(served.workspace, ("north", "south", "east", "west"))
+    peers = [{"index": 3, "silent": 1.0, "version": "0.4.0"}]
+    (served.workspace / FILE).write_text(json.dumps({"at": int(time.time()), "url": None, "peers": peers}))
+    health = served.client.get("/v1/node/health")
+    check = health.json()["checks"][-1]
+    assert (health.status_code, check["name"]) == (200, "members-outdated")
+    assert "west (runs 0.4.0) must upgrade" in check["detail"]
+    assert "west (runs 0.4.0) must upgrade" in served.client.get("/banner").text
+    assert "ledgerfed_members_outdated 1.0" in served.client.get("/metrics").text
+
+
 def test_what_may_not_be_indexed_yet_is_not_called_unknown(serve) -> None:
     served = serve()
     assert served.get("/rounds/99").status_code == 404

@@ -53,6 +53,16 @@ def test_an_absent_relayer_is_named_with_the_time_of_the_takeover() -> None:
     )
 
 
+def test_members_of_a_release_before_the_oldest_peer_are_told_to_upgrade() -> None:
+    versions = ["0.10.0", "0.4.0", "0.5.0", None, "0.1.0"]
+    peers = [{"index": index, "version": version} for index, version in enumerate(versions)]
+    node = replace(NODE, note={"peers": peers})
+    (concern,) = concerns(node, None, None, (), NAME, 100.0)
+    assert (concern.kind, concern.members, concern.stops) == ("members-outdated", ("south", "isle"), False)
+    assert concern.what.startswith("south (runs 0.4.0), isle (runs 0.1.0) must upgrade to ledgerfed 0.5.0")
+    assert "members-outdated" not in said(replace(node, runs=False))
+
+
 def test_the_plain_status_does_not_refer_to_itself_for_who_runs_the_chain() -> None:
     assert "--study" not in said(None, replace(CHAIN, is_away=True))["chain-away"]
 

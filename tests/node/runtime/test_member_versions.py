@@ -5,12 +5,14 @@ import os
 
 import pytest
 
+from ledgerfed.node.runtime.studies import member_versions
 from ledgerfed.node.runtime.studies.member_versions import upgrades_in_words, versions_in_words
 from ledgerfed.protocol.versions import RULES
 from ledgerfed.transport.crowd import new_session, version_of
 from ledgerfed.version import VERSION
 
 VERSIONS = {"north": "0.10.0", "south": "0.1.0", "east": "0.2.0", "west": None}
+BOTH_MUST_UPGRADE = "south, east must upgrade to ledgerfed 0.5.0 to take part"
 
 
 def test_a_session_tells_the_version_that_made_it():
@@ -28,13 +30,13 @@ def test_members_are_listed_by_version():
 @pytest.mark.parametrize(
     ("settings", "asked", "said"),
     [
-        ('{"rules": 9}', [*VERSIONS], "south must upgrade to ledgerfed 0.2.0 to take part"),
-        ('{"rules": 9}', ["north", "west"], ""),
+        ('{"rules": 12}', [*VERSIONS], BOTH_MUST_UPGRADE),
         ('{"rules": 12}', ["north", "east"], "east must upgrade to ledgerfed 0.5.0 to take part"),
-        ('{"rules": 8}', [*VERSIONS], ""),
-        ("{}", [*VERSIONS], ""),
-        ('{"rules": []}', [*VERSIONS], ""),
-        ("[", [*VERSIONS], ""),
+        ('{"rules": 12}', ["north", "west"], ""),
+        ('{"rules": 8}', [*VERSIONS], BOTH_MUST_UPGRADE),
+        ("{}", [*VERSIONS], BOTH_MUST_UPGRADE),
+        ('{"rules": []}', [*VERSIONS], BOTH_MUST_UPGRADE),
+        ("[", ["north", "west"], ""),
     ],
 )
 def test_only_members_that_are_too_old_for_a_study_are_named(settings, asked, said):
@@ -42,6 +44,6 @@ def test_only_members_that_are_too_old_for_a_study_are_named(settings, asked, sa
 
 
 def test_the_newest_rules_name_their_version_and_later_ones_ask_this_site():
-    assert "south must" in upgrades_in_words(json.dumps({"rules": RULES.version}), ["south"], VERSIONS)
+    assert RULES.version in member_versions._FIRST_WITH_RULES
     later = json.dumps({"rules": RULES.version + 1})
     assert upgrades_in_words(later, ["south"], VERSIONS).startswith("this site must upgrade")

@@ -28,7 +28,6 @@ def start_study(
     name: str,
     options: Sequence[object],
     inputs: Callable[[Site], Sequence[object]],
-    proposer: int = 0,
 ) -> None:
     """Propose a study with `options`, and approve it; `inputs` gives a site's own arguments."""
 
@@ -36,11 +35,10 @@ def start_study(
         site.wait("proposed", study=name)
         site.run("study", "approve", name, *inputs(site), "--yes")
 
-    sites[proposer].run(
-        "study", "propose", name, *inputs(sites[proposer]), *options, "--purpose", "Slow lines"
-    )
+    proposer, *others = sites
+    proposer.run("study", "propose", name, *inputs(proposer), *options, "--purpose", "Slow lines")
     with ThreadPoolExecutor(APPROVALS_AT_ONCE) as pool:
-        list(pool.map(approve, (site for site in sites if site.number != proposer)))
+        list(pool.map(approve, others))
 
 
 def start_network_study(
@@ -50,7 +48,6 @@ def start_network_study(
     values: int,
     rounds: int,
     training_seconds: float = 0,
-    proposer: int = 0,
 ) -> None:
     """Start a study that trains so many `values`; nodes report its end as "finished"."""
     shutil.copy(client.__file__, sites.folder / "client.py")
@@ -59,18 +56,16 @@ def start_network_study(
         arguments = {"values": values, "site": site.number, "seconds": training_seconds}
         return ["--client=client.py:Client", *(f"--option={key}={value}" for key, value in arguments.items())]
 
-    start_study(sites, name, ["--rounds", rounds, *options], inputs, proposer)
+    start_study(sites, name, ["--rounds", rounds, *options], inputs)
 
 
-def start_statistics_study(
-    sites: Sites, name: str, *options: object, analysis: str = COX, proposer: int = 0
-) -> None:
+def start_statistics_study(sites: Sites, name: str, *options: object, analysis: str = COX) -> None:
     """Start an analysis of each site's `patients`; nodes report its end as "converged"."""
     (sites.folder / f"{name}.toml").write_text(f"{COLUMNS}analysis = [{analysis}]\n")
     for site in sites:
         patients(site, name).to_csv(sites.folder / f"{name}-{site.name}.csv", index=False)
     task = "--task", "statistics", "--option", f"plan={name}.toml"
-    start_study(sites, name, [*task, *options], lambda site: [f"{name}-{site.name}.csv"], proposer)
+    start_study(sites, name, [*task, *options], lambda site: [f"{name}-{site.name}.csv"])
 
 
 def patients(site: Site, study: str) -> pd.DataFrame:

@@ -67,6 +67,7 @@ from ledgerfed.store.study_folders import consortium_home, is_study, study_folde
 from ledgerfed.store.validator_sight import read_validator_sight
 from ledgerfed.transport import peers_note
 from ledgerfed.transport.certificate import Certificate
+from ledgerfed.version import OLDEST_PEER, numbers_of
 
 NODE_STOPPED, CHAIN_AWAY, QUORUM_MISSING = "node-stopped", "chain-away", "quorum-missing"
 RULES_MISSING, CHANGE_WAITS, DISK_FULL = "rules-missing", "change-waits", "disk-full"
@@ -76,6 +77,7 @@ STUDY_FAILS, STUDY_HELD_UP, STUDY_WAITS = "study-fails", "study-held-up", "study
 LINK_FAILS, STUDY_UNSTARTED = "link-fails", "study-unstarted"
 POLICY_DAMAGED, MAIL_FAILS = "policy-damaged", "mail-fails"
 CERTIFICATE_EXPIRES, MEMBERS_UNHEARD = "certificate-expires", "members-unheard"
+MEMBERS_OUTDATED = "members-outdated"
 MODEL_DRIFTS, DRIFT_UNMEASURED = "model-drifts", "drift-unmeasured"
 INVALID_BLOCK, ROUNDS_LACKING, HOST_WAITS = "invalid-block", "rounds-lacking", "host-waits"
 HOST_WAIT_SECONDS: Final = 30
@@ -99,6 +101,7 @@ TITLES: Final = {
     LINK_FAILS: "This member's node cannot link to another node or a relay.",
     QUORUM_MISSING: "Too few members are heard to certify a round.",
     MEMBERS_UNHEARD: "This member's node does not hear all members.",
+    MEMBERS_OUTDATED: "Members must upgrade ledgerfed.",
     RULES_MISSING: "This member's node cannot follow the rules in force.",
     TERMS_CHANGED: "New terms disclose more than this member has accepted.",
     POLICY_DAMAGED: "This site's policy cannot be read.",
@@ -526,6 +529,8 @@ def concerns(
         if seen is not None and seen.is_away:
             found.append(_chain_away(seen, now))
             break
+    if live is not None:
+        found += _outdated_members(live, name)
     if live is not None and live.standing is not None:
         roster = live.standing.roster
         is_complete = live.standing.is_complete
@@ -547,6 +552,28 @@ def concerns(
     is_note_newest = noted is not None and (live is not None or standing is None)
     newest = noted if is_note_newest else standing
     return (*found, *_changes(newest, motions))
+
+
+def _outdated_members(node: NodeSight, name: Names) -> Iterator[Concern]:
+    """Yield the members whose nodes were last heard with a release before OLDEST_PEER.
+
+    They miss messages, as if their links lost them. If rounds stop for that, another concern says so.
+    """
+    outdated = {}
+    for peer in node.note.get("peers", ()):
+        version = peer.get("version")  # None until the member has been heard
+        if version is not None and numbers_of(version) < numbers_of(OLDEST_PEER):
+            outdated[peer["index"]] = version
+    if not outdated:
+        return
+    members = ", ".join(f"{name(index)} (runs {version})" for index, version in outdated.items())
+    yield Concern(
+        MEMBERS_OUTDATED,
+        f"{members} must upgrade to ledgerfed {OLDEST_PEER} or later. An older node misses messages of this "
+        "one, and counts among the faulty members that a committee tolerates.",
+        "There, make a backup, stop the node, install the new release, and run `ledgerfed up`.",
+        members=tuple(map(name, outdated)),
+    )
 
 
 def span(seconds: float) -> str:

@@ -12,9 +12,10 @@ from typing import Final
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.node.runtime.health.standing import NodeSight
 from ledgerfed.protocol.versions import RULES
-from ledgerfed.version import EARLIER, VERSION, numbers_of
+from ledgerfed.version import EARLIER, OLDEST_PEER, VERSION, numbers_of
 
-_FIRST_WITH_RULES: Final = {9: "0.2.0", 10: "0.3.0", 11: "0.4.0", 12: "0.5.0"}
+_FIRST_WITH_RULES: Final = {12: "0.5.0"}
+"""The first release that knows each version of the rules; a study under older ones needs OLDEST_PEER."""
 
 
 def member_versions(file: FederationFile, node: NodeSight | None) -> dict[str, str | None]:
@@ -40,7 +41,7 @@ def upgrades_in_words(settings: str, asked: Sequence[str], versions: Mapping[str
     rules = _rules_in(settings)
     if rules > RULES.version:
         return f"this site must upgrade, since the study needs a ledgerfed newer than {VERSION}"
-    needed = _FIRST_WITH_RULES.get(rules, EARLIER)
+    needed = _FIRST_WITH_RULES.get(rules, OLDEST_PEER)
     behind = [name for name in asked if numbers_of(versions.get(name) or needed) < numbers_of(needed)]
     return f"{', '.join(behind)} must upgrade to ledgerfed {needed} to take part" if behind else ""
 
