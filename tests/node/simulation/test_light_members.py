@@ -2,8 +2,11 @@
 
 from collections import defaultdict
 
+import numpy as np
+import pandas as pd
 import pytest
 
+import ledgerfed as lf
 from ledgerfed.cli.evaluation.demo import NODES, TRANSIT, demo_members
 from ledgerfed.node.rounds.messages import (
     EVIDENCE,
@@ -16,6 +19,7 @@ from ledgerfed.node.rounds.messages import (
     Statement,
 )
 from ledgerfed.node.runtime.chain.devnet import own_chain
+from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.simulation.nodes import simulated_nodes
@@ -68,3 +72,13 @@ def test_members_outside_the_committee_get_only_a_light_members_messages_and_end
                 fragment = RoundEvidence.from_bytes(message.data)
                 assert message.sender < SEATS
                 assert fragment.openings == fragment.commitments == fragment.reveals == (), "only leaves"
+
+
+@pytest.mark.slow
+def test_a_secure_sum_with_light_members_gives_the_fit_of_the_run_in_memory(tmp_path):
+    rng, sites = np.random.default_rng(0), 9
+    rows = pd.DataFrame(rng.normal(size=(60 * sites, 2)).round(2), columns=["x", "y"])
+    rows["member"] = [f"site {row % sites}" for row in rows.index]
+    on_chain = lf.simulate_statistics(rows, workspace=tmp_path / "study").glm("y ~ x")
+    assert len(require_founded(on_chain.workspace).config.committee) < sites
+    assert on_chain.params.equals(lf.simulate_statistics(rows).glm("y ~ x").params)
