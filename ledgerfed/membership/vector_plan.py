@@ -31,7 +31,7 @@ _COUNTS: Final = {
     "patience": (0, MAX_ROUNDS),
 }
 _FIRST_FIELDS: Final = ("rule", "top_k", "bits", "gossip_steps", "stale_rounds", "stale_discount")
-"""A document always has these, and the later fields only if they are set."""
+"""A document always has these. It has the others only if they are set: signed proposals spell a plan so."""
 TURNED_OFF: Final = {
     "rounds": 0,
     "patience": 0,

@@ -16,7 +16,6 @@ from ledgerfed.store.kept_history import FILE as HISTORY
 from ledgerfed.store.migrated_copy import MigratedCopy, is_read_only
 from ledgerfed.store.migrations import upgrade
 from ledgerfed.store.outbox import Outbox
-from ledgerfed.store.port_note import read_port_note
 from ledgerfed.store.shares import SHARES, ShareStore
 from ledgerfed.store.states import States
 
@@ -101,7 +100,7 @@ def open_store(directory: Path, database_url: str | None = None) -> Store:
             original, database = database, MigratedCopy(database)
             original.close()
         else:
-            mark_current(directory, has_one_port=read_port_note(directory).is_usual)
+            mark_current(directory)
         return Store(directory, database)
     except BaseException:
         database.close()

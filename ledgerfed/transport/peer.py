@@ -62,7 +62,7 @@ class Peer(Record):
             require_signer(pass_digest(public), signature, self.address, "a TLS pass")
 
     def document(self) -> dict[str, Any]:
-        """Return the JSON object; earlier releases refuse the key `stake`, so it is there only when set."""
+        """Return the JSON object; it has `stake` only if that is set, so signed motions keep their hashes."""
         return without_unset(Record.document(self), ("stake",))
 
     @classmethod

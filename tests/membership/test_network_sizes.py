@@ -164,10 +164,10 @@ def test_a_name_may_hold_an_equals_sign():
 
 
 @pytest.mark.parametrize("size", [None, 300])
-def test_a_directory_has_the_key_size_only_if_it_is_set(tmp_path, size):
+def test_a_directory_remembers_the_size_or_that_there_is_none(tmp_path, size):
     startup = startup_of(NetworkDecisions(name="labs", members=4), "", None, Source(""), Links())
     remember(tmp_path, replace(startup, client=OwnClient("c.py:make", size=size)))
-    assert ("size" in json.loads((tmp_path / JOINED).read_text())["client"]) == bool(size)
+    assert json.loads((tmp_path / JOINED).read_text())["client"]["size"] == size
     assert remembered(tmp_path).client.size == size
 
 

@@ -134,7 +134,7 @@ def test_the_names_of_long_series_and_the_flags_of_a_few_stay_listed(tmp_path):
         assert listed(tmp_path, rows) == {"day", "beds", "open", heading}
 
 
-def test_an_answer_is_stored_and_needs_format_2_only_where_the_kinds_do_not_tell(tmp_path):
+def test_an_answer_is_stored_in_the_newest_format(tmp_path):
     data = data_set(tmp_path, registry().assign(record_id=range(300)))
     record, *entries = data.suggest_codebook().entries[::-1]
 
@@ -143,10 +143,10 @@ def test_an_answer_is_stored_and_needs_format_2_only_where_the_kinds_do_not_tell
         codebook, document = data.codebook(), json.loads((tmp_path / "codebooks/table.json").read_text())
         return getattr(codebook.id_entry(), "column", None), document["format"], len(codebook.notes)
 
-    assert stored(entries) == (None, 1, 1)
+    assert stored(entries) == (None, 2, 1)
     assert stored(entries, id_column="") == (None, 2, 0)
     assert data.suggest_codebook().id_column == ""
-    assert stored(entries, id_column="nhc") == ("nhc", 1, 0)
+    assert stored(entries, id_column="nhc") == ("nhc", 2, 0)
     assert stored([record, *entries], id_column="nhc") == ("nhc", 2, 0)
     for answer, words in ("", "no id, and 'record_id' is one"), ("mrn", "'mrn' is no column"):
         with pytest.raises(InvalidValueError, match=words):

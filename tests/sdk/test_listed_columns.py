@@ -472,7 +472,10 @@ def test_a_forecast_takes_the_increase_of_what_the_codebook_calls_a_counter(site
     formats = [
         json.loads((sites.home(name) / "codebooks/ward.json").read_text()) for name in ("north", "south")
     ]
-    assert [(book["format"], "agg" in book["entries"][0]) for book in formats] == [(1, False), (2, True)]
+    assert [(book["format"], any(entry["agg"] for entry in book["entries"])) for book in formats] == [
+        (2, False),
+        (2, True),
+    ]
 
 
 def test_a_custodian_says_in_the_form_what_a_number_is_in_forecasts(sites):

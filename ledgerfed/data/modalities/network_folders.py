@@ -41,7 +41,7 @@ DEFAULT_NETWORK: Final = "timm/resnet18.a1_in1k"
 _IMPLIED: Final = {DEFAULT_NETWORK: "491b427b45c94c7fb0e78b5474cc919aff584bbf"}
 """The revision of a network whose settings name none. Federations rely on it, so it never changes.
 
-It is not written into their settings, since earlier releases refuse a setting that they do not know."""
+Their settings leave it out: they are part of a basis, which every member must derive with the same hash."""
 _MAIN: Final = "main"
 _NAME: Final = re.compile(r"\w[\w.-]*/\w[\w.-]*", re.ASCII)
 _REVISION: Final = re.compile(r"\w[\w./-]{0,99}", re.ASCII)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from decimal import Decimal
-from typing import Any, Final
+from typing import Final
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.membership.disclosure import disclosure_for
@@ -15,7 +15,7 @@ from ledgerfed.membership.studies.genesis import planned_configuration
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.document import Record, unset, without_unset
+from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.risk.basis import require_decimal
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
@@ -66,14 +66,10 @@ class Outline(Record):
             if (text := getattr(self, name)) is not None and Decimal(require_decimal(name, text)) <= 0:
                 raise InvalidValueError(f"{name} is above zero, got {text}")
 
-    def document(self) -> dict[str, Any]:
-        """Return the JSON object; earlier releases know no rule for a release, and no role."""
-        return without_unset(Record.document(self), _OPTIONAL)
-
     @classmethod
     def from_document(cls, document: object) -> Outline:
-        """Read the JSON object; InvalidValueError: it is malformed."""
-        return cls.completed(document, **unset(document, _OPTIONAL))
+        """Read the JSON object, which may lack the optional keys; InvalidValueError: it is malformed."""
+        return cls.completed(dict.fromkeys(_OPTIONAL) | document if isinstance(document, dict) else document)
 
     @classmethod
     def of(cls, config: FederationConfig, *, is_proposer: bool = False) -> Outline:

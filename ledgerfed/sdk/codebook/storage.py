@@ -19,7 +19,7 @@ from ledgerfed.store.lock import locked
 
 CODEBOOKS: Final = "codebooks"
 FORMAT: Final = 2
-"""Format 1 has no `agg` and no `id_column`. Earlier releases read it, so it is written where it suffices."""
+"""Format 1 has no `agg` and no `id_column`."""
 
 
 def load_codebook(home: Path, name: str) -> Codebook:
@@ -58,13 +58,8 @@ def update_codebook(home: Path, name: str, change: Callable[[Codebook], Codebook
 def _document(codebook: Codebook) -> dict[str, Any]:
     document = asdict(codebook)
     for alias in (alias for entry in document["entries"] for alias in entry["aliases"]):
-        del alias["mapped"]["outside_missing"]  # it is never kept, and 0.4.0 would refuse the key
-    if codebook.id_column is not None or any(entry.agg for entry in codebook.entries):
-        return {"format": FORMAT, **document}
-    del document["id_column"]
-    for entry in document["entries"]:
-        del entry["agg"]
-    return {"format": 1, **document}
+        del alias["mapped"]["outside_missing"]  # it holds for one study, so a codebook never keeps it
+    return {"format": FORMAT, **document}
 
 
 def _read_entry(document: Mapping[str, Any]) -> Entry:

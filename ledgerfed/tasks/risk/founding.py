@@ -134,13 +134,16 @@ def _kept(home: Path, founder: Founder) -> RiskBasis | None:
 
 
 def _settings(founder: Founder) -> str:
-    """Return all that the basis follows from, but for the files."""
+    """Return all that the basis follows from, but for the files.
+
+    A stored basis is recognised by this text, so keys with their defaults stay out of it.
+    """
     modalities = {name: asdict(replace(one, data="")) for name, one in founder.modalities.items()}
     for one in modalities.values():
-        if not one["kept"] and not one["kept_columns"]:  # as earlier releases have kept it
+        if not one["kept"] and not one["kept_columns"]:
             del one["kept"], one["kept_columns"]
     plan = asdict(founder.plan or RiskPlan())
-    if plan["regime"] == AUTO:  # as earlier releases have kept it
+    if plan["regime"] == AUTO:
         del plan["regime"]
     if not plan["interactions"]:
         del plan["interactions"]

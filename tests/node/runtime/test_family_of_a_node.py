@@ -44,12 +44,6 @@ def test_a_directory_remembers_the_family_that_was_named(tmp_path, family):
     assert remembered(tmp_path).family == family
 
 
-def test_the_default_is_stored_so_that_an_earlier_release_reads_its_own(tmp_path):
-    remember(tmp_path, STARTUP)
-    assert remembered(tmp_path).family == "auto"
-    assert not any("family" in field for field in json.loads((tmp_path / JOINED).read_text("utf-8")))
-
-
 @pytest.mark.integration
 def test_the_default_that_a_release_stored_is_read_as_auto(tmp_path):
     unpack(tmp_path)

@@ -65,7 +65,7 @@ def test_a_table_that_has_not_come_along_is_read_where_it_was(tmp_path: Path) ->
     assert remembered(restored).source.place == table
 
 
-def test_a_node_without_files_inside_writes_what_earlier_releases_wrote(tmp_path: Path) -> None:
+def test_a_node_without_files_inside_notes_no_places(tmp_path: Path) -> None:
     (home := tmp_path / "node").mkdir()
     MemberData(Source(_file(tmp_path / "table.csv"))).write(home)
     assert [path.name for path in home.iterdir()] == ["member.json"]

@@ -74,13 +74,18 @@ def test_init_writes_the_rule_of_the_table(init, freq, options, step, horizon, n
     assert len(read_member(founder.source, decisions.basis()).panels[0]) == 60
 
 
-def test_what_uses_nothing_new_has_no_key_that_earlier_releases_refuse(init, tmp_path):
+def test_settings_and_records_that_lack_the_later_keys_are_read_alike(init, tmp_path):
     founder, text = init(table("D", 200))
-    assert not NEW_KEYS & founder.decisions.document().keys()
+    stored = {key: value for key, value in founder.decisions.document().items() if key not in NEW_KEYS}
+    assert type(founder.decisions).from_document(stored) == founder.decisions
     assert not any(f"{key} =" in text for key in NEW_KEYS)
     remember(tmp_path, startup_of(founder.decisions, "http://chain", None, founder.source, Links()))
-    kept = json.loads((tmp_path / JOINED).read_text())["source"]
-    assert [*kept] == ["place", "target", "time", "series", "query", "keep_unusual"]
+    startup, record = remembered(tmp_path), json.loads((tmp_path / JOINED).read_text())
+    first_keys = "place", "target", "time", "series", "query", "keep_unusual"
+    record["source"] = {key: record["source"][key] for key in first_keys}
+    del record["client"], record["family"], record["modalities"]
+    (tmp_path / JOINED).write_text(json.dumps(record))
+    assert remembered(tmp_path) == startup
 
 
 def test_years_of_rows_share_their_season_and_the_file_says_what_that_discloses(init):

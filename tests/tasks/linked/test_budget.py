@@ -17,6 +17,7 @@ from ledgerfed.node.runtime.storage.patient_record import read_patients, record_
 from ledgerfed.node.runtime.studies.declining import Declining
 from ledgerfed.node.runtime.studies.limits import SiteLimits
 from ledgerfed.node.runtime.studies.policy_check import check_policy
+from ledgerfed.protocol.document import without_unset
 
 TOO_MUCH = r"total epsilon of {}, and this site allows 4 \(max_epsilon\)\. Nothing was signed"
 
@@ -146,4 +147,4 @@ def test_the_record_keeps_the_role_and_a_plug_in_is_judged_by_its_stated_epsilon
     kept = read_patients(record_path(sites.home("north"), proposal)).about.outline
     assert (kept.role, kept.privacy, float(kept.epsilon), kept.delta) == ("invited", "epsilon", 3, "1e-06")
     assert Outline.proposed(replace(proposal, task="stranger")) == replace(kept, task="stranger", cohort=None)
-    assert "role" not in Outline(task="risk").document()
+    assert Outline.from_document(without_unset(kept.document(), ["min_cell", "round_to"])) == kept

@@ -1,7 +1,7 @@
 """Finds a member's files again after its directory was moved, copied or restored elsewhere.
 
-The records `joined.json` and `member.json` have absolute paths, since earlier releases read no others. FILE,
-beside them, has the same paths relative to the node's directory.
+The records `joined.json` and `member.json` have absolute paths. FILE, beside them, has the same paths
+relative to the node's directory.
 
 Rules:
 - a file goes with the directory if it is inside it, or is a data set that `site.toml` names at its new place;
