@@ -23,8 +23,9 @@ from network_faults_members import HONEST, Case, Federation
 from threadpoolctl import threadpool_limits
 
 import ledgerfed as lf
-from ledgerfed.protocol.versions import RULES_9, RULES_10
+from ledgerfed.protocol.versions import RULES, RULES_9
 from ledgerfed.results.network.harm import harm_warnings
+from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.tasks.network.simulation import round_options
 
 FEDAVG, OLD_RULES, PLAIN, REFITTED = "fedavg", "rules-9", "plain", "refitted"
@@ -77,7 +78,8 @@ def under_ledgerfed(federation: Federation, arm: str) -> Run:
     for site in sites:
         site.refits = arm == REFITTED
     # No setting gives a new federation older rules.
-    with patch.object(round_options, "RULES_10", RULES_9 if arm == OLD_RULES else RULES_10):
+    rules = RULES_9.version if arm == OLD_RULES else RULES.version
+    with patch.object(round_options, "network_config", partial(network_config, rules=rules)):
         manifests = lf.simulate_network(
             sites,
             federation.rounds,

@@ -17,6 +17,7 @@ from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.rule import Aggregation
+from ledgerfed.protocol.versions import RULES
 
 
 def plain_configuration(name: str, members: int) -> FederationConfig:
@@ -36,4 +37,5 @@ def plain_configuration(name: str, members: int) -> FederationConfig:
         theta_scale=THETA_SCALE,
         precision_scale=PRECISION_SCALE,
         aggregation=Aggregation(hostile=0),
+        rules=RULES.version,
     )

@@ -11,7 +11,6 @@ from ledgerfed.membership.defaults import EARNED, GATES, PRECISION_SCALE, PRIOR,
 from ledgerfed.membership.secure_defaults import HOLDERS
 from ledgerfed.membership.secure_settings import OF_RISK, SecureSettings
 from ledgerfed.membership.settings import MOST_FOUNDERS, Settings
-from ledgerfed.protocol.basis_shape import rules_for
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.reputation import Reputation
@@ -19,6 +18,7 @@ from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.task import TaskId
 from ledgerfed.protocol.totals import MAX_ENTRY_BYTES, DeclaredSize
 from ledgerfed.protocol.update import Exchange
+from ledgerfed.protocol.versions import RULES
 
 _UNUSED: Final = ("min_members", "min_cases", *OF_RISK)
 """The settings of secure sums that mean nothing where every sum has all rows of all members."""
@@ -91,7 +91,7 @@ def sum_configuration(
         aggregation=Aggregation(hostile=0),
         exchange=Exchange.SUM,
         privacy=SecureSum(min_cases=1) if hidden else None,
-        rules=rules_for(basis, stakes),
+        rules=RULES.version,
         task=task,
         roster=tuple(stakes),
     )

@@ -3,6 +3,7 @@
 Rules:
 - a version is a whole number that goes up whenever its subject changes; a later program reads every earlier
   one, and answers a later one with `NewerVersionError`;
+- whatever is founded or proposed names `RULES.version`; earlier rules serve replays and studies under way;
 - a round is decided, and replayed, under the rules that `rules_of` chooses: those that came with its
   contract, or later ones if its configuration needs or names them. A statistics plan has those of
   `plan_rules`;
@@ -81,13 +82,41 @@ FORMATS: Final = {
 """As `ledgerfed version` calls them."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CohortRules:
+    """The part of the `Rules` by which a member reads its cases, and computes their risks.
+
+    A stored model must keep giving the risks that it gave, also under rules that are no longer trained.
+
+    Attributes:
+        fits_unlike_sites: a member of a risk federation fits its own model in its own units, and keeps the
+            variables of another operating point. No outcome depends on it, only that member's updates and
+            risks.
+        fits_unlike_members: members of a risk federation may differ in modalities, size and event rate: they
+            fill in from observed values only, tiny ones do not lower the others' weights, and the global
+            model is calibrated to all; otherwise they fill in from the model's precision, and neither of the
+            rest holds.
+        keeps_other_populations: in a risk federation, a variable that is off by a large factor counts as
+            missing only if it looks like another unit; otherwise whatever its spread.
+        fits_between_sites: in a risk federation, a member's own intercept leaves more of its event rate to
+            the features.
+        steadies_own_model: in a risk federation, a member's own model standardises flags too, and has the
+            posterior mean of the ridge penalty; otherwise the penalty with the least cross-validated loss.
+    """
+
+    fits_unlike_sites: bool = False
+    fits_unlike_members: bool = False
+    keeps_other_populations: bool = False
+    fits_between_sites: bool = False
+    steadies_own_model: bool = False
+
+
 @dataclass(frozen=True, slots=True)
-class Rules:
+class Rules(CohortRules):
     """How the outcome of a round follows from its evidence, as far as releases differ.
 
     A field that is false means the behaviour after "otherwise", or else the lack of what it names. In this
-    list, those from `keeps_other_populations` to `steadies_own_model` change what a member sends, not how a
-    round is decided; those from `opens_all_cells` on concern statistics (`AnalysisPlan.rule_set`).
+    list, those from `opens_all_cells` on concern statistics (`AnalysisPlan.rule_set`).
 
     Attributes:
         version: the number by which documents name these rules.
@@ -105,16 +134,9 @@ class Rules:
         fits_unlike_columns: a member of a risk federation may declare a wider limit, and a descent whitens
             correlated columns and tests its convergence; otherwise the founder's limit holds, and it does
             neither.
-        fits_unlike_sites: a member of a risk federation fits its own model in its own units, and keeps the
-            variables of another operating point. No outcome depends on it, only that member's updates and
-            risks.
         needs_harm: a network rejects an update only for a broken rule or measured harm, scores only those
             that raise a doubt, and takes a first claim for its member's size; otherwise a direction suffices,
             all updates are scored, and only agreed sizes count.
-        fits_unlike_members: members of a risk federation may differ in modalities, size and event rate: they
-            fill in from observed values only, tiny ones do not lower the others' weights, and the global
-            model is calibrated to all; otherwise they fill in from the model's precision, and neither of the
-            rest holds.
         spares_major_sites: a member with over a third of a network's examples is not damped for being unlike
             the others; otherwise centered clipping and gate V7 count members, whatever their sizes.
         has_fewer_exceptions: gates V7 and V8 of a network lack two exceptions
@@ -123,20 +145,11 @@ class Rules:
             otherwise a giant's is not.
         excuses_outages: absence and a single missed deadline leave reputation as it is (`consensus.outages`);
             otherwise it fades in absence, and every missed deadline has the full penalty.
-        keeps_other_populations: in a risk federation, a variable that is off by a large factor counts as
-            missing only if it looks like another unit; otherwise whatever its spread.
-        fits_between_sites: in a risk federation, a member's own intercept leaves more of its event rate to
-            the features.
-        limits_held_out_moves: in a risk federation, held-out members choose the ridge only while the model
-            depends little on each.
-        steadies_own_model: in a risk federation, a member's own model standardises flags too, and has the
-            posterior mean of the ridge penalty; otherwise the penalty with the least cross-validated loss.
         lets_epochs_change_weighing: an epoch may introduce another way to weigh updates in any task;
             otherwise only in a network.
         decodes_stalled_updates: a network's update may say that its author's loss has stalled; otherwise such
             an update is undecodable.
         has_agreed_sizes: a network's configuration may hold the sizes that its members have agreed on.
-        states_cases: the founder of a risk federation without secure aggregation states its number of cases.
         warns_of_harm: an audit warns of a network's member whose updates show a pattern of harm.
         opens_all_cells: totals are opened however few rows stand behind them; otherwise noisy *flags* first
             test whether each cell has `min_cell` rows, and small cells are merged or end the analysis.
@@ -153,9 +166,6 @@ class Rules:
         shows_differences: Table 1 has standardised mean differences.
         has_model_options: a model may have the options of `Methods`, such as robust errors, with their
             further sums and tables.
-        joins_visits: a site joins the rows of one patient; otherwise every row counts.
-        matches_labels_to_levels: a labelled code in a site's file is missing unless it is a level of the
-            plan; otherwise only if its label says that it is unknown.
         rederives_all_analyses: a site refuses a plan if any analysis differs from what its settings give;
             otherwise it compares only regressions.
         takes_turns: analyses that do not fit into one sum wait, so a plan may have more of them.
@@ -167,7 +177,6 @@ class Rules:
             of a small cell; otherwise it withholds the model.
         evaluates_like_pandas: in filters and derived columns, `&` and `|` bind as `and` and `or` do, what is
             not finite is missing, and the error of a float moves no row across a limit.
-        reads_local_time: a time with a zone counts as the clocks there show it; otherwise as in UTC.
         shows_labels: tables and figures call a column by its label and unit.
         checks_units: each site compares its own means with the pooled ones.
         scales_pivot_floor: a term is aliased only if the rounding of its sum hides it; otherwise also below a
@@ -199,16 +208,11 @@ class Rules:
     marks_columns: bool = False
     knows_small_committees: bool = False
     fits_unlike_columns: bool = False
-    fits_unlike_sites: bool = False
     needs_harm: bool = False
-    fits_unlike_members: bool = False
     spares_major_sites: bool = False
     has_fewer_exceptions: bool = False
     approves_sizes: bool = False
     excuses_outages: bool = False
-    keeps_other_populations: bool = False
-    fits_between_sites: bool = False
-    limits_held_out_moves: bool = False
     takes_turns: bool = False
     has_extended_methods: bool = False
     counts_sites: bool = False
@@ -216,7 +220,6 @@ class Rules:
     drops_terms: bool = False
     counts_cross_cells: bool = False
     evaluates_like_pandas: bool = False
-    reads_local_time: bool = False
     shows_labels: bool = False
     checks_units: bool = False
     scales_pivot_floor: bool = False
@@ -228,11 +231,9 @@ class Rules:
     guards_leverage: bool = False
     counts_patients_by_outcome: bool = False
     counts_distinct_values: bool = False
-    steadies_own_model: bool = False
     lets_epochs_change_weighing: bool = False
     decodes_stalled_updates: bool = False
     has_agreed_sizes: bool = False
-    states_cases: bool = False
     warns_of_harm: bool = False
     opens_all_cells: bool = False
     rounds_releases: bool = False
@@ -243,8 +244,6 @@ class Rules:
     counts_grids: bool = False
     shows_differences: bool = False
     has_model_options: bool = False
-    joins_visits: bool = False
-    matches_labels_to_levels: bool = False
     rederives_all_analyses: bool = False
     pools_censoring: bool = False
     allows_for_chance: bool = False
@@ -288,8 +287,6 @@ RULES_8: Final = replace(
     counts_grids=True,
     shows_differences=True,
     has_model_options=True,
-    joins_visits=True,
-    matches_labels_to_levels=True,
     rederives_all_analyses=True,
 )
 """They also allow statistics plans that have no flags (`AnalysisPlan.round_to`)."""
@@ -299,7 +296,6 @@ RULES_9: Final = replace(
     fits_unlike_members=True,
     spares_major_sites=True,
     has_fewer_exceptions=True,
-    states_cases=True,
     takes_turns=True,
     has_extended_methods=True,
     counts_sites=True,
@@ -307,7 +303,6 @@ RULES_9: Final = replace(
     drops_terms=True,
     counts_cross_cells=True,
     evaluates_like_pandas=True,
-    reads_local_time=True,
     shows_labels=True,
     checks_units=True,
 )
@@ -320,7 +315,6 @@ RULES_10: Final = replace(
     excuses_outages=True,
     keeps_other_populations=True,
     fits_between_sites=True,
-    limits_held_out_moves=True,
     scales_pivot_floor=True,
     validates_risks=True,
     narrows_ranges=True,
@@ -336,11 +330,10 @@ RULES_10: Final = replace(
 RULES_11: Final = replace(
     RULES_10, version=11, pools_censoring=True, allows_for_chance=True, declares_patients=True
 )
-"""Only what they change names them, so that nodes with rules 10 take part in all else."""
 RULES_12: Final = replace(RULES_11, version=12, ranks_within_sites=True)
-"""Only a statistics plan with a validation names them."""
 _NAMED: Final = RULES_7, RULES_8, RULES_9, RULES_10, RULES_11, RULES_12
 _BY_VERSION: Final = {one.version: one for one in (RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, *_NAMED)}
+NEWEST_RULES: Final = _BY_VERSION[RULES.version]
 
 
 @dataclass(frozen=True, slots=True)

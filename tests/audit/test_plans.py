@@ -10,6 +10,7 @@ from support.histories.study_walk import ANALYSES, study_walk
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.claims import Standing
 from ledgerfed.protocol.totals import DeclaredSize, progress_of
+from ledgerfed.protocol.versions import RULES
 
 NOT_VERIFIED = "task defects 1 is a plug-in; the meaning of the totals is not verified"
 
@@ -33,7 +34,9 @@ def test_a_plan_with_an_abort_a_fault_a_newcomer_and_a_restart_verifies(tmp_path
     report = verify_bundle(path)
     assert report.passed, report.verdict
     assert [manifest.sums.batch for manifest in report.manifests] == [1, 3, 4, 5, 6]
-    assert "5 decisions under rules 7 with every total, step and table" in report.steps[10].found
+    assert (
+        f"5 decisions under rules {RULES.version} with every total, step and table" in report.steps[10].found
+    )
     proved = {claim.about for claim in report.claims if claim.standing is Standing.PROVED}
     assert {"plan", "bounds", "sums", "models"} <= proved
     assert ("secrecy" in {claim.about for claim in report.claims}) == hidden

@@ -27,6 +27,7 @@ from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.transition import Fault
+from ledgerfed.protocol.versions import RULES
 from ledgerfed.report.page import report_page
 from ledgerfed.report.pdf.document import pdf_of
 from ledgerfed.report.provenance import lineage, model_provenance
@@ -59,7 +60,7 @@ def words_of(report: AuditReport) -> str:
 
 def test_three_more_steps_name_the_checks_of_a_secure_sum(report):
     assert [step.status for step in report.steps] == [Status.PASS] * 16
-    assert report.steps[10].found == "4 decisions under rules 11, bit for bit"
+    assert report.steps[10].found == f"4 decisions under rules {RULES.version}, bit for bit"
     assert [step.found for step in report.steps[13:]] == [
         "17 hidden updates, each proved to be bounded",
         "4 rosters, the smallest of 4 members, each signed by a quorum of holders",

@@ -80,7 +80,7 @@ def test_updates_are_open_unless_the_founder_chooses_and_init_recommends_sums_fo
     assert "recommend --privacy secure-sum" in said
     assert "an adaptive poisoner, which passes that test, is limited and not named" in said
     assert "privacy" not in run("config show --json").document
-    assert "privacy" not in read_founder(FILE).decisions.document()  # released partners refuse the key
+    assert read_founder(FILE).decisions.document()["privacy"] is None
     edit('privacy = "open"', 'privacy = "secure-sum"')
     assert run("config show --json").document["privacy"]["mode"] == "secure-sum"
     assert not any("recommend" in note for note in lf.init(TABLE, target="visits", file="shop.toml"))

@@ -21,6 +21,7 @@ from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.noise_budget import budget_of, honest_members
 from ledgerfed.protocol.quorum import corroborated
 from ledgerfed.protocol.small_federation import caveats, planned_caveats
+from ledgerfed.protocol.versions import RULES
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.noise_defaults import with_noise
 from ledgerfed.transport import Peer
@@ -48,14 +49,18 @@ def weaker(before, after):
 )
 def test_all_must_sign_and_a_secure_sum_has_all_members(members, decisions, updates):
     config = founded(members, decisions).config
-    assert (config.quorum, config.min_updates, config.document()["rules"]) == (members, updates, 7)
+    assert (config.quorum, config.min_updates, config.document()["rules"]) == (
+        members,
+        updates,
+        RULES.version,
+    )
     assert FederationConfig.from_bytes(config.to_bytes()) == config
 
 
 @pytest.mark.parametrize("decisions", [DECISIONS, HIDDEN], ids=["open", "hidden"])
-def test_a_federation_shrinks_to_two_and_grows_back_to_its_thresholds(decisions):
-    files = [founded(4, decisions)]
-    assert files[0].config.rules is None  # earlier releases can be members
+def test_a_federation_from_before_rules_7_shrinks_to_two_and_grows_back_to_its_thresholds(decisions):
+    files = [founded(4, replace(decisions, rules=None))]
+    assert files[0].config.rules is None
     for index in (1, 3):
         files.append(without_place(files[-1], index))
     for index in (4, 5):

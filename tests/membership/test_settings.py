@@ -127,7 +127,7 @@ def test_what_has_no_name_is_refused() -> None:
 def test_the_founder_may_set_the_time_of_a_phase(tmp_path: Path) -> None:
     path = tmp_path / "federation.toml"
     write_founder(path, FOUNDER)
-    assert "window_seconds" not in read_founder(path).decisions.document()
+    assert read_founder(path).decisions.window_seconds is None
     path.write_text("window_seconds = 600\n" + path.read_text())
     slow = read_founder(path)
     found = slow.decisions.configuration(4, 12.0).windows

@@ -14,6 +14,7 @@ from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.messages import MAX_PART_BYTES, MAX_REFUSAL_BYTES, Content, Message, MessagePlan
 from ledgerfed.protocol.task import TaskId
 from ledgerfed.protocol.totals import Answered, DeclaredSize
+from ledgerfed.protocol.versions import RULES
 
 PLAN = MessagePlan("greetings", ("hello", "goodbye"), epsilon="3", delta="1e-06")
 SIZES = (DeclaredSize(4),) * 4
@@ -64,9 +65,9 @@ def test_a_plan_without_steps_or_with_half_a_budget_is_refused(changes):
         replace(PLAN, **changes)
 
 
-def test_a_plan_of_messages_names_rules_that_earlier_releases_refuse_and_can_lose_all_but_its_proposer():
+def test_a_plan_of_messages_needs_rules_10_and_can_lose_all_but_its_proposer():
     config = FederationConfig.from_bytes(configuration().to_bytes())
-    assert (config.message_plan, config.rules, config.dispensable) == (PLAN, 10, (1, 2, 3))
+    assert (config.message_plan, config.rules, config.dispensable) == (PLAN, RULES.version, (1, 2, 3))
     with pytest.raises(InvalidValueError, match="names rules 10"):
         replace(config, rules=9)
 

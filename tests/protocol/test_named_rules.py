@@ -9,7 +9,7 @@ from support.histories.risk_walk import risk_basis
 
 from ledgerfed.errors import InvalidValueError, NewerVersionError
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.versions import RULES, RULES_7, RULES_11, Rules, plan_rules, rules_of
+from ledgerfed.protocol.versions import NEWEST_RULES, RULES, RULES_7, CohortRules, Rules, plan_rules, rules_of
 from ledgerfed.tasks.risk.defaults import risk_configuration
 
 VECTORS = Path(__file__).parents[1] / "vectors"
@@ -45,7 +45,7 @@ def test_any_task_can_name_rules_7(text):
 
 def test_an_epoch_cannot_change_the_rules():
     new = risk_configuration("clinics", risk_basis(), 4)
-    assert rules_of(new) == RULES_11
+    assert rules_of(new) == NEWEST_RULES
     for before, after in ((new, replace(new, rules=None)), (replace(new, rules=None), new)):
         with pytest.raises(InvalidValueError, match="an epoch cannot change rules"):
             before.require_successor(after)
@@ -73,4 +73,5 @@ def test_a_plan_has_the_rules_that_it_names_or_else_those_that_its_flags_imply(n
 
 
 def test_each_field_of_the_rules_is_described():
-    assert [field.name for field in fields(Rules) if f" {field.name}: " not in Rules.__doc__] == []
+    described = Rules.__doc__ + CohortRules.__doc__
+    assert [field.name for field in fields(Rules) if f" {field.name}: " not in described] == []

@@ -31,6 +31,8 @@ pytestmark = pytest.mark.integration
 
 QUICK = (CONSORTIUM, WITH_SITE, CONSORTIUM_OF_326CF49C)
 """The others are like one of these, and run only in the full suite."""
+RETIRED = CONSORTIA[:3]
+"""Their studies are from before rules 10."""
 
 
 @pytest.fixture(
@@ -47,6 +49,8 @@ def port(tmp_path, stored):
 
 
 def require_member(folder, stored, name, without=()):
+    if stored in RETIRED:  # `test_retired_rules` has the state of their study under way
+        without = (*without, "state", "wait", "waits")
     for what, words in questions(folder / name).items():
         require_same(
             run(*words), without_words(answers(stored)[name][what], stored, folder, without), where=what
@@ -58,7 +62,8 @@ def test_a_member_has_its_studies_their_results_its_terms_and_its_policy(tmp_pat
     states = {
         one["name"]: one["state"] for one in run("study", "list", "--dir", tmp_path / "south")["studies"]
     }
-    assert states == {FINISHED: "finished", RUNNING: "stopped", WAITING: "proposed"}
+    under_way = "paused" if stored in RETIRED else "stopped"
+    assert states == {FINISHED: "finished", RUNNING: under_way, WAITING: "proposed"}
 
 
 @pytest.mark.slow

@@ -16,6 +16,7 @@ from ledgerfed.membership.task import load_task, settings_class, task_names, tas
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.task import BUILT_IN, TaskId
+from ledgerfed.protocol.versions import RULES
 
 KNOWN = ", ".join(f'"{name}"' for name in sorted(BUILT_IN))
 
@@ -67,7 +68,7 @@ def test_an_unknown_task_is_refused_with_the_known_ones():
 def test_a_plug_in_has_its_own_keys_and_options_and_names_itself_in_the_configuration(means):
     founder = read_founder(Path("federation.toml"))
     assert (founder.decisions.columns, founder.client.options) == (("a", "b"), {"rate": 0.25})
-    assert (means.task, means.task_name, means.rules) == (TaskId("means", "1"), "means", 10)
+    assert (means.task, means.task_name, means.rules) == (TaskId("means", "1"), "means", RULES.version)
     assert resized(means, [bytes([n]) * 20 for n in range(1, 6)]).committee == (0, 1, 2, 3, 4)
 
 

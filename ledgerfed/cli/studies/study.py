@@ -122,6 +122,7 @@ def study_show(
 
     Example: ledgerfed study show sepsis --data outcomes.csv
     """
+    from ledgerfed.membership.retired_rules import RETIRED
     from ledgerfed.node.runtime.studies.answering import Contribution
     from ledgerfed.node.runtime.studies.overview import Part
     from ledgerfed.sdk.study_view import study_view
@@ -134,7 +135,7 @@ def study_show(
     view = study_view(directory, name, TerminalReporter(as_json=False), brought=brought, task=task)
     answer = f"To answer: {approval_in_words(directory, name)}, or `ledgerfed study decline {name}`"
     lines = [*view.lines()]
-    if view.summary.part is Part.ASKED:
+    if view.summary.part is Part.ASKED and RETIRED not in view.summary.detail:
         lines.append(answer)
     emit(view.document(), as_json=as_json, lines=lines)
 

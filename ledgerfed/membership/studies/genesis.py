@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 from dataclasses import astuple, replace
+from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersionError, VerificationError
 from ledgerfed.membership.declared_sizes import founding_roster
 from ledgerfed.membership.objections import with_time_to_object
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.task import settings_class
-from ledgerfed.protocol.canonical import parse_canonical
+from ledgerfed.protocol.basis_shape import rules_for
+from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.charter import Charter, StudyProposal
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.replay.events import Genesis, LedgerEvent, OwnershipTransferred
@@ -20,7 +24,28 @@ from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.protocol.risk.rule import Rule
 from ledgerfed.protocol.task import task_in_settings
 from ledgerfed.protocol.transcript import genesis, registry_hash
+from ledgerfed.protocol.versions import RULES, RULES_7
 from ledgerfed.transport import Peer
+
+_RULES: Final = "rules"
+"""The key by which a proposal's settings name the study's rules, also where their class has no such field."""
+
+
+def settings_text(settings: Settings) -> str:
+    """Return the settings as a new proposal has them, with the newest rules."""
+    return canonical_json(settings.document() | {_RULES: RULES.version}).decode()
+
+
+def named_rules(settings: str) -> int | None:
+    """Return the rules that a proposal's settings name, without loading their task; None if they name none.
+
+    Settings that cannot be read name none either; `settings_of` reports those.
+    """
+    try:
+        rules = json.loads(settings).get(_RULES)
+    except (ValueError, AttributeError, RecursionError):
+        return None
+    return rules if isinstance(rules, int) else None
 
 
 def settings_of(proposal: StudyProposal) -> Settings:
@@ -34,6 +59,14 @@ def settings_of(proposal: StudyProposal) -> Settings:
     if task_in_settings(document) != proposal.task:
         raise InvalidValueError(f"the settings of {proposal.name!r} are not those of {proposal.task!r}")
     kind = settings_class(document)
+    if (rules := named_rules(proposal.settings)) is not None:
+        RULES.require(rules, f"the proposal {proposal.name!r}")
+
+    # A missing key stands for the rules of the proposal's own release, not for the field's default.
+    if _RULES in field_names(kind):
+        document.setdefault(_RULES, None)
+    else:
+        document.pop(_RULES, None)
     if unknown := kind.unknown_keys(document):
         raise NewerVersionError(
             f"the settings of {proposal.name!r} have {', '.join(unknown)!r:.200}; upgrade ledgerfed"
@@ -65,9 +98,16 @@ def configuration_for(
     seconds = proposal.block_millis / 1000
     settings = replace(settings_of(proposal), members=members)
     config = (settings.with_rules(rules) if any(rules) else settings).configuration(members, seconds)
+    if _RULES not in field_names(type(settings)):
+        config = replace(config, rules=named_rules(proposal.settings) or _implied_rules(config))
     if proposal.is_embedded:
         return replace(config, windows=with_time_to_object(config.windows, seconds))
     return config
+
+
+def _implied_rules(config: FederationConfig) -> int:
+    """Return the rules of a stored proposal that names none; its signed hash was made with these."""
+    return RULES_7.version if config.plan is None else rules_for(config.basis)
 
 
 def planned_configuration(proposal: StudyProposal) -> FederationConfig:

@@ -19,10 +19,13 @@ from ledgerfed.node.training.task import RoundStart
 
 
 class StandIn(NodeTask):
-    """Reads no file of the member, and sends no update and no scores, for the reason `why`."""
+    """Reads no file of the member, and sends no update and no scores, for the reason `why`.
 
-    def __init__(self, node: NodeContext, why: str) -> None:
-        self._node, self._why = node, why
+    One that `is_final` is never replaced by the member's task again.
+    """
+
+    def __init__(self, node: NodeContext, why: str, *, is_final: bool = False) -> None:
+        self._node, self._why, self._is_final = node, why, is_final
         # Members that train a network (its updates have shards) tell each other how long to wait for them.
         self.pacing = Pacing(node) if scheme_of(node.chain.config).has_shards else None
         node.consenting.is_withheld = lambda: True  # the node then skips all that would disclose data
@@ -53,11 +56,15 @@ class StandIn(NodeTask):
     def may_score(self) -> bool:
         return False
 
+    def is_finished(self) -> bool:
+        return self._is_final
+
 
 class _HiddenStandIn(StandIn, ModeSteps):
     """The stand-in under secure aggregation. Its extra steps do nothing: it holds no secret shares."""
 
 
-def stand_in(node: NodeContext, why: str) -> StandIn:
+def stand_in(node: NodeContext, why: str, *, is_final: bool = False) -> StandIn:
     """Return the stand-in that fits the node's privacy mode."""
-    return (_HiddenStandIn if mode_of(node.chain.config).hides_updates else StandIn)(node, why)
+    kind = _HiddenStandIn if mode_of(node.chain.config).hides_updates else StandIn
+    return kind(node, why, is_final=is_final)

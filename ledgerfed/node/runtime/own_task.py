@@ -4,7 +4,8 @@ Rules:
 - a task that fails is replaced by a stand-in, which still certifies, votes and serves documents. The failure
   is told and noted, and the task is tried again after a pause that grows;
 - an error that comes with the stand-in too is not the task's, and ends the rounds. So does a failed proof;
-- the results of rounds that are certified meanwhile are recorded when the task is back.
+- the results of rounds that are certified meanwhile are recorded when the task is back;
+- under retired rules the stand-in is used for good, and results are still recorded.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
+from functools import partial
 from typing import Final, Self
 
 from ledgerfed.errors import (
@@ -32,6 +34,7 @@ from ledgerfed.node.rounds.task import NodeTask, TaskMaker
 from ledgerfed.node.runtime.health.state_reporter import StateReporter
 from ledgerfed.node.runtime.node_setup import NodeSetup
 from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.refusal import refusal_to_train
 from ledgerfed.node.runtime.studies.limits import SiteLimits
 from ledgerfed.node.runtime.task import Recorder, Seat, Task, task_for
 from ledgerfed.protocol.configuration import FederationConfig
@@ -185,6 +188,8 @@ def _node_task(task: Task, setup: NodeSetup) -> AbstractContextManager[TaskMaker
         raise ConfigurationError(
             f"{config.name!r} needs the member's data; start its node with `ledgerfed up`"
         )
+    if refusal := refusal_to_train(setup.site.home):
+        return nullcontext(partial(stand_in, why=refusal, is_final=True))
     if mode_of(config).hides_updates:
         return nullcontext(summing(task.summands(setup.site, config)))
     return task.learner(setup.site, config)

@@ -47,6 +47,9 @@ def decisions_in_words(decisions: Decisions) -> dict[str, str]:
     """Return what is forecast from what, by subject."""
     by_themselves = ("columns", "flags", "observed", "encodings", "rule", "rules")
     plain = {key: value for key, value in decisions.own_document().items() if key not in by_themselves}
+    for addition in ("yearly", "short_term", "last_week"):
+        if not plain[addition]:  # a model that lacks it needs no line on it
+            del plain[addition]
     noun = "row" if decisions.news_rows == 1 else "rows"
     timing = {"step": str(decisions.frequency), "every": f"{decisions.news_rows} new {noun}"}
     return {

@@ -24,7 +24,7 @@ from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.rule import NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import Exchange
-from ledgerfed.protocol.versions import RULES_7
+from ledgerfed.protocol.versions import RULES
 
 NETWORK_GATES: Final = replace(
     GATES,
@@ -53,12 +53,12 @@ def network_config(
     rule: str | None = None,
     training: Training = _USUAL,
     limits: Mapping[str, int] | None = None,
-    rules: int = RULES_7.version,
+    rules: int = RULES.version,
 ) -> FederationConfig:
     """Return the configuration of a new network federation with so many members.
 
-    `rule` is one of NETWORK_RULES, by default the first. `limits` replaces thresholds by name. A founder
-    and a simulation name the newest `rules`.
+    `rule` is one of NETWORK_RULES, by default the first. `limits` replaces thresholds by name.
+
     Raises:
         InvalidValueError: there is no such rule, it cannot work with `training`, or members are too few.
     """

@@ -22,7 +22,7 @@ from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.protocol.risk.basis import RiskBasis
-from ledgerfed.protocol.versions import RULES_10, Rules
+from ledgerfed.protocol.versions import NEWEST_RULES, CohortRules
 from ledgerfed.tasks.risk.model.cohort import Cohort, EncodedCases, encode_cases
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.disclosure import shortage
@@ -69,7 +69,7 @@ def has_attributes(source: Source, places: Places, basis: RiskBasis) -> bool:
 
 
 def own_cohort(
-    source: Source, places: Places, basis: RiskBasis, work: Work, rules: Rules = RULES_10
+    source: Source, places: Places, basis: RiskBasis, work: Work, rules: CohortRules = NEWEST_RULES
 ) -> Cohort:
     """Read a member's cases; its outcomes may stand in a column of another name than the founder's."""
     cases = own_cases(source, places, basis, work)
@@ -117,7 +117,7 @@ class CohortFiles:
         basis: RiskBasis,
         work: Work,
         clock: Callable[[], float] = time.monotonic,
-        rules: Rules = RULES_10,
+        rules: CohortRules = NEWEST_RULES,
         tell: Reporter | None = None,
     ) -> None:
         self._tell = tell
@@ -172,7 +172,7 @@ def told_files(
     tell: Reporter,
     *,
     hidden: bool = False,
-    rules: Rules = RULES_10,
+    rules: CohortRules = NEWEST_RULES,
 ) -> CohortFiles:
     """Read a member's files for its node, and say once what they hold; `hidden` is for secure sums."""
     files = CohortFiles(source, places, basis, work_in(home, tell), rules=rules, tell=tell)

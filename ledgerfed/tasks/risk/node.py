@@ -21,6 +21,7 @@ from dataclasses import replace
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.membership.retired_rules import is_retired
 from ledgerfed.node.rounds.context import NodeContext
 from ledgerfed.node.rounds.task import Summands, TaskMaker
 from ledgerfed.node.runtime.node_setup import member_data
@@ -33,6 +34,7 @@ from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.versions import rules_of
 from ledgerfed.tasks.risk.cohort_files import CohortFiles, told_files
 from ledgerfed.tasks.risk.drift.watch import DriftWatch
+from ledgerfed.tasks.risk.drift.without_training import WatchingRecorder
 from ledgerfed.tasks.risk.kept_cohort import KeptCohort
 from ledgerfed.tasks.risk.learner import NodeRisk
 from ledgerfed.tasks.risk.member import RiskMember
@@ -109,12 +111,18 @@ def prepare_summands(site: Site, config: FederationConfig) -> Callable[[NodeCont
     return create_summands
 
 
-def create_recorder(site: Site, seat: Seat) -> Recorder:
+def create_recorder(site: Site, config: FederationConfig, seat: Seat) -> Recorder:
     """Write the member's record into the node's directory, and return what adds certified rounds to it."""
     # This start decides the files and options. The last model comes from the record of the earlier run.
     current_data = replace(member_data(site), index=seat.index)
     recorded_data = continued(site.home, current_data)
-    return RiskRecord(site.home, recorded_data, seat.names, seat.on_progress)
+    recorder = RiskRecord(site.home, recorded_data, seat.names, seat.on_progress)
+    if not is_retired(config.task_name, config.least_rules):
+        return recorder
+
+    # A model that is no longer trained has no learner to watch for drift, though its risks are still in use.
+    files = _read_cohort_files(site, config, for_secure_sums=False)
+    return WatchingRecorder(recorder, _watch_for_drift(site, files))
 
 
 def _read_cohort_files(site: Site, config: FederationConfig, *, for_secure_sums: bool) -> CohortFiles:

@@ -17,6 +17,7 @@ from ledgerfed.options import given_for
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import BOUNDS
 from ledgerfed.protocol.risk.basis import AUTO, Column, RiskBasis, Shape, regime_in_words
+from ledgerfed.protocol.versions import RULES
 from ledgerfed.results.risk.feature_words import column_words
 from ledgerfed.tasks.risk.cohort_files import has_attributes
 from ledgerfed.tasks.risk.init import proposal_of, risk_founder
@@ -63,7 +64,7 @@ def succeed(request: Request, earlier: RiskDecisions) -> Proposal:
         target=source.target or earlier.target,
         basis=None,
         fit=fit,
-        rules=None,
+        rules=RULES.version,
         measured_in=units or None,
     )
     inherited = earlier.outcome_event if decisions.target == earlier.target else None

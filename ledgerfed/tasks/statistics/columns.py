@@ -5,7 +5,7 @@ Rules:
   stands in for its value. A level of the codebook is that level, whatever else it could mean;
 - yes and no are numbers only in an event, or in a range from 0 to 1;
 - dates become days since 1970, with a time of day as a fraction. A column of numbers holds these already;
-- a time with a zone counts as the clocks there show it, and in a plan that names no `rules` as in UTC;
+- a time with a zone counts as the clocks there show it;
 - any other cell, and a number outside the range, is an error. Nothing is clipped;
 - the notes count the rows that are missing, and those that were not read as they stand. They warn of what
   is used although it seems to be missing or misspelled (`departures`).
@@ -36,7 +36,6 @@ from ledgerfed.display.notes import Note
 from ledgerfed.display.text import without_middle
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, Variable
-from ledgerfed.protocol.versions import RULES, plan_rules
 from ledgerfed.results.statistics.departures import departures_of
 from ledgerfed.tasks.statistics.levels import are_numbers, level_of, no_and_yes, number_of, read_yes_no
 from ledgerfed.tasks.statistics.plans.variables import range_as_floats, written_range
@@ -53,10 +52,6 @@ _LAST_DAY: Final = 3_000_000
 """Beyond the year 9999, in days since 1970."""
 _CORRECT: Final = "correct it, empty the cell, or"
 _LOCAL: Final = "its times have a zone, and count with their local date and hour"
-_IN_UTC: Final = (
-    "this plan of an earlier release takes its times in UTC, which can be another day; for local dates, "
-    "propose a new plan"
-)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -69,7 +64,6 @@ class SiteColumn:
         variable: its entry in the codebook.
         is_event: whether it says if there was an event, so that its numbers must be 0 or 1.
         doubt: why its numbers cannot be trusted, if the file's reader has found a reason.
-        rules: the version of the plan's rules.
     """
 
     place: str
@@ -77,7 +71,6 @@ class SiteColumn:
     variable: Variable
     is_event: bool = False
     doubt: str | None = None
-    rules: int | None = RULES.version
 
 
 class OutsideError(InvalidValueError):
@@ -148,7 +141,7 @@ def holds_dates(cells: pd.Series) -> bool:
     return 2 * date_count > len(with_digits)
 
 
-def read_days(cells: pd.Series, place: str, rules: int | None = RULES.version) -> tuple[pd.Series, list[str]]:
+def read_days(cells: pd.Series, place: str) -> tuple[pd.Series, list[str]]:
     """Return dates as days since 1970, NaN for none and for rare words; and notes.
 
     Raises:
@@ -176,12 +169,11 @@ def read_days(cells: pd.Series, place: str, rules: int | None = RULES.version) -
         cells, notes = _empty_missing_cells(cells, codes, [*texts], missing=~is_date, place=place)
     if cells.isna().all():
         return pd.Series(nan, cells.index), notes
-    is_local = plan_rules(rules).reads_local_time
-    times = read_clock(cells, place, local=is_local)
+    times = read_clock(cells, place, local=True)
     if times.clock is not Clock.DATES:
         raise InvalidValueError(f"{place} mixes ways to write a date; write all such as 2026-01-31")
     if times.zoned:
-        notes.append(f"{place}: {_LOCAL if is_local else _IN_UTC}")
+        notes.append(f"{place}: {_LOCAL}")
     return pd.Series(times.values / DAY, cells.index), [*notes, *times.notes]
 
 
@@ -201,7 +193,7 @@ def _read_dates(column: SiteColumn) -> tuple[Floats, list[str]]:
     if column.cells.dtype.kind in "iuf":  # numbers are days already
         days = column.cells
     else:
-        days, notes = read_days(column.cells, column.place, column.rules)
+        days, notes = read_days(column.cells, column.place)
     values = days.to_numpy(dtype=np.float64, na_value=nan)
 
     low, high = range_as_floats(column.variable)

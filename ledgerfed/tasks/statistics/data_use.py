@@ -21,7 +21,7 @@ from ledgerfed.tasks.statistics.wanted_columns import wanted_columns
 
 def data_use(plan: AnalysisPlan) -> DataUse:
     """Return the codebook's columns, and the analyses."""
-    joins = ", and with its visits to join a patient's rows" if plan.rule_set.joins_visits else ""
+    joins = "" if plan.has_flags else ", and with its visits to join a patient's rows"
     table = f"one table, in all its rows (and its ids, only for this site's own record of patients{joins})"
     table = Wording(table, "one table, in all its rows; any ids stay at this site")
     labels = {variable.name: Label(title=variable.label or "") for variable in plan.variables}

@@ -28,7 +28,6 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, AnalysisPlan, Curves, Regression, Variable
-from ledgerfed.protocol.versions import RULES
 from ledgerfed.tasks.statistics.columns import SiteColumn, read_column
 from ledgerfed.tasks.statistics.plans.expressions import Value, evaluate_expression, find_undefined_rows
 from ledgerfed.tasks.statistics.plans.formula import parse
@@ -39,7 +38,6 @@ if TYPE_CHECKING:
 
 PATIENT: Final = ""
 """Under a `cluster_col`, the column that numbers each row's patient. No variable has that name."""
-_INFINITE: Final = "this plan of an earlier release takes the first two for infinite, a new one for missing"
 _CHUNK: Final = 1 << 14
 _MIXING: Final = ((32, np.uint64(0xBF58476D1CE4E5B9)), (29, np.uint64(0x94D049BB133111EB)))
 """Shifts and SplitMix64's odd factors. Each step is one to one, so any changed cell changes its row's sum."""
@@ -175,9 +173,7 @@ def rows_of(
         NotFoundError: the table lacks a column of the plan.
         InvalidValueError: a cell is outside the codebook, or the columns differ in length.
     """
-    values, notes = values_of(
-        cells, plan.variables, place=place, events=_events(plan), doubts=doubts, rules=plan.rules
-    )
+    values, notes = values_of(cells, plan.variables, place=place, events=_events(plan), doubts=doubts)
     return Rows(values, (*notes, *(f"{place}, {one}" for one in _on_expressions(plan, values))))
 
 
@@ -188,7 +184,6 @@ def values_of(
     place: str,
     events: Collection[str | None] = (),
     doubts: Mapping[str, str] | None = None,
-    rules: int | None = RULES.version,
 ) -> tuple[dict[str, Floats], tuple[str, ...]]:
     """Return the values and the notes of `rows_of`; derived columns follow those that they use."""
     import pandas as pd
@@ -202,7 +197,6 @@ def values_of(
             variable=variable,
             is_event=variable.name in events,
             doubt=(doubts or {}).get(name),
-            rules=rules,
         )
         values[variable.name], said = read_column(column)
         if name != variable.name:
@@ -213,7 +207,7 @@ def values_of(
     codebook = {one.name: one for one in variables}
     for variable in variables:
         if variable.expression is not None:
-            derived = pd.Series(_as_cells(evaluate_expression(variable.expression, values, codebook, rules)))
+            derived = pd.Series(_as_cells(evaluate_expression(variable.expression, values, codebook)))
             about = f"{place}, {variable.name!r} = {variable.expression}"
             column = SiteColumn(about, derived, replace(variable, is_date=False), variable.name in events)
             values[variable.name], said = read_column(column)
@@ -232,8 +226,8 @@ def _on_expressions(plan: AnalysisPlan, values: Mapping[str, Floats]) -> Iterato
                 "propose a new plan"
             )
         if rows := int(find_undefined_rows(text, values, plan.codebook).sum()):
-            outcome = "it is missing there" if plan.rule_set.evaluates_like_pandas else _INFINITE
-            yield f"{about}: undefined in {counted(rows, 'row')}, as x / 0, log(0) or sqrt(-1) is; {outcome}"
+            undefined = f"undefined in {counted(rows, 'row')}, as x / 0, log(0) or sqrt(-1) is"
+            yield f"{about}: {undefined}; it is missing there"
 
 
 def _as_cells(found: Value) -> NDArray[Any]:

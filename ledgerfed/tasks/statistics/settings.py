@@ -48,9 +48,10 @@ class StatisticsSettings(SumSettings):
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object; by its key `rules`, a release without them knows that it must upgrade."""
+        document: dict[str, Any] = SumSettings.document(self)
         if self.plan is None or self.plan.has_flags:
-            return SumSettings.document(self)
-        return SumSettings.document(self) | {_RULES: self.plan.rule_set.version}
+            return document
+        return document | {_RULES: self.plan.rule_set.version}
 
     @classmethod
     def unknown_keys(cls, document: object) -> list[str]:

@@ -66,7 +66,8 @@ def validate_alone(
     # The model's columns come first, and no entry of the user replaces them.
     codebook = {**from_model, **guessed, **entries, **from_model}
 
-    plan = make_plan([analysis], codebook, rules=RULES_11.version, cluster_col=CLUSTER)  # it pools no sites
+    # Nothing is founded or stored here. Rules 12 would repeat each AUROC of this one table as "within sites".
+    plan = make_plan([analysis], codebook, rules=RULES_11.version, cluster_col=CLUSTER)
     rows = rows_of_cases(cases, plan, basis)
     table = {**_run_plan(plan, rows), "heterogeneity": []}  # one site has none to compare with
     result = build_result(plan.analyses[0], table, plan, {})

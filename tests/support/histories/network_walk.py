@@ -51,7 +51,7 @@ class NetworkWalk(Walk):
 
     def __init__(self, genesis=None, nodes=5, predecessor=None, **options):
         self.basis, shards = genesis or genesis_of()
-        config = network_config("five labs", self.basis, nodes, **options)
+        config = network_config("five labs", self.basis, nodes, **{"rules": 7} | options)
         windows = Windows(commit=4, force=2, score=4, certify=4, challenge=2)
         gates = replace(config.gates, stale_rounds=2, stale_discount=ONE // 2)
         config = replace(

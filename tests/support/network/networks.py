@@ -88,7 +88,7 @@ def tiny_federation(clients=None, shard_size=SHARD_SIZE, **options):
     """Return the configuration, the clients' learners and the genesis shards; options as `network_config`."""
     clients = tiny_clients() if clients is None else clients
     basis, shards = found(clients[0], shard_size=shard_size)
-    config = network_config("tiny", basis, len(clients), **options)
+    config = network_config("tiny", basis, len(clients), **{"rules": 7} | options)
     return config, [ClientLearner(client, basis) for client in clients], shards
 
 

@@ -1,4 +1,4 @@
-"""A new forecast federation names rules 10, and one of an earlier release keeps its own."""
+"""A new forecast federation names the newest rules, and one of an earlier release keeps its own."""
 
 from __future__ import annotations
 
@@ -22,20 +22,21 @@ RELEASED = Decisions(
     rows=400,
     horizon=7,
     every=DAY,
+    rules=None,
 )
 
 
-def test_partners_of_a_new_federation_derive_rules_10():
+def test_partners_of_a_new_federation_derive_the_newest_rules():
     received = Decisions.from_document(RELEASED.settled(None).document())
     config = received.configuration(4, 1.0)
-    assert config.rules == RELEASED.in_force(config, 4).rules == 10
+    assert config.rules == RELEASED.in_force(config, 4).rules == RULES.version
 
 
 @pytest.mark.parametrize(("members", "rules"), [(4, None), (3, 7)])
-def test_an_earlier_federation_keeps_its_rules_and_tells_invitees_no_new_key(members, rules):
+def test_an_earlier_federation_keeps_its_rules(members, rules):
     config = RELEASED.configuration(members, 1.0)
     assert config.rules == rules
-    assert "rules" not in RELEASED.settled(None).in_force(config, members).document()
+    assert RELEASED.settled(None).in_force(config, members).rules is None
 
 
 def test_later_rules_ask_for_an_upgrade():

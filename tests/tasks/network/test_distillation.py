@@ -78,7 +78,7 @@ def learner(client=None, **options):
 
 def played(clients, rounds):
     learners, store = [learner(client) for client in clients], MemoryShards(SHARDS)
-    config = network_config("students", BASIS, len(clients))
+    config = network_config("students", BASIS, len(clients), rules=7)  # they score every update
     run = TaskRun(config, [NetworkTask(config, one, store) for one in learners], store)
     return learners, [run.play() for _ in range(rounds)]
 

@@ -8,6 +8,7 @@ from support.risk.risk_sites import cohorts, sites
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.versions import RULES
 from ledgerfed.tasks.risk.model.noise import noise_terms
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 from ledgerfed.tasks.risk.simulation.sums import Hidden
@@ -29,9 +30,9 @@ def test_a_size_is_the_power_of_two_that_holds_half_as_many_cases_again():
     assert [size_for(cases) for cases in (0, 1, 2, 3, 341, 342)] == [2, 2, 4, 8, 512, 1024]
 
 
-def test_only_a_descent_under_rules_10_has_sizes(clinics):
+def test_only_a_descent_from_rules_10_on_has_sizes(clinics):
     config = Hidden().configuration(*clinics)
-    assert (config.rules, config.sizes) == (10, (1024,) * 4)
+    assert (config.rules, config.sizes) == (RULES.version, (1024,) * 4)
     assert FederationConfig.from_bytes(config.to_bytes()) == config
     for other in (Hidden(one_pass=True), Hidden(noise_terms(8.0, None))):
         assert "sizes" not in other.configuration(*clinics).document()

@@ -1,4 +1,4 @@
-"""A plan of release 13704274 keeps the rows that its nodes choose, and its successor gets the right ones."""
+"""A plan of release 13704274 filters its stored rows as it did, and its successor gets the right ones."""
 
 import numpy as np
 import pandas as pd
@@ -27,26 +27,50 @@ COLUMNS = {
     "survived": "icu & dead == 0",
     "high": "y / wbc > 1",
 }
-CASES = [
-    ("icu & dead == 0", [0, 1, 2], [2], "if 'icu and dead == 0' is meant"),
-    ("survived", [0, 1, 2], [2], "if 'icu and dead == 0' is meant"),
-    ("not icu | dead", [0], [0, 1, 3], "applies & and | first"),
-    ("icu | dead and y < 3", [1, 2], [1, 2], ""),  # the plan has it as two filters
-    ("1 / wbc > 0", [0, 1, 2, 3], [0, 2, 3], "infinite"),
-    ("high", [1, 2, 3], [2, 3], "infinite"),
-    ("day >= '2021-01-01'", [2, 3], [1, 2, 3], "in UTC"),
-    ("k >= 3.1", [2, 3], [1, 2, 3], ""),
-]
+AS_APPROVED = {
+    "icu & dead == 0": [0, 1, 2],
+    "not icu | dead": [0],
+    "icu | dead and y < 3": [1, 2],  # the plan has it as two filters
+    "1 / wbc > 0": [0, 1, 2, 3],
+    "k >= 3.1": [2, 3],
+}
+RIGHT = {
+    "icu & dead == 0": [2],
+    "survived": [2],
+    "not icu | dead": [0, 1, 3],
+    "icu | dead and y < 3": [1, 2],
+    "1 / wbc > 0": [0, 2, 3],
+    "high": [2, 3],
+    "day >= '2021-01-01'": [1, 2, 3],
+    "k >= 3.1": [1, 2, 3],
+}
 
 
-@pytest.mark.parametrize(("subset", "approved", "right", "note"), CASES, ids=[case[0] for case in CASES])
-def test_only_a_new_plan_has_other_rows(subset, approved, right, note, tmp_path):
-    pd.DataFrame(TABLE).to_parquet(file := str(tmp_path / "site.parquet"))
+def earlier_plan(subset):
     analysis = {"kind": "glm", "formula": "y ~ C(wbc)", "subset": subset}
-    earlier = read_plan(make_plan([analysis], COLUMNS, rules=None).to_bytes())
-    for plan, expected in ((earlier, approved), (as_written(earlier).finished(), right)):
-        require_derivable(plan)
-        [fit] = plan.regressions
-        design = cases_of(plan, fit, read_rows(Source(file), plan)).design
-        assert (design.outcome.tolist(), design.z.shape[1]) == (expected, len(fit.terms))
-    assert note in " ".join(read_rows(Source(file), earlier).notes)
+    return read_plan(make_plan([analysis], COLUMNS, rules=None).to_bytes())
+
+
+def chosen_by(plan, rows):
+    require_derivable(plan)
+    [fit] = plan.regressions
+    design = cases_of(plan, fit, rows).design
+    assert design.z.shape[1] == len(fit.terms)
+    return design.outcome.tolist()
+
+
+def successors_rows(subset, tmp_path):
+    pd.DataFrame(TABLE).to_parquet(file := str(tmp_path / "site.parquet"))
+    successor = as_written(earlier_plan(subset)).finished()
+    return successor, read_rows(Source(file), successor)
+
+
+@pytest.mark.parametrize("subset", AS_APPROVED)
+def test_a_sites_own_pulls_on_a_stored_result_come_from_the_rows_that_were_summed(subset, tmp_path):
+    _, snapshot = successors_rows(subset, tmp_path)  # these columns are read alike under all rules
+    assert chosen_by(earlier_plan(subset), snapshot) == AS_APPROVED[subset]
+
+
+@pytest.mark.parametrize("subset", RIGHT)
+def test_a_successor_has_the_right_rows(subset, tmp_path):
+    assert chosen_by(*successors_rows(subset, tmp_path)) == RIGHT[subset]

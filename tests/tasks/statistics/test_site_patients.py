@@ -115,12 +115,6 @@ def test_a_patient_is_withdrawn_by_id_also_where_settings_leave_out_rows(saved):
     assert "1008" in table_patients(source).names
 
 
-def test_a_plan_with_flags_counts_rows_and_says_so(saved):
-    rows = read_rows(saved(export()), plan_of("weight", round_to=None, rules=None))
-    assert (len(rows), len(rows.ids)) == (120, 120)
-    assert "counts its 120 rows, not its 40 patients" in rows.notes[0]
-
-
 @pytest.mark.parametrize("word", ["UNK", "nicht erhoben", "#VALUE!"])
 def test_a_rare_word_among_numbers_is_missing_and_differs_from_no_value(saved, word):
     table = export().astype({"age": object, "died": object})
@@ -158,7 +152,7 @@ def test_a_word_does_not_turn_thousands_into_decimals(tmp_path):
         read_rows(Source(str(tmp_path / "s.csv")), plan_of("cost"))
 
 
-def test_a_labelled_code_is_missing_unless_it_is_a_level_or_the_plan_has_flags(tmp_path):
+def test_a_labelled_code_is_missing_unless_it_is_a_level(tmp_path):
     table = pd.DataFrame({"weight": [888, 61, 72, 83], "ward": [1, 2, 99, 3], "arm": [1, 2, 9, 1]})
     labels = {"weight": {888: "Not asked"}, "ward": {99: "Other"}, "arm": {1: "a", 2: "b", 9: "Unknown"}}
     pyreadstat.write_sav(table, str(tmp_path / "s.sav"), variable_value_labels=labels)
@@ -166,8 +160,6 @@ def test_a_labelled_code_is_missing_unless_it_is_a_level_or_the_plan_has_flags(t
     rows = read_rows(source, plan_of("weight", levels=levels))
     np.testing.assert_array_equal([*rows.values.values()], [[NAN, 61, 72, 83], [0, 1, 3, 2], [0, 1, 2, 0]])
     assert "888 = 'Not asked'" in rows.notes[0]
-    earlier = read_rows(source, plan_of("weight", levels=levels, round_to=None, rules=None)).values
-    np.testing.assert_array_equal([earlier["weight"], earlier["arm"]], [table["weight"], [0, 1, NAN, 0]])
 
 
 @pytest.mark.parametrize(

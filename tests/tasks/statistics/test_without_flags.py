@@ -60,14 +60,15 @@ def test_no_member_declares_a_number_of_its_own_however_a_fit_is_steered():
 
 
 def test_an_earlier_release_is_told_to_upgrade_and_rules_7_have_no_such_plan(monkeypatch):
-    with_flags = make_plan(ANALYSES, COLUMNS, round_to=None)
-    assert (CONFIG.rules, configuration_of(with_flags, [8] * 4).rules) == (10, 7)
     with pytest.raises(InvalidValueError, match=r"a plan with round_to, .* names rules 8"):
         replace(CONFIG, rules=7, basis=make_plan(ANALYSES, COLUMNS, rules=None).to_bytes())
-    with pytest.raises(InvalidValueError, match="a plan of rules 10 names them too"):
+    with pytest.raises(InvalidValueError, match=f"a plan of rules {RULES.version} names them too"):
         replace(CONFIG, rules=8)
     settings = StatisticsSettings(name="study", members=4, plan=PLAN)
-    assert (settings.document()["rules"], StatisticsSettings.unknown_keys(settings.document())) == (10, [])
+    assert (settings.document()["rules"], StatisticsSettings.unknown_keys(settings.document())) == (
+        RULES.version,
+        [],
+    )
     assert StatisticsSettings.from_document(settings.document()) == settings
     assert StatisticsSettings.unknown_keys(settings.document() | {"rules": RULES.version + 1}) == ["rules"]
     monkeypatch.setattr(configuration, "RULES", replace(RULES, version=8))

@@ -41,6 +41,7 @@ from ledgerfed.node.runtime.health.standing import (
     read_sight,
 )
 from ledgerfed.node.runtime.health.turnout import are_too_many_held, failed_rounds, lacking_since, sitting_out
+from ledgerfed.node.runtime.refusal import refusal_to_train
 from ledgerfed.node.runtime.studies.choosing import is_bare
 from ledgerfed.node.runtime.studies.condition import StudyState, study_condition
 from ledgerfed.node.runtime.studies.lost_contract import is_contract_lost, remedy_for_lost_contract
@@ -134,7 +135,7 @@ _FAILURES: Final = {
     "disputed": "a dispute left too few on the committee",
 }
 _OF_ROUNDS: Final = (QUORUM_MISSING, TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT, NODE_SITS_OUT)
-"""These do not concern a consortium without a root study, which has no rounds."""
+"""These concern neither a consortium without a root study nor retired rules, which have no rounds."""
 _OF_OTHERS: Final = (
     QUORUM_MISSING,
     MEMBERS_UNHEARD,
@@ -187,6 +188,7 @@ def concerns_in(
         found = _of_contract(home, chain, standing, at_home=at_home)
         if not any(one.kind in (QUORUM_MISSING, MEMBERS_UNHEARD) for one in found):  # these name them
             found += tuple(_unheard(home))
+        found += tuple(_for_reader(one, at_home) for one in _of_retired_rules(home))
         found += tuple(_of_studies(home, at_home=at_home)) if with_studies else ()
         found += tuple(
             _for_reader(one, at_home) for one in (*_of_policy(home), *_of_certificate(home), *_of_mail(home))
@@ -492,7 +494,26 @@ def _of_contract(
         is_told = any(one.stops for one in terms) or (roster is not None and bool(roster.halted_by))
         is_told |= node.standing is not None and node.standing.finish is not None
         found += tuple(_of_this_member(node.note, at_home=at_home, is_told=is_told, is_needed=bool(roster)))
-    return tuple(one for one in found if one.kind not in _OF_ROUNDS) if is_bare(home) else found
+    if is_bare(home) or _refusal(home):
+        return tuple(one for one in found if one.kind not in _OF_ROUNDS)
+    return found
+
+
+def _refusal(home: Path) -> str:
+    with suppress(LedgerFedError):  # whoever reads the directory next says what is wrong with it
+        return refusal_to_train(home)
+    return ""
+
+
+def _of_retired_rules(home: Path) -> Iterator[Concern]:
+    """Yield that the node does not train its own federation, unless that has finished or has a successor."""
+    refusal = _refusal(home)
+    if not refusal or study_condition(home).reason != refusal:
+        return
+    root, *studies = study_overview(home)
+    if not any(study.predecessor == root.name and study.contract for study in studies):
+        what, remedy = _split_remedy(refusal)
+        yield Concern(STUDY_HELD_UP, f"{what}.", remedy, stops=not studies)
 
 
 def _ended_on_error(node: NodeSight) -> Concern:

@@ -18,12 +18,15 @@ from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.join_client import require_named
 from ledgerfed.membership.modality_tables import Places, UnknownModalityError, resolved_places
 from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.retired_rules import is_retired, refusal_of_study
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import (
     configuration_for,
+    named_rules,
     planned_configuration,
     require_fit_for_study,
     settings_of,
+    settings_text,
 )
 from ledgerfed.membership.studies.outline import Outline
 from ledgerfed.membership.studies.policy import read_policy
@@ -50,7 +53,6 @@ from ledgerfed.node.runtime.studies.recording import about, about_data, add_own_
 from ledgerfed.node.runtime.studies.site_view import admitted, require_allowed
 from ledgerfed.node.runtime.studies.stated_sizes import study_sizes
 from ledgerfed.node.runtime.task import task_for, task_named
-from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.charter import (
     FEWEST_IN_STUDY,
     Answer,
@@ -227,7 +229,7 @@ def unsigned_proposal(
     with book.draft() as folder:
         founder = task.found(folder, replace(founder, decisions=decisions), tell)
         stake = task.stake(founders_site(folder, founder, tell), founder.decisions)
-        proposal = replace(proposal, settings=canonical_json(founder.decisions.document()).decode())
+        proposal = replace(proposal, settings=settings_text(founder.decisions))
         config = configuration_for(proposal, len(invited))
         tell_size(tell, stake, config)
         proposal = replace(proposal, planned=config.hash())
@@ -578,6 +580,8 @@ def _require_invited(record: StudyRecord, member: bytes) -> None:
 
 def _require_open(record: StudyRecord, member: bytes) -> None:
     _require_invited(record, member)
+    if is_retired(record.proposal.task, named_rules(record.proposal.settings)):
+        raise ConflictError(refusal_of_study(record.name))
     if record.stage is not Stage.PROPOSED and not record.runs_at(member):
         raise ConflictError(
             f"{record.name!r} is {record.stage}, and takes no more approvals; propose a successor"

@@ -12,6 +12,7 @@ from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.departures import departures
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.node.runtime.health.standing import NodeSight, read_sight
+from ledgerfed.node.runtime.refusal import refusal_to_train
 from ledgerfed.node.runtime.storage.directory import JOINED
 from ledgerfed.node.runtime.studies import lost_contract
 from ledgerfed.store.study_folders import consortium_home, is_study
@@ -67,7 +68,7 @@ def study_condition(folder: Path) -> StudyCondition:
     """
     sight, node = read_sight(folder), read_sight(consortium_home(folder))
     try:
-        state, reason = _agreed(folder, node, sight) or _noted(sight)
+        state, reason = _agreed(folder, node, sight) or _noted(sight, refusal_to_train(folder))
     except LedgerFedError as error:
         state, reason = StudyState.FAILED, str(error)
     standing = None if sight is None else sight.standing
@@ -129,7 +130,7 @@ def _is_final(sight: NodeSight | None) -> bool:
     return roster is not None and roster.is_complete
 
 
-def _noted(sight: NodeSight | None) -> tuple[StudyState, str]:
+def _noted(sight: NodeSight | None, refusal: str) -> tuple[StudyState, str]:
     if sight is not None and sight.failure:
         return StudyState.FAILED, sight.failure
     if sight is None or sight.standing is None:
@@ -140,6 +141,8 @@ def _noted(sight: NodeSight | None) -> tuple[StudyState, str]:
     if (finish := sight.standing.finish) is not None:
         return StudyState.FINISHED, finish.words
     is_complete = sight.standing.is_complete
+    if refusal and not is_complete and not sight.is_finished:
+        return StudyState.PAUSED, refusal
     if sight.objection and not is_complete:
         return StudyState.PAUSED, sight.objection
     return (StudyState.FINISHED if is_complete or sight.is_finished else StudyState.RUNNING), ""

@@ -5,11 +5,11 @@ Members state their versions themselves. No round depends on them, so one that l
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.studies.genesis import named_rules
 from ledgerfed.node.runtime.health.standing import NodeSight
 from ledgerfed.protocol.versions import RULES
 from ledgerfed.version import EARLIER, OLDEST_PEER, VERSION, numbers_of
@@ -38,18 +38,9 @@ def versions_in_words(versions: Mapping[str, str | None]) -> str:
 
 def upgrades_in_words(settings: str, asked: Sequence[str], versions: Mapping[str, str | None]) -> str:
     """Return who of the `asked` members must upgrade for a proposal's `settings`; "" if nobody is known."""
-    rules = _rules_in(settings)
+    rules = named_rules(settings) or 0
     if rules > RULES.version:
         return f"this site must upgrade, since the study needs a ledgerfed newer than {VERSION}"
     needed = _FIRST_WITH_RULES.get(rules, OLDEST_PEER)
     behind = [name for name in asked if numbers_of(versions.get(name) or needed) < numbers_of(needed)]
     return f"{', '.join(behind)} must upgrade to ledgerfed {needed} to take part" if behind else ""
-
-
-def _rules_in(settings: str) -> int:
-    """Return the rules that settings name, else 0; `study show` reports settings that cannot be read."""
-    try:
-        rules = json.loads(settings).get("rules")
-    except (ValueError, AttributeError, RecursionError):
-        return 0
-    return rules if isinstance(rules, int) else 0

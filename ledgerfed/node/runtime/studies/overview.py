@@ -17,8 +17,10 @@ from typing import Any, Final
 from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
 from ledgerfed.membership.message_plan import MESSAGES, declares_epsilon
+from ledgerfed.membership.retired_rules import is_retired, refusal_of_study
 from ledgerfed.membership.secure_settings import mode_of
 from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.genesis import named_rules
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.membership.studies.waiting import Action, Awaits, Wait, Waiting
 from ledgerfed.membership.studies.waiting import clock as clock
@@ -241,6 +243,10 @@ def _of_record(
         return replace(summary, state=ERASED, detail="this site has erased all but the signed documents")
     has_run = record.runs_at(own) or (record.folder / FOUNDED).exists()
     summary = _with_rounds(summary) if has_run else summary
+    if is_retired(proposal.task, named_rules(proposal.settings)):  # no member's step would help it on
+        if summary.state == Stage.PROPOSED:
+            return replace(summary, detail=refusal_of_study(record.name), wait=None, waits=None)
+        return summary
     if record.runs_at(own) and summary.state != StudyState.FINISHED:
         with suppress(LedgerFedError):  # its condition has that error
             if (lack := lack_of(record, file, own)) is not None:

@@ -11,7 +11,6 @@ from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.node.simulation.loop import NAME
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network.basis import NetworkBasis, Training
-from ledgerfed.protocol.versions import RULES_10
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.tasks.network.simulation.sizes import Sizes, checked_sizes
 from ledgerfed.transport.links import Links
@@ -48,5 +47,5 @@ class RoundOptions:
                     f"exempt names {name!r:.80}, which is no member that trains; name any of {some_of(names)}"
                 )
         training = Training(exempt=tuple(index for index, name in enumerate(names) if name in self.exempt))
-        usual = network_config(NAME, basis, members, training=training, rules=RULES_10.version)
+        usual = network_config(NAME, basis, members, training=training)
         return self.plan.for_founding(has_refitted_loss=basis.builtin is not None).applied(usual)

@@ -14,7 +14,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.risk.newton import OFFSETS, Calibration
 from ledgerfed.protocol.score import ONE
-from ledgerfed.protocol.versions import Rules
+from ledgerfed.protocol.versions import CohortRules
 from ledgerfed.tasks.risk.model.likelihood import INTERCEPT_RIDGE, RiskRows
 from ledgerfed.tasks.risk.model.shared_model import JITTER, Step
 
@@ -35,7 +35,7 @@ _STANDARD_ERRORS: Final = 3
 """By so many, beyond the gap, a member's log odds must be off before it takes an intercept of its own."""
 
 
-def open_gap(rules: Rules) -> float:
+def open_gap(rules: CohortRules) -> float:
     """Return the `gap` of `site_intercept` for open updates under these rules."""
     return OPEN_GAP if rules.fits_between_sites else USUAL_GAP
 

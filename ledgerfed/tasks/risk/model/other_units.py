@@ -30,7 +30,7 @@ from ledgerfed.data.modalities.other_names import toml_key
 from ledgerfed.data.series.arrays import Floats, quantiles
 from ledgerfed.display.notes import decisive
 from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
-from ledgerfed.protocol.versions import Rules
+from ledgerfed.protocol.versions import CohortRules
 from ledgerfed.tasks.risk.model.checks import FAR, FEWEST_UNITS, Variable, leading, off_by_a_factor, usual
 from ledgerfed.tasks.risk.model.conversions import TEMPERATURES, Conversion, conversions_of
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, standardised
@@ -208,7 +208,7 @@ def levels_among(
     return measured
 
 
-def counted_as_missing(found: Sequence[VariableValues], rules: Rules) -> list[VariableValues]:
+def counted_as_missing(found: Sequence[VariableValues], rules: CohortRules) -> list[VariableValues]:
     """Return those of a member's variables that it does not train on, under its federation's rules."""
     if not rules.fits_unlike_members:
         if rules.fits_unlike_sites:

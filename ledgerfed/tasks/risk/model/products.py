@@ -22,7 +22,7 @@ from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.risk.basis import AUTO, FLAG_SCALE, Column, Point, Shape, regime_in_words
-from ledgerfed.protocol.versions import RULES_10
+from ledgerfed.protocol.versions import NEWEST_RULES
 from ledgerfed.tasks.risk.model.checks import FAR, LEVELS, off_by_a_factor
 from ledgerfed.tasks.risk.model.offers import Offer
 from ledgerfed.tasks.risk.model.operating_points import FEWEST_CASES, candidates_of
@@ -173,7 +173,7 @@ def _find_missing_at_partners(founding: Founding, columns: Sequence[Column]) -> 
             name: replace(modality, values=modality.values[cases], present=modality.present[cases])
             for name, modality in founding.encoded.items()
         }
-        yield from counted_as_missing(levels_among(columns, encoded), RULES_10)
+        yield from counted_as_missing(levels_among(columns, encoded), NEWEST_RULES)
 
 
 def _is_doubted(column: Column, feature: Feature, values: Floats, sources: Sequence[Flags]) -> bool:

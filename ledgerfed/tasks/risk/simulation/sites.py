@@ -23,7 +23,7 @@ from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_ME
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.progress import progress_bar
 from ledgerfed.protocol.risk.basis import RiskBasis
-from ledgerfed.protocol.versions import RULES_10, Rules
+from ledgerfed.protocol.versions import NEWEST_RULES, CohortRules
 from ledgerfed.tasks.risk.model.cohort import Cohort, cohort_of
 from ledgerfed.tasks.risk.model.confirmed_units import Confirmed
 from ledgerfed.tasks.risk.model.data import (
@@ -221,7 +221,7 @@ def member_cohort(
     member: str,
     cases: Flags,
     confirmed: frozenset[str] = frozenset(),
-    rules: Rules = RULES_10,
+    rules: CohortRules = NEWEST_RULES,
 ) -> Cohort:
     """Return the cohort of a member with these cases, which has `confirmed` some variables' units."""
     origins = {name: f"{table.origin} of {member!r}" for name, table in found.tables.items()}

@@ -23,7 +23,6 @@ from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.score import ONE
-from ledgerfed.protocol.versions import RULES_10
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.noise import noise_terms
@@ -75,7 +74,7 @@ class Hidden:
     def configuration(self, basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> FederationConfig:
         """Return a founder's default configuration, with bounds that are made for the `usual_size`."""
         units = [cohort.units for cohort in cohorts.values()]
-        config = replace(risk_configuration(NAME, basis, len(cohorts)), rules=RULES_10.version)  # as on nodes
+        config = risk_configuration(NAME, basis, len(cohorts))
         events = sum(min(cohort.events, len(cohort) - cohort.events) for cohort in cohorts.values())
         ordinary = ordinary_among([*cohorts.values()])
         cases, patients = usual_size(map(len, ordinary)), usual_size(one.units for one in ordinary)

@@ -28,6 +28,7 @@ from ledgerfed.display.wording import Wording
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, without_secrets
 from ledgerfed.node.runtime.health.concerns import concerns_in
 from ledgerfed.node.runtime.health.standing import read_sight
+from ledgerfed.node.runtime.refusal import refusal_to_train
 from ledgerfed.node.runtime.storage.directory import ENCODINGS
 from ledgerfed.node.runtime.storage.withdrawal_record import Entry, add_to_record, read_record
 from ledgerfed.tasks.risk.cohort_files import risk_data
@@ -108,6 +109,8 @@ def _states(member: RiskNode, withdrawn: Withdrawn, entries: Sequence[Entry]) ->
 
 def _obstacles(home: Path) -> tuple[str, ...]:
     """Return why no round can be certified now."""
+    if refusal := refusal_to_train(home):
+        return (Note(f"No refit follows: {refusal}.", OBSTACLE),)
     if read_sight(home) is None:
         return (Note("This member's node does not run. `ledgerfed up` starts it.", OBSTACLE),)
     stopping = [concern for concern in concerns_in(home) if concern.stops]

@@ -13,8 +13,9 @@ from ledgerfed.membership.modality_tables import spelled, toml_key
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.statistics.certified_model import CertifiedModel
+from ledgerfed.protocol.versions import RULES
 from ledgerfed.tasks.statistics.options import Controls
-from ledgerfed.tasks.statistics.plans.planning import NEEDED_RULES, make_plan
+from ledgerfed.tasks.statistics.plans.planning import make_plan
 
 CONTROLS: Final = field_names(Controls)
 KEYS: Final = (*CONTROLS, "columns", "analysis", "risk_model")
@@ -102,7 +103,7 @@ class WrittenPlan(Controls):
                     raise InvalidValueError(f"{key} holds for the whole plan; move it above the first table")
         return written
 
-    def finished(self, rules: int | None = NEEDED_RULES) -> AnalysisPlan:
+    def finished(self, rules: int | None = RULES.version) -> AnalysisPlan:
         """Return the plan that members get; InvalidValueError: it has a mistake."""
         if not self.analysis:
             raise InvalidValueError("the plan has no analysis yet; fill in [columns] and an [[analysis]]")

@@ -21,7 +21,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.risk.basis import RiskBasis
-from ledgerfed.protocol.versions import RULES_8
+from ledgerfed.protocol.versions import CohortRules
 from ledgerfed.tasks.network.clients.learner import Vector
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.data import RiskData, Tables, read_tables, theirs
@@ -33,8 +33,10 @@ Inputs = Mapping[str, Samples]
 """The values [cases, steps, channels] of each branch by name; NaN is missing."""
 WAVEFORM: Final = "waveform of "
 FEATURES: Final = "features of "
-COHORT_RULES: Final = RULES_8
-"""They decide which variables count as missing. A network pins no others, so a change moves its risks."""
+COHORT_RULES: Final = CohortRules(fits_unlike_sites=True)
+"""Only a variable in a wrong unit counts as missing, and a member's own model takes the best held-out ridge.
+
+A network's configuration does not name these, so a change would move the risks of every stored network."""
 
 
 @dataclass(frozen=True, slots=True)

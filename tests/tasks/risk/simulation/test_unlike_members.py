@@ -102,11 +102,10 @@ def test_the_second_verifier_takes_the_same_usual_size():
     assert second_verifier().usual_size(config, [10**9] * 2 + [1] * 14) < 400
 
 
-def test_a_founder_states_its_size_only_under_rules_9():
+def test_a_founder_states_its_size_which_needs_rules_9():
     decisions = RiskDecisions(name="clinics", target="y", members=4, basis=risk_basis()).settled(None)
     config = decisions.sized(300, 300, 40).configuration(4, 1.0)
     assert config.gates.stated_cases == 256
-    assert "stated_cases" not in replace(decisions, rules=8).sized(300, 300, 40).document()
     with pytest.raises(InvalidValueError, match="stated_cases names rules 9"):
         replace(config, rules=8)
 

@@ -255,12 +255,6 @@ def test_where_cases_recur_a_short_site_counts_and_later_cases_keep_their_weight
     )
 
 
-def test_a_new_plan_names_rules_12_only_with_a_validation():
-    table_one = {"kind": "describe", "columns": ["risk"]}
-    assert make_plan([table_one], COLUMNS).rules == 10
-    assert make_plan([table_one, {"kind": "validate", "outcome": "y", "risk": "risk"}], COLUMNS).rules == 12
-
-
 def test_copies_of_a_patients_row_do_not_narrow_the_intervals():
     rows = generated()
     rows[PATIENT] = rows.index // SITES
