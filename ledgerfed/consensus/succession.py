@@ -1,8 +1,8 @@
 """What a federation takes along to a new contract: a pure function of its ledger, which anybody can check.
 
-`ledgerfed upgrade` deploys a *successor* of the contract, whose configuration has a *link* to its
+Releases up to 0.5.0 could deploy a *successor* of a contract, whose configuration has a *link* to its
 predecessor: that contract's transcript (`protocol.transcript`), with the model and the reputations at that
-point.
+point. An audit checks the link.
 
 Rules:
 - the members are those of the present epoch, in their order; places of members that have left are closed up;

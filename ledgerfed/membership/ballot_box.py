@@ -68,7 +68,7 @@ class Ballot(Document):
 
 @dataclass(frozen=True, slots=True)
 class Standing(Record):
-    """Who decides: the owner, or `quorum` of the `voters`; 0 where the contract lets the owner alone."""
+    """Who decides: the owner, or `quorum` of the `voters`; 0 in a count stored on contract 1 or 2."""
 
     owner: Annotated[bytes, 20]
     voters: tuple[Address, ...]

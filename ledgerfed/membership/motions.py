@@ -226,7 +226,7 @@ def is_up_to_owner(motion: Motion, file: FederationFile, owner: bytes) -> bool:
 
 def has_renounced(view: FederationState) -> bool:
     """Return whether the owner has asked for the end of its powers, which only a quorum can carry out."""
-    return view.contract.quorum_governs and view.successor == view.federation.contract
+    return view.successor == view.federation.contract
 
 
 def next_step(motion: Motion, file: FederationFile, owner: bytes, successor: bytes) -> Change | bytes:

@@ -46,7 +46,7 @@ class Tally:
     def __init__(self, file: FederationFile, view: FederationState, motions: Iterable[Motion]) -> None:
         self._file, self._view = file, view
         voters = tuple(view.members[index] for index in view.active_validators)
-        self.standing = Standing(view.owner, voters, view.epoch.quorum if view.contract.quorum_governs else 0)
+        self.standing = Standing(view.owner, voters, view.epoch.quorum)
         self._steps: dict[bytes, Change | bytes] = {}
         self.remarks: list[Remark] = []
         for key, motion in {identity(motion): motion for motion in motions}.items():
@@ -64,7 +64,7 @@ class Tally:
     def digest(self, motion: Motion, voter: bytes) -> bytes | None:
         """Return what the member with this address signs for a motion; None if its vote cannot count now."""
         step = self._steps.get(identity(motion))
-        if step is None or not self.standing.quorum or voter not in self.standing.voters:
+        if step is None or voter not in self.standing.voters:
             return None
         return self._view.change_digest(step) if isinstance(step, Change) else self._view.owner_digest(step)
 

@@ -14,6 +14,8 @@ from ledgerfed.store.study_folders import consortium_home
 
 OWN_CHAIN: Final = "devnet"
 """The folder in which a workspace keeps a chain of its own."""
+CHAIN_COPY: Final = "founders-chain"
+"""The folder in which a member keeps its copy of an embedded chain that another member hosts."""
 BEHIND: Final = "chain.behind"
 """Stands beside that chain while it is known to be old, so that the host waits for the members' copies."""
 FORMER_CHAIN: Final = "devnet.before-move-"

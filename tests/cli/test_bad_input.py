@@ -18,7 +18,7 @@ from chain_devnet import DevnetServer
 from ledgerfed.cli.app import run
 from ledgerfed.cli.evaluation.demo import demo_config, demo_members
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.node.runtime.storage.directory import EARLIER
+from ledgerfed.node.runtime.storage.upgrades import FIRST_RECORD
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY
@@ -85,12 +85,12 @@ def test_a_directory_that_holds_no_federation(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_a_demonstration_with_a_damaged_record_is_named_and_can_be_started_over(workspace: Path) -> None:
-    (workspace / FOUNDED).rename(workspace / EARLIER)
+    (workspace / FOUNDED).rename(workspace / FIRST_RECORD)
     (workspace / "names.json").write_text("[]")
     seed = ("--seed", "3", "--dir", str(workspace))
-    refused(called("serve", *seed[2:]), 2, EARLIER, "is not a node's record")
+    refused(called("serve", *seed[2:]), 2, FIRST_RECORD, "is not a node's record")
     refused(called("demo", *seed, "--fresh", "--rpc", "http://127.0.0.1:1"), 6, "http://127.0.0.1:1")
-    assert not (workspace / EARLIER).exists()
+    assert not (workspace / FIRST_RECORD).exists()
 
 
 def test_a_directory_that_holds_something_else_is_left_alone(tmp_path: Path) -> None:

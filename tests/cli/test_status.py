@@ -7,7 +7,7 @@ import signal
 import time
 from collections.abc import Iterator
 from contextlib import closing
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from pathlib import Path
 
 import httpx
@@ -52,9 +52,8 @@ def test_single_points_of_failure_are_listed_until_they_are_mended(tmp_path: Pat
     note_backup(home)
     keep_private(home)
     assert kinds(home, points) == kinds(home, "concerns") == set()
-    older = asdict(replace(standing, contract_version=2, quorum_governs=False))
-    (home / FILE).write_text(json.dumps(note | {"standing": older, "peers": peers, "away": [0]}))
-    assert kinds(home, points) == {"sole-owner", "one-listener", "committee", "min-updates"}
+    (home / FILE).write_text(json.dumps(note | {"peers": peers, "away": [0]}))
+    assert kinds(home, points) == {"one-listener", "committee", "min-updates"}
     shown = called("status", "--dir", str(home)).out
     assert f"Only {members.names[1]} can be dialled" in shown
     assert f"Not heard: {members.names[0]}." in shown

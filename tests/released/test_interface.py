@@ -13,6 +13,12 @@ RELEASED = Path(__file__).with_name("interface-0.5.0.txt").read_text("utf-8").sp
 CHANGELOG = (Path(__file__).parents[2] / "CHANGELOG.md").read_text("utf-8")
 REMOVED = {
     "python ledgerfed:LedgerGateway.terms": "terms",
+    "command ledgerfed upgrade": "ledgerfed upgrade",
+    **{fact: "ledgerfed upgrade" for fact in RELEASED if fact.startswith("flag ledgerfed upgrade ")},
+    **{
+        f"python ledgerfed.tasks.interface:{task}.set_aside": "Task.set_aside"
+        for task in ("Task", "MessageTask", "SummingTask", "VectorTask")
+    },
 }
 """The facts that no longer hold, each with the name under which the changelog gives its upgrade step."""
 

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 from released.clinics import FOUNDER, NAMES, ROUND_SECONDS, TODAY, running
+from released.old_contracts import move_to_contract_3
 from released.stored_clinics import unpack
+from released.test_stored_studies_go_on import round_of_all
 from support.harness.ports import reserved_port
 
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
@@ -19,19 +21,21 @@ def certified(home):
     TODAY("audit", "export", "--dir", home, "-o", bundle)
     report = TODAY("audit", "verify", bundle)
     assert report["passed"]
-    return [entry for entry in report["rounds"] if entry["admitted"]]
+    return [entry["manifest_hash"] for entry in report["rounds"] if entry["admitted"]]
 
 
 def test_a_stored_chain_is_read_alone_closed_and_moved(tmp_path):
     unpack(tmp_path)
-    before = certified(tmp_path / "west")
-    assert len(before) == 2
+    assert len(certified(tmp_path / "west")) == 2
+    move_to_contract_3(tmp_path, tmp_path / "program")
     for name in (FOUNDER, "east"):
         keep_private(tmp_path / name)
     with running(tmp_path) as clinics:
         for name in NAMES:
             clinics.start(name, TODAY)
         clinics.await_started()  # the partners knew the founder's chain by its http:// URL
+        number = round_of_all(clinics, 0)
+        before = certified(tmp_path / FOUNDER)
         closed = JsonRpc(endpoints_for_partners(tmp_path / "west"))
         with pytest.raises(RpcError, match="switched off"):
             closed.call("evm_mine")
@@ -41,9 +45,8 @@ def test_a_stored_chain_is_read_alone_closed_and_moved(tmp_path):
             TODAY("chain", "move", "east", "--dir", tmp_path / name)
         for name in NAMES:
             clinics.nodes[name].expect(lambda line: line["event"] == "moved", ROUND_SECONDS)
-        clinics.pass_days(1)
-        clinics.await_round(2)
+        round_of_all(clinics, number)
         assert endpoints_for_partners(tmp_path / FOUNDER).startswith(f"https://{address}#sha256=")
         after = certified(tmp_path / FOUNDER)
-    assert after[:2] == before
-    assert len(after) > 2
+    assert after[: len(before)] == before
+    assert len(after) > len(before)

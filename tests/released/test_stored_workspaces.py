@@ -7,7 +7,7 @@ import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from released.archives import RELEASES, unpacked
-from released.clinics import TODAY
+from released.clinics import TODAY, released
 from support.harness.node_processes import called
 from support.harness.waiting import PATIENCE, until
 
@@ -88,7 +88,7 @@ def test_serve_shows_the_stored_rounds(workspace):
 @pytest.mark.ci
 @pytest.mark.parametrize(
     "workspace",
-    [RELEASES[0], *(pytest.param(release, marks=pytest.mark.slow) for release in RELEASES[1:])],
+    [RELEASES[2], *(pytest.param(release, marks=pytest.mark.slow) for release in RELEASES[3:])],
     indirect=True,
 )
 def test_the_demonstration_goes_on_under_its_own_rules(workspace):
@@ -97,6 +97,13 @@ def test_the_demonstration_goes_on_under_its_own_rules(workspace):
     assert [entry["model_hash"] for entry in found["rounds"]][:3] == before
     assert (found["verified"], found["rounds"][3]["phase"]) == (True, "certified")
     assert found["rounds"][0]["gas"].keys() == {"seal", "scores", "certify"}
+
+
+@pytest.mark.parametrize(("workspace", "version"), [("80fc69b", 1), ("f92c6ee", 2)], indirect=["workspace"])
+def test_the_demonstration_does_not_go_on_with_an_old_contract(workspace, version):
+    ended = called("demo", "--dir", str(workspace), "--rounds", "4")
+    assert ended.code == 2
+    assert f"on contract version {version}, which this release only reads; give another --dir" in ended.err
 
 
 @pytest.mark.slow
@@ -108,9 +115,9 @@ def test_the_demonstration_of_risks_is_exported_with_its_stored_models(tmp_path)
 
 
 @pytest.mark.slow
-def test_the_first_demonstration_moves_and_goes_on(tmp_path):
+def test_the_first_demonstration_goes_on_after_0_5_0_has_moved_it(tmp_path):
     workspace = unpacked("80fc69b", "demo", tmp_path)
-    moved = succeeded("upgrade", "--dir", workspace)
+    moved = released("326cf49c", tmp_path / "program")("upgrade", "--dir", workspace)
     assert moved["model"] == stored_models(workspace)[-1]
     found = succeeded("demo", "--dir", workspace, "--rounds", "1")
     assert (found["contract"], found["rounds"][0]["phase"]) == (moved["contract"], "certified")

@@ -15,10 +15,11 @@ from typing import Final
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.gitignore import GITIGNORE
-from ledgerfed.node.runtime.storage.directory import EARLIER, ENCODINGS, SEED_FILE
+from ledgerfed.node.runtime.storage.directory import ENCODINGS, SEED_FILE
 from ledgerfed.node.runtime.storage.own_names import hide_directory
 from ledgerfed.node.runtime.storage.places import MEMBER_TABLES
 from ledgerfed.node.runtime.storage.showcase import SHOWCASE, WORKSPACES
+from ledgerfed.node.runtime.storage.upgrades import FIRST_RECORD
 
 PICTURE: Final = "forecasts.png"
 ALTERED: Final = "altered.zip"
@@ -34,7 +35,7 @@ OWN: Final = {
     *(ALTERED, f"{RISK_REPORT}.zip", GITIGNORE),
     *("member.json", "places.json", "models.json", "extent.json", ENCODINGS),  # of its first member
     *("page.port", "readers.json"),  # of its dashboard
-    *(EARLIER, "names.json"),  # of earlier versions
+    *(FIRST_RECORD, "names.json"),  # of earlier versions
 }
 """What a demonstration leaves in its workspace, besides the files of the database."""
 _OWN_BEGINNINGS: Final = (

@@ -1,4 +1,4 @@
-"""Reads the federation's state from the chain, and checks that a node may take part in that federation.
+"""Checks that a node may take part in a federation, by that federation's state on the chain.
 
 A `view` is the state of the federation's contract, replayed from its events. It lists the members' addresses
 by index, and the epochs. The contract has only the hash of each configuration, and its own copy of the few
@@ -12,33 +12,11 @@ settings that it enforces. So a node checks that:
 from __future__ import annotations
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NoMemberError
-from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.membership.terms import MemberTerms, weakened
-from ledgerfed.node.rounds.history import History
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.hashing import EMPTY, to_hex
+from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.quorum import FEWEST_TOLERANT, PAIR
 from ledgerfed.protocol.replay import FederationState
-
-
-def read_new(
-    ledger: LedgerGateway, view: FederationState, unread: FederationState
-) -> tuple[FederationState, bool]:
-    """Return the state at the newest block, and whether the chain has changed branch since `view`.
-
-    `unread` is the state before the federation's first block. Each call replays all events from there; a
-    caller that reads often keeps a `History`, which reads only what is new.
-
-    Raises:
-        NotFoundError: the chain changed branch during the read, or its endpoint lags; call again.
-        VerificationError: the endpoint reports events that the contract cannot have emitted.
-    """
-    state, _ = History(unread).read(ledger)
-    if view.block_hash == EMPTY:  # `view` has seen no block yet
-        return state, False
-    block_at_same_height = ledger.block(view.block)
-    has_changed_branch = block_at_same_height is None or block_at_same_height.hash != view.block_hash
-    return state, has_changed_branch
 
 
 def require_member(view: FederationState, index: int, address: bytes) -> None:

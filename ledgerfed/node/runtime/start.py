@@ -38,6 +38,7 @@ from ledgerfed.node.runtime.storage.directory import (
     require_key_kept,
 )
 from ledgerfed.node.runtime.storage.inputs import require_table_spared
+from ledgerfed.node.runtime.storage.runnable import open_to_sign
 from ledgerfed.node.runtime.task import task_for
 from ledgerfed.store.chain_place import OWN_CHAIN, read_place, remembered_chain
 from ledgerfed.store.privacy import keep_private
@@ -78,8 +79,9 @@ def start_node(
     with held(directory):
         # The refusal of an argument says nothing about the node, so it is not noted.
         with noting_error(directory):
-            require_key_kept(directory)
             startup = remembered(directory)
+            open_to_sign(directory, control.pause, is_node=True)
+            require_key_kept(directory)
         if peers:
             add_peers(directory, peers)
             startup = remembered(directory)

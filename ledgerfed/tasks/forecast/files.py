@@ -23,9 +23,3 @@ def describe_forecasts(names: Sequence[str]) -> Iterator[str]:
     """Yield in words how many forecasts are among the files with these names, if any are."""
     if rounds := sum(name.startswith(f"{FOLDER}/") for name in names):
         yield f"the forecasts of {rounds} rounds"
-
-
-def set_forecasts_aside(home: Path, label: str) -> None:
-    """Add a label to the name of the folder with the stored forecasts."""
-    if (home / FOLDER).is_dir():
-        (home / FOLDER).rename(home / f"{FOLDER}-{label}")

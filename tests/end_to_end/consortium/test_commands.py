@@ -255,7 +255,7 @@ def test_every_command_that_is_said_to_take_a_study_does():
 
 @pytest.mark.parametrize(
     "line",
-    ["up", "invite far", "approve", "key show", "backup b.zip", "upgrade", "serve", "chain move north"],
+    ["up", "invite far", "approve", "key show", "backup b.zip", "serve", "chain move north"],
 )
 def test_what_concerns_the_whole_node_refuses_the_folder_of_a_study(with_one, line):
     folder = with_one.record("south", "visits").folder

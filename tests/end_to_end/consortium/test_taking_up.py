@@ -8,7 +8,6 @@ from support.federations.site_studies import patients, started, table_one
 from ledgerfed.errors import NotFoundError
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.node.runtime.studies.deploying import take_up
-from ledgerfed.protocol.versions import NEWEST_CONTRACT
 
 
 @pytest.mark.slow
@@ -16,9 +15,7 @@ def test_an_endpoint_without_the_events_of_the_deployment_gives_no_verdict(sites
     table = patients(tmp_path / "patients.csv", range(200))
     table_one(sites, "ages", table)
     record = started(sites, "ages", table, partners=("south", "east", "west", "coast"), block=9)
-    expired = SimpleNamespace(
-        rpc=None, contract=NEWEST_CONTRACT, block_number=lambda: 1000, read_events=lambda *_: ()
-    )
+    expired = SimpleNamespace(rpc=None, block_number=lambda: 1000, read_events=lambda *_: ())
     monkeypatch.setattr(LedgerGateway, "connect", lambda *_, **__: expired)
     with pytest.raises(NotFoundError, match="no event of 'ages' in block 9; use one with the whole history"):
         take_up(SimpleNamespace(ledger=expired), record)

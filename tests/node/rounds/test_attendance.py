@@ -21,7 +21,6 @@ from ledgerfed.node.runtime.health.standing import Attends, LedgerSummary, NodeS
 from ledgerfed.node.runtime.health.turnout import PATIENCE_SECONDS
 from ledgerfed.node.training.task import Awaited
 from ledgerfed.protocol.replay.words import namer
-from ledgerfed.protocol.versions import CONTRACT_2
 from ledgerfed.tasks.forecast.model.training.local import Reading
 
 NAME = namer(("north", "south", "east", "west"))
@@ -105,11 +104,8 @@ def test_members_that_are_held_back_are_named_before_anybody_has_news(new_world)
     assert watch.concerns() == {}
 
 
-@pytest.mark.parametrize("options", [{}, pytest.param({"contract": CONTRACT_2}, marks=pytest.mark.slow)])
-def test_a_wanted_round_names_members_that_say_nothing_and_a_certificate_clears_it(
-    new_world, options
-) -> None:
-    world, instead = swappable(new_world, **options)
+def test_a_wanted_round_names_members_that_say_nothing_and_a_certificate_clears_it(new_world) -> None:
+    world, instead = swappable(new_world)
     watch = Watch(world, silent={1, 2})
     instead.update({1: NOTHING, 2: NOTHING})
     grow(world, 0, 3)
@@ -119,7 +115,7 @@ def test_a_wanted_round_names_members_that_say_nothing_and_a_certificate_clears_
     found = watch.concerns(after=2)
     assert (found["too-few-updates"].members, found["too-few-updates"].since) == (("south", "east"), 1)
     assert "have come only from north, west" in found["too-few-updates"].what
-    assert ("rounds-abort" in found) is bool(options), "only contract 2 aborts such a round"
+    assert "rounds-abort" not in found
     del instead[1]
     run_to_certificate(world, 2)
     (left,) = watch.concerns().values()

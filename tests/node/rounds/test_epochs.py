@@ -14,17 +14,15 @@ from ledgerfed.ledger.keys import demo_key
 from ledgerfed.node.runtime.storage.audit_export import read_history
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.reputation import NEWCOMER
-from ledgerfed.protocol.versions import CONTRACT_2, NEWEST_CONTRACT
 
 NODES = 4
 OWNER, JOINER, NEW_KEY = (demo_key(11, index) for index in (NODES + 1, NODES, NODES + 2))
 
 
 @pytest.fixture
-def owned(new_world, request):
+def owned(new_world):
     """A federation with an owner and room for more nodes, after its first round."""
-    contract = getattr(request, "param", NEWEST_CONTRACT)
-    world = new_world(config={"depth": 3}, owner=OWNER.address, contract=contract)
+    world = new_world(config={"depth": 3}, owner=OWNER.address)
     world.start()
     world.run(1)
     return world
@@ -120,12 +118,8 @@ def test_a_change_that_contradicts_its_configuration_is_not_followed(owned) -> N
 
 @pytest.mark.threat("O3")
 @pytest.mark.slow
-@pytest.mark.parametrize("owned", [CONTRACT_2, NEWEST_CONTRACT], ids=["aborted", "idle"], indirect=True)
 def test_an_epoch_whose_rules_nobody_has_is_left_when_the_owner_announces_others(owned, tmp_path) -> None:
-    """Somebody opens it at once, whatever the nodes think of it. An auditor needs no such rules either.
-
-    Under contract 2 the nodes must abort its round first; under later ones that round is idle.
-    """
+    """Somebody opens it at once, whatever the nodes think of it. An auditor needs no such rules either."""
     change = Change(bytes(range(32)), 2, owned.config.committee, (), ())
     gateway = owned.gateway(owned.store(0))
     gateway.propose(OWNER, 1, change)
@@ -134,8 +128,7 @@ def test_an_epoch_whose_rules_nobody_has_is_left_when_the_owner_announces_others
     gateway.open_epoch(OWNER, 1, change)
     _assert_left_once_the_owner_announces_other_rules(owned, "nobody has the rules 0x000102")
     write_bundle(read_history(gateway, owned.deployed_in, owned.agents[0].fetch), tmp_path / "bundle.zip")
-    artifact = "RoundLedger-2.json" if owned.contract is CONTRACT_2 else "RoundLedger.json"
-    report = verify_bundle(tmp_path / "bundle.zip", artifact=artifact)
+    report = verify_bundle(tmp_path / "bundle.zip")
     assert report.passed, report.verdict
 
 

@@ -41,7 +41,6 @@ from ledgerfed.node.runtime.node_setup import Run
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent
 from ledgerfed.node.runtime.storage.directory import KEY, PASSWORD
 from ledgerfed.protocol.change import Change
-from ledgerfed.protocol.versions import CONTRACT_1, CONTRACT_2, NEWEST_CONTRACT
 from ledgerfed.transport import Peer
 
 from .conftest import WINDOWS, World, key
@@ -133,12 +132,10 @@ def members(
     new_world: Callable[..., World],
     monkeypatch: pytest.MonkeyPatch,
     tmp_path: Path,
-    request: pytest.FixtureRequest,
 ) -> Members:
-    contract = getattr(request, "param", NEWEST_CONTRACT)
     windows = replace(WINDOWS, commit=4)
     rules = {"depth": 3, "committee": tuple(range(5)), "min_updates": 3, "windows": windows}
-    world = new_world(config=rules, nodes=5, owner=key(0).address, contract=contract)
+    world = new_world(config=rules, nodes=5, owner=key(0).address)
     world.transport.sights, world.transport.url, world.transport.set_members = tuple, None, lambda _: None
     for module in (owner, admission):
         monkeypatch.setattr(module, "own_signer", lambda home: world.key(int(home.name)))
@@ -219,9 +216,6 @@ def test_a_lost_key_is_replaced_and_the_ownership_follows_it(members: Members) -
 
 
 @pytest.mark.ci
-@pytest.mark.parametrize(
-    "members", [pytest.param(CONTRACT_1, marks=pytest.mark.slow), CONTRACT_2, NEWEST_CONTRACT], indirect=True
-)
 def test_the_owner_alone_changes_it_twice_in_a_row_and_a_node_that_was_away_catches_up(
     members: Members,
 ) -> None:
@@ -238,19 +232,6 @@ def test_the_owner_alone_changes_it_twice_in_a_row_and_a_node_that_was_away_catc
     members.start(3)
     members.until_known([3], *now)
     assert members.file(3) == members.file(1)
-
-
-@pytest.mark.ci
-@pytest.mark.parametrize("members", [CONTRACT_2], indirect=True)
-def test_an_earlier_contract_takes_no_votes_and_keeps_its_owner(members: Members) -> None:
-    for index, why in (
-        (1, "after `ledgerfed upgrade`, a quorum"),
-        (0, "alm is the owner, and would stay it"),
-    ):
-        with pytest.raises(ConflictError, match=why):
-            governance.remove_member(members.home(index), "elm" if index else "alm", members.world.rpc.url)
-    members.ask(1, "fir", Peer(key(5).address))
-    assert [(one["votes"], one["awaited"]) for one in members.approve(1, "fir")] == [(0, ["alm"])]
 
 
 @pytest.mark.ci
@@ -435,9 +416,3 @@ def test_a_change_that_the_owner_announced_before_it_renounced_stays_a_point_of_
     layout = Dependencies(None, 2, ("alm", "brook"), standing, standing.owner, frozenset(), 0.0, True, 10**12)
     (found,) = weak_points(layout, str)
     assert (found.kind, found.what.startswith("The former owner has announced")) == ("owner", True)
-
-
-@pytest.mark.parametrize("members", [CONTRACT_2], indirect=True)
-def test_the_owner_of_an_earlier_contract_cannot_renounce(members: Members) -> None:
-    with pytest.raises(ConflictError, match="run `ledgerfed upgrade` first"):
-        governance.renounce_ownership(members.home(0), members.world.rpc.url)

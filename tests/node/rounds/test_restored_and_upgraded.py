@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from contextlib import nullcontext
-from functools import partial
 from unittest.mock import patch
 
 import pytest
@@ -15,16 +14,15 @@ from support.transport.lossy_network import LossyTransport
 from ledgerfed.consensus.succession import succession
 from ledgerfed.ledger.deployment import deploy
 from ledgerfed.protocol.reputation import reputation_tree
-from ledgerfed.protocol.versions import CONTRACT_2, NEWEST_CONTRACT
 
 
 def upgrade(world):
-    """Deploy the successor; the nodes stop, and keep their directories."""
+    """Deploy the successor, as releases up to 0.5.0 could; the nodes stop, and keep their directories."""
     due = succession(world.view(), world.store(0).blobs.get)
     config = due.config
     root = reputation_tree(config.genesis_reputations(NODES), config.depth).root
     made = deploy(world.rpc.url, OWNER, config, due.members, config.genesis_model().hash(), root)
-    world.config, world.contract, world.federation = config, NEWEST_CONTRACT, made.federation
+    world.config, world.federation = config, made.federation
     world.deployed_in = made.transaction.block_number
     restart(world)
 
@@ -42,8 +40,8 @@ def as_released():
 
 @pytest.fixture
 def old(new_world):
-    """A federation on contract 2, in its second round."""
-    world = new_world(Ear(), contract=CONTRACT_2)
+    """A federation in its second round; a predecessor's version of the contract does not matter here."""
+    world = new_world(Ear())
     world.start()
     world.run(1)
     return world
@@ -110,16 +108,16 @@ def test_a_backup_from_before_the_upgrade_signs_nothing_where_the_lost_node_has(
 ) -> None:
     _back_up(old, LOSER, tmp_path / "backup")
     old.run(99, until=lambda: old.agents[LOSER].view.round == 2)
-    before = old.config, old.contract, old.federation, old.deployed_in
+    before = old.config, old.federation, old.deployed_in
     upgrade(old)
-    after = old.config, old.contract, old.federation, old.deployed_in
+    after = old.config, old.federation, old.deployed_in
     old.run(1, asleep={0}, until=lambda: "commit" in old.steps(LOSER))
     _restore(old, LOSER, tmp_path / "backup")
     if tries_old_contract:
-        old.config, old.contract, old.federation, old.deployed_in = before
+        old.config, old.federation, old.deployed_in = before
         restart(old)
         old.run(2, until=lambda: "sit out" in old.steps(LOSER))
-        old.config, old.contract, old.federation, old.deployed_in = after
+        old.config, old.federation, old.deployed_in = after
     restart(old)
     old.run(2)
     assert "commit" not in old.steps(LOSER, 1)
@@ -142,7 +140,7 @@ def test_a_restore_after_the_upgrade_counts_on_the_successor(old, released) -> N
 @pytest.mark.threat("D1")
 def test_the_last_update_before_an_upgrade_still_hides_a_single_new_series(new_world) -> None:
     own = Table(dict.fromkeys(range(LEAST), 160))
-    world = federation(partial(new_world, contract=CONTRACT_2), own, min_series=LEAST)
+    world = federation(new_world, own, min_series=LEAST)
     world.run(1)
     before = shown(world, 1)[0]
     own.rows = dict.fromkeys(range(LEAST + 1), 160)

@@ -10,7 +10,6 @@ import pytest
 from node.rounds.conftest import BASIS, NODES, OWNER, panel
 
 from ledgerfed.data.series import split
-from ledgerfed.protocol.versions import CONTRACT_2, CONTRACT_3
 from ledgerfed.tasks.forecast.model.training.local import Reading, prepare
 
 IDLE = 50
@@ -83,20 +82,6 @@ def test_without_new_rows_nobody_sends_anything_and_new_rows_bring_the_next_roun
 
 
 @pytest.mark.ci
-def test_on_contract_2_a_member_that_alone_has_news_asks_once(new_world: Callable[..., Any]) -> None:
-    growing = resting(new_world(news_rows=1, contract=CONTRACT_2))
-    pass_blocks(growing, 15)
-    growing.tables[2].rows += 1
-    pass_blocks(growing, IDLE)
-    assert growing.steps() == ["abort", "fit", "commit"]
-    assert len(growing.view().certified) == 1
-    growing.tables[0].rows += 1
-    run_to_certificate(growing, 2)
-    assert growing.reasons(growing.view().certified[-1].round) == ["admitted"] * NODES
-    assert growing.steps().count("abort") == 2
-
-
-@pytest.mark.ci
 def test_news_late_in_an_open_window_leave_the_others_time_to_join(growing: Any) -> None:
     pass_blocks(growing, 6)
     for index in (0, 1, 2):
@@ -107,29 +92,12 @@ def test_news_late_in_an_open_window_leave_the_others_time_to_join(growing: Any)
 
 
 @pytest.mark.ci
-def test_on_contract_2_a_round_that_failed_for_another_reason_is_tried_again_ever_more_seldom(
-    new_world: Callable[..., Any],
-) -> None:
-    world = resting(new_world(news_rows=1, contract=CONTRACT_2, config={"min_updates": 3}))
-    for table in world.tables.values():
-        table.rows += 1
-    last = world.gateway().block_number() + 100
-    world.run(99, asleep={1, 2}, until=lambda: world.gateway().block_number() >= last)
-    assert world.steps().count("abort") == 3, "after 0, 1 and 2 further windows of 12 blocks"
-    run_to_certificate(world, 2)
-    assert world.reasons(world.view().certified[-1].round) == ["admitted"] * NODES
-
-
-@pytest.mark.ci
-@pytest.mark.parametrize(("contract", "before"), [(CONTRACT_2, ["abort"]), (CONTRACT_3, [])])
-def test_an_announced_epoch_begins_although_nobody_has_news(
-    new_world: Callable[..., Any], contract: Any, before: list[str]
-) -> None:
-    world = resting(new_world(news_rows=1, owner=OWNER.address, contract=contract))
+def test_an_announced_epoch_begins_although_nobody_has_news(new_world: Callable[..., Any]) -> None:
+    world = resting(new_world(news_rows=1, owner=OWNER.address))
     pass_blocks(world, 15)
     world.announce(replace(world.config, min_updates=3), {})
     world.run(99, until=lambda: world.view().epoch.number == 1)
-    assert world.steps() == [*before, "open epoch"]
+    assert world.steps() == ["open epoch"]
 
 
 def test_a_node_remembers_after_a_restart_what_the_federation_has_learnt_from_it(growing: Any) -> None:

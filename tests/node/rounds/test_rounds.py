@@ -17,7 +17,6 @@ from ledgerfed.protocol.manifest import Drift
 from ledgerfed.protocol.payload import decode_update
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.protocol.versions import CONTRACT_2
 from ledgerfed.tasks.forecast.model.training.local import Reading, prepare
 from ledgerfed.tasks.forecast.model.training.update import honest_update
 
@@ -149,15 +148,6 @@ def test_more_than_f_silent_validators_abort_the_round_and_nothing_is_lost(world
     world.run(3)
     assert [done.round for done in world.view().certified] == [1, 3]
     assert world.reasons(3) == ["admitted"] * 4
-
-
-@pytest.mark.ci
-def test_too_few_leaves_abort_the_round_on_an_earlier_contract(new_world) -> None:
-    world = new_world(contract=CONTRACT_2)
-    world.start()
-    world.run(1, asleep={1, 2, 3})
-    world.run(2)
-    assert [done.round for done in world.view().certified] == [2]
 
 
 @pytest.mark.ci

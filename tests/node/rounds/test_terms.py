@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from types import SimpleNamespace
 
 import pytest
 from node.rounds import test_min_cohort as cohort
@@ -13,10 +12,8 @@ from support.federations.secure_world import secure
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.membership.consent import TermsFile, open_offers
-from ledgerfed.node.runtime.storage import moving
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.network.basis import Training
-from ledgerfed.protocol.versions import CONTRACT_2
 from ledgerfed.tasks.network.gossip import Gossiping
 
 pytestmark = pytest.mark.integration
@@ -108,15 +105,6 @@ def test_a_member_without_a_record_keeps_its_first_terms_though_a_quorum_voted_a
 
     world.announce(replace(first, min_series=4), {})
     assert world.reasons(next_certified(world)) == ["absent", "admitted", "admitted", "admitted"]
-
-
-@pytest.mark.threat("O5")
-def test_a_move_to_another_contract_does_not_turn_lowered_terms_into_the_first_ones(new_world, tmp_path):
-    world = people(new_world, with_files=False, contract=CONTRACT_2)
-    lower = replace(world.config, min_series=2)
-    old = SimpleNamespace(federation=world.federation, deployed_in=world.deployed_in, config=lower)
-    moving._keep_terms(tmp_path, world.gateway(), old, world.store(0).blobs.get)
-    assert TermsFile(tmp_path).read().terms.min_series == 3
 
 
 def test_an_acceptance_does_not_cover_the_change_that_replaces_it(new_world):

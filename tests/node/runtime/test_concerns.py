@@ -119,7 +119,6 @@ def test_a_sound_federation_has_no_single_point_of_failure() -> None:
         ({"chain_host": "north", "endpoints": 1}, "chain-host", "node of north"),
         ({"endpoints": 1}, "one-endpoint", "only one endpoint"),
         ({"dialled": ("south",)}, "one-listener", "Only south"),
-        ({"standing": replace(STANDING, quorum_governs=False), "owner": "north"}, "sole-owner", "Only north"),
         ({"standing": STANDING, "owner": "north"}, "owner", "The owner, north, can change"),
         ({"away": frozenset({3})}, "committee", "count on north, south, east"),
         ({"standing": replace(STANDING, min_updates=5, owner=None)}, "min-updates", "5 updates"),

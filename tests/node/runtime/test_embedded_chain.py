@@ -14,7 +14,6 @@ from support.harness.ports import reserved_port
 from support.harness.waiting import until
 
 from chain_devnet import DevnetServer, dev_accounts
-from ledgerfed.compat.python.raw_copies import ChainCopy, replay, set_aside
 from ledgerfed.errors import ChainUnreachableError
 from ledgerfed.ledger.chain import block_number
 from ledgerfed.ledger.deployment import deploy
@@ -30,12 +29,14 @@ from ledgerfed.node.runtime.chain.embedded import (
     known_place,
     move_at,
 )
+from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
+from ledgerfed.node.runtime.chain.follower import Follower
 from ledgerfed.node.runtime.chain.hosting import Hosting
+from ledgerfed.node.runtime.chain.raw_blocks import has_transactions
 from ledgerfed.node.runtime.chain.recovery import clear_for_founding
 from ledgerfed.node.runtime.storage.workspace import chain_of, connect
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, to_hex
-from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import OWN_CHAIN, keep, remember_chain
 from ledgerfed.store.privacy import keep_private
 from ledgerfed.transport import Peer
@@ -84,7 +85,7 @@ def test_on_a_closed_chain_members_send_without_money_and_nobody_else_does_anyth
     if chain_id == EARLIER_ID:
         with DevnetServer(tmp_path / OWN_CHAIN) as before:
             before.chain.mine(3)
-    with hosted(tmp_path, chain_id) as hosting, closing(BlockCopy(tmp_path / FOLDER)) as copy:
+    with hosted(tmp_path, chain_id) as hosting, closing(ExecutedCopy(tmp_path, chain_id)) as copy:
         rpc = JsonRpc(hosting.url)
         for method in ("anvil_setBalance", "evm_mine", "eth_sendTransaction", "debug_traceCall"):
             with pytest.raises(RpcError, match="switched off"):
@@ -95,10 +96,9 @@ def test_on_a_closed_chain_members_send_without_money_and_nobody_else_does_anyth
         send(rpc, KEYS[1], chain_id)
         with pytest.raises(ChainUnreachableError, match="another key"):
             block_number(JsonRpc(hosting.url.partition("#")[0] + TlsKey(KEYS[1]).pin))
-        ChainCopy(rpc, copy).follow(block_number(rpc))
-        replay(copy, tmp_path / "again", file_on(chain_id), lambda _: None)
-        with DevnetServer(tmp_path / "again", chain_id=chain_id) as again:
-            assert [again.chain.raw_block(again.chain.head.header.number)] == hosting.read(len(copy) - 1, 1)
+        Follower(rpc, copy).follow()
+        assert copy.read(0, len(copy)) == hosting.read(0, len(copy))
+        assert any(map(has_transactions, copy.read(0, len(copy))))
     assert known_place(tmp_path, file_on(chain_id)) == first_place(file_on(chain_id))
 
 
@@ -123,7 +123,7 @@ def test_a_resting_chain_wakes_for_those_who_count_blocks() -> None:
 @pytest.mark.ci
 def test_a_member_reads_its_copy_alone_and_sends_nothing_to_it(tmp_path: Path, caplog) -> None:
     partner = tmp_path / "partner"
-    with hosted(tmp_path / "founder") as hosting, closing(BlockCopy(partner / FOLDER)) as copy:
+    with hosted(tmp_path / "founder") as hosting, closing(ExecutedCopy(partner, EMBEDDED_ID)) as copy:
         addresses = tuple(key.address for key in KEYS)
         made = deploy(hosting.url, KEYS[0], CONFIG, addresses, CONFIG.genesis_model().hash(), b"\1" * 32)
         file = replace(
@@ -132,7 +132,7 @@ def test_a_member_reads_its_copy_alone_and_sends_nothing_to_it(tmp_path: Path, c
         write_federation_file(partner / FOUNDED, file)
         remember_chain(partner, hosting.url)
         rpc = JsonRpc(hosting.url)
-        ChainCopy(rpc, copy).follow(block_number(rpc))
+        Follower(rpc, copy).follow()
         count = len(copy)
         with chain_of(partner, None, or_copy=True) as url:
             assert JsonRpc(url).call("debug_getRawBlock", hex(count - 1)) == to_hex(
@@ -151,30 +151,6 @@ def test_a_member_reads_its_copy_alone_and_sends_nothing_to_it(tmp_path: Path, c
                 ask()
         assert block_number(rpc) == count - 1
     assert f"reading this member's copy, which ends at block {count - 1}" in caplog.text
-
-
-def test_the_released_calls_set_a_former_hosts_chain_aside_and_follow_the_new_one(tmp_path: Path) -> None:
-    place = {"chain_id": EMBEDDED_ID, "free": True}
-    with DevnetServer(tmp_path / OWN_CHAIN, **place) as old, DevnetServer(**place) as new:
-        for server in (old, new):
-            server.chain.mine(4)
-        send(JsonRpc(old.url), KEYS[1], EMBEDDED_ID)
-        old.chain.mine(400)
-        new.chain.mine(2)
-        lost = old.chain.raw_block(5)
-        old.stop()
-        with closing(BlockCopy(tmp_path / FOLDER)) as blocks:
-            aside = set_aside(tmp_path, 1, blocks)
-            assert (len(blocks), aside.name, (tmp_path / OWN_CHAIN).exists()) == (
-                406,
-                "devnet.before-move-1",
-                False,
-            )
-            copy = ChainCopy(JsonRpc(new.url), blocks)
-            assert copy.align(tmp_path / "dropped") == 1
-            copy.follow(6)
-            assert blocks.read(0, 99) == [*map(new.chain.raw_block, range(7))]
-    assert (tmp_path / "dropped").read_bytes() == lost
 
 
 def test_a_development_chain_is_not_taken_for_an_embedded_one(tmp_path: Path) -> None:

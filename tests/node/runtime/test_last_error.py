@@ -10,7 +10,7 @@ from support.harness.node_processes import called
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import StoreError
 from ledgerfed.node.runtime import partner, start
-from ledgerfed.node.runtime.control import Stopped
+from ledgerfed.node.runtime.control import Control, Stopped
 from ledgerfed.node.runtime.health.concerns import concerns_in
 from ledgerfed.node.runtime.health.last_error import noting_error
 from ledgerfed.node.runtime.storage.directory import Startup, held, remember
@@ -89,6 +89,6 @@ def test_an_error_of_join_is_told_before_there_is_a_federation(tmp_path, monkeyp
     invitation = partner.Invitation.__new__(partner.Invitation)  # only `_admitted` reads it
     newcomer = partner.Partner(invitation, Source(""), None, None, (), None, None, False)
     with pytest.raises(StoreError):
-        partner.run_partner(tmp_path, newcomer, None, None)
+        partner.run_partner(tmp_path, newcomer, None, Control(tell=None))
     ended = called("status", "--dir", str(tmp_path))
     assert (ended.code, "the invitation is used; ask for another" in ended.err) == (4, True)

@@ -17,8 +17,7 @@ from pathlib import Path
 from random import Random
 
 from ledgerfed.membership.federation_file import FOUNDED
-from ledgerfed.store import block_copy
-from ledgerfed.store.chain_place import OWN_CHAIN
+from ledgerfed.store.chain_place import CHAIN_COPY, OWN_CHAIN
 from support.faults import dishonest_host, machine
 from support.faults.sites import LOOPBACK, POLL_SECONDS, Site
 from support.faults.studies import NETWORK
@@ -213,7 +212,7 @@ def restore(trial: Trial, site: Site, rng: Random) -> str:
 
 def damaged_chain(trial: Trial, site: Site, rng: Random) -> str:
     """The host's chain is damaged, or a partner's copy of it."""
-    folder = OWN_CHAIN if site is trial.consortium.host else block_copy.FOLDER
+    folder = OWN_CHAIN if site is trial.consortium.host else CHAIN_COPY
     _switch_off(trial, [site])
     return _zero_and_start(site, sorted(site.directory.glob(f"{folder}/*.sqlite*")))
 

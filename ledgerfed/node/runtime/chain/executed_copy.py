@@ -12,7 +12,6 @@ Rules:
 from __future__ import annotations
 
 import json
-import logging
 import threading
 import time
 import weakref
@@ -36,20 +35,15 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.node.runtime.chain.differences import InvalidBlockError
 from ledgerfed.node.runtime.chain.embedded import genesis_of
 from ledgerfed.node.runtime.chain.raw_blocks import hash_of, parent_of
-from ledgerfed.node.runtime.chain.replica import shared_blocks
 from ledgerfed.node.runtime.chain.study_entries import entries_in
 from ledgerfed.protocol.quorum import PAIR, at_least
-from ledgerfed.store import block_copy
+from ledgerfed.store.chain_place import CHAIN_COPY
 from ledgerfed.store.final_rounds import Certificate
 from ledgerfed.store.lock import locked
 
 AT_ONCE: Final = 300
 """The most blocks that are executed in one turn."""
-PROGRESS_SECONDS: Final = 5.0
 LOCK: Final = "chain.lock"
-UNEXECUTED: Final = "blocks.unexecuted.sqlite"
-"""An earlier release's copy is kept under this name if one of its blocks is invalid."""
-_log = logging.getLogger(__name__)
 
 
 class _RefusedError(Exception):
@@ -68,7 +62,7 @@ class ExecutedCopy(JsonRpc):
 
     def __init__(self, home: Path, chain_id: int) -> None:
         super().__init__(f"http://127.0.0.1:9/own-copy-{token_hex(4)}")
-        self.folder = home / block_copy.FOLDER
+        self.folder = home / CHAIN_COPY
         self._lock = threading.RLock()
         self._is_closed = False
         with self._turn(), ExitStack() as opened:
@@ -183,27 +177,10 @@ class ExecutedCopy(JsonRpc):
                     chain.cut(head.header.number)  # forgets the transactions that waited
                 chain.store.sync()
 
-    def migrate(self, pause: Callable[[float], None] = time.sleep, *, is_node: bool = False) -> None:
-        """Execute the raw blocks that an earlier release has copied; it goes on where it was stopped.
-
-        Only the node then deletes their file: beside a reader, that release's node may still run.
-        """
-        path = self.folder / block_copy.FILE
-        if not path.exists():
-            return
-        try:
-            with closing(block_copy.BlockCopy(self.folder)) as earlier:
-                self._execute_earlier(earlier, pause)
-        except InvalidBlockError as error:
-            _log.warning(
-                "block %d in %s is invalid, so this member's copy ends before it", error.number, path
-            )
-            if is_node:
-                path.replace(path.with_name(UNEXECUTED))
-        else:
-            if is_node:
-                self._chain.store.sync()
-                path.unlink()
+    def sync(self) -> None:
+        """Return once all blocks would survive a power cut."""
+        with self._turn():
+            self._chain.store.sync()
 
     def close(self) -> None:
         """Release the file; closing twice is fine."""
@@ -212,24 +189,6 @@ class ExecutedCopy(JsonRpc):
                 stack.enter_context(locked(self.folder / LOCK))
             self._is_closed = True
             self._chain.close()
-
-    def _execute_earlier(self, earlier: block_copy.BlockCopy, pause: Callable[[float], None]) -> None:
-        length = len(self)
-        shared = shared_blocks(earlier, length, lambda number: self.read(number, 1)[0])
-        if shared < min(length, len(earlier)):  # that release's node has followed another branch since
-            self.switch(shared, (), lambda: True)
-        told_at = time.monotonic()
-        for first in range(shared, len(earlier), AT_ONCE):
-            pause(0)
-            if not self.extend(earlier.read(first, AT_ONCE)) and len(self) < min(
-                first + AT_ONCE, len(earlier)
-            ):
-                raise InvalidBlockError(len(self))
-            if time.monotonic() - told_at >= PROGRESS_SECONDS:
-                told_at = time.monotonic()
-                _log.warning(
-                    "executing this member's copy of the chain: %d of %d blocks", first, len(earlier)
-                )
 
     def _execute(self, blocks: Sequence[bytes], deadline: float = inf) -> bool:
         chain = self._chain

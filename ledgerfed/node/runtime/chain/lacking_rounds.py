@@ -12,7 +12,7 @@ from ledgerfed.node.runtime.chain.embedded import known_place
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.roles import own_address
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.store.block_copy import FOLDER
+from ledgerfed.store.chain_place import CHAIN_COPY
 from ledgerfed.store.final_rounds import Certificate, InvalidBlock
 
 
@@ -87,7 +87,7 @@ def remedy_for_invalid_block(home: Path) -> Wording:
     return Wording(
         "Tell the other members, and vote for another host with `ledgerfed chain move NAME`; this node keeps "
         "running for that. If only this site finds such a block, its copy may be damaged: move "
-        f"{home / FOLDER} away, and restart the node.",
+        f"{home / CHAIN_COPY} away, and restart the node.",
         "Tell your IT and the other sites: they can vote for another host.",
         is_for_it=True,
     )

@@ -11,6 +11,7 @@ from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.node.runtime.chain.embedded import is_host, known_place
+from ledgerfed.node.runtime.storage.upgrades.raw_copy import upgrade_raw_copy
 from ledgerfed.node.runtime.storage.workspace import connect
 from ledgerfed.store.chain_place import OWN_CHAIN, read_place, remembered_chain
 from ledgerfed.store.validator_sight import read_validator_sight
@@ -93,14 +94,13 @@ class _Copies:
             return self._by_url[url]
 
     def _open(self) -> ExecutedCopy | None:
-        place = known_place(self._directory, self._file)
+        copy_home = upgrade_raw_copy(self._directory, self._file)
+        place = known_place(copy_home, self._file)
         if place is None or is_host(self._directory, place):
             return None
         from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
 
-        copy = ExecutedCopy(self._directory, self._file.federation.chain_id)
-        copy.migrate()
-        return copy
+        return ExecutedCopy(copy_home, self._file.federation.chain_id)
 
 
 def _full_node(url: str, copy: ExecutedCopy) -> JsonRpc:

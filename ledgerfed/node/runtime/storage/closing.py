@@ -8,7 +8,7 @@ from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.invitees import Invitees
 from ledgerfed.node.runtime.progress import Reporter
-from ledgerfed.node.runtime.storage.directory import EARLIER, KEY, SEED_FILE
+from ledgerfed.node.runtime.storage.directory import KEY, SEED_FILE
 from ledgerfed.store.privacy import FILE, is_private, keep_private
 
 
@@ -19,7 +19,7 @@ def settle_founders_privacy(home: Path, setting: bool | None, file: Path) -> Non
     Raises:
         ConfigurationError: the setting is false, and the federation was founded in a private directory.
     """
-    is_founded = any((home / name).exists() for name in (FOUNDED, EARLIER, SEED_FILE))
+    is_founded = any((home / name).exists() for name in (FOUNDED, SEED_FILE))
     if setting is None and not is_founded and not Invitees(home).read():
         setting = True
     if setting:

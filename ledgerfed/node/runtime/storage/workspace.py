@@ -23,8 +23,8 @@ from ledgerfed.node.runtime.chain.lacking_rounds import rounds_in_words
 from ledgerfed.node.runtime.chain.round_check import lacking_at
 from ledgerfed.node.runtime.chain.stopped import stopped_chain
 from ledgerfed.node.runtime.storage.directory import founded, require_founded
-from ledgerfed.store.block_copy import FOLDER
-from ledgerfed.store.chain_place import OWN_CHAIN, ChainPlace, remembered_chain
+from ledgerfed.node.runtime.storage.upgrades.raw_copy import upgrade_raw_copy
+from ledgerfed.store.chain_place import CHAIN_COPY, OWN_CHAIN, ChainPlace, remembered_chain
 from ledgerfed.store.final_rounds import Certificate
 from ledgerfed.store.privacy import is_private
 from ledgerfed.store.study_folders import consortium_home
@@ -53,29 +53,34 @@ def chain_of(directory: Path, rpc: str | None, *, or_copy: bool = False) -> Iter
     if rpc is not None and or_copy and (lacking := lacking_at(JsonRpc(rpc), home)):
         raise _lacks(home, lacking)
     file = founded(home) if or_copy else None
-    place = None if file is None else known_place(home, file)
+    copy_home = home if file is None else upgrade_raw_copy(home, file)
+    place = None if file is None else known_place(copy_home, file)
     with ExitStack() as stack:
         if file is None or place is None:
             url = rpc or stack.enter_context(_endpoint_of(home))
         elif not is_host(home, place):
-            url = stack.enter_context(_own_copy(home, file, place, rpc))
+            url = stack.enter_context(_own_copy(home, copy_home, file, place, rpc))
         else:
             try:
                 url = rpc or stack.enter_context(_endpoint_of(home))
             except ChainUnreachableError:
-                if not (home / FOLDER).exists():  # else it has a copy from before it became the host
+                if not (home / CHAIN_COPY).exists():  # else it has a copy from before it became the host
                     raise
-                url = stack.enter_context(_own_copy(home, file, place, None))
+                url = stack.enter_context(_own_copy(home, copy_home, file, place, None))
         yield url
 
 
 @contextmanager
-def _own_copy(home: Path, file: FederationFile, place: ChainPlace, rpc: str | None) -> Iterator[str]:
-    """Yield the URL of a member's copy, after it has executed what the host at `rpc`, or anywhere, has."""
+def _own_copy(
+    home: Path, copy_home: Path, file: FederationFile, place: ChainPlace, rpc: str | None
+) -> Iterator[str]:
+    """Yield the URL of a member's copy, after it has executed what the host at `rpc`, or anywhere, has.
+
+    The copy lies in `copy_home`, which is `home` unless that is read-only.
+    """
     from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
 
-    with closing(ExecutedCopy(home, file.federation.chain_id)) as copy:
-        copy.migrate()
+    with closing(ExecutedCopy(copy_home, file.federation.chain_id)) as copy:
         try:
             _catch_up(copy, rpc or _present_host(home, place))
         except ChainUnreachableError as error:

@@ -44,6 +44,7 @@ from ledgerfed.node.runtime.storage.directory import (
     startup_of,
 )
 from ledgerfed.node.runtime.storage.inputs import require_table_spared
+from ledgerfed.node.runtime.storage.runnable import open_to_sign
 from ledgerfed.node.runtime.studies.check_hash import check_hash, require_checked
 from ledgerfed.node.runtime.studies.disclosing import may_load
 from ledgerfed.node.runtime.studies.member_names import member_names
@@ -177,6 +178,7 @@ def propose_study(
     """
     book = StudyBook(home)
     file, signer = _member_of(book.home)
+    open_to_sign(book.home)
     with unsigned_proposal(home, offer, founder, tell) as unsigned:
         proposal, site = unsigned.record.proposal, unsigned.site
         if checked is not None:
@@ -274,6 +276,7 @@ def approve_study(
     """
     book = StudyBook(home)
     file, signer = _member_of(book.home)
+    open_to_sign(book.home)
     record = _named(book, name)
     _require_open(record, signer.address)
     proposal, folder, exposed = record.proposal, record.folder, _exposed(book, file, brought.expose)

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
-from ledgerfed.errors import NotFoundError, VerificationError
+from ledgerfed.errors import NotFoundError
 from ledgerfed.files import write_whole
 from ledgerfed.ledger.deployment import KEPT, deploy_self_owned, require_self_owned
 from ledgerfed.ledger.gateway import LedgerGateway
@@ -80,8 +80,6 @@ def take_up(running: Running, record: StudyRecord) -> FederationFile:
         raise NotFoundError(f"the chain has not reached the block {start.block} of {record.name!r} yet")
     config = configuration_of(charter)
     ledger = LedgerGateway.connect(running.ledger.rpc, study.contract, chain_id=study.chain_id)
-    if not ledger.contract.quorum_governs:
-        raise VerificationError(f"{record.name!r} has an old contract, which no quorum governs; leave it")
     events, members = ledger.read_events(start.block, start.block), charter.members
     if not events:
         raise NotFoundError(

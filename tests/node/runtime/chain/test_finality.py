@@ -27,8 +27,7 @@ from ledgerfed.protocol.charter import Start
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.replay import FederationState
 from ledgerfed.protocol.replay.rounds import DisputeTrace
-from ledgerfed.store.block_copy import FOLDER
-from ledgerfed.store.chain_place import ChainPlace, keep, remember_chain
+from ledgerfed.store.chain_place import CHAIN_COPY, ChainPlace, keep, remember_chain
 from ledgerfed.store.final_rounds import FILE, read_final_rounds
 from ledgerfed.store.site_record import entries
 
@@ -133,7 +132,7 @@ def test_a_certificate_that_was_sent_again_is_the_same_one(host, south):
     assert not south.acts(), "the host is asked to take the blocks first"
     assert south.acts_at_last()
     assert south.copy() == host.branches["sent again"].blocks
-    (kept,) = (south.home / FOLDER).glob("dropped-*.rlp")
+    (kept,) = (south.home / CHAIN_COPY).glob("dropped-*.rlp")
     assert host.branches["true"].blocks[-1] in kept.read_bytes()
 
 

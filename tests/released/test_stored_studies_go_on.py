@@ -1,4 +1,4 @@
-"""A federation of a release goes on with today's program: all at once, from backups, or node by node."""
+"""A federation of a release goes on with today's nodes: from its directories, or from backups."""
 
 from __future__ import annotations
 
@@ -8,8 +8,9 @@ import pandas as pd
 import pytest
 import statsmodels.api as sm
 from released.agreement import require_same, require_same_statistics, run
-from released.clinics import FOUNDER, NAMES, ROUND_SECONDS, TODAY, released, running
-from released.plans import FORECAST, PLANS
+from released.clinics import FOUNDER, NAMES, PARTNERS, ROUND_SECONDS, TODAY, released, running
+from released.old_contracts import move_to_contract_3
+from released.plans import FORECAST, PLANS, RISK, STATISTICS
 from released.stored_clinics import (
     BACKED_UP,
     CONSORTIA,
@@ -22,6 +23,7 @@ from released.stored_clinics import (
     TASKS_OF_177D5A9E,
     TASKS_OF_13704274,
     TASKS_OF_D8BC4538,
+    WITH_COPIES,
     answers,
     relocate,
     spendings,
@@ -44,11 +46,22 @@ from support.network.flower_apps import calls, flower_python
 import ledgerfed as lf
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.node.runtime.studies.final_bundle import read_final_note
-from ledgerfed.protocol.versions import RULES_10
-from ledgerfed.store.directory_version import MARKER
 from ledgerfed.version import VERSION
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(1800)]
+
+BEFORE_RULES_10 = ("55f9e6c", "2e47c226", "13704274", "d8bc4538")
+"""A node does not train the risk and statistics studies of these releases."""
+
+
+def is_trained(stored):
+    has_floor = stored.plan.inputs in (RISK, STATISTICS) and not stored.plan.is_transformer
+    return not has_floor or stored.release not in BEFORE_RULES_10
+
+
+def start_all(clinics):
+    for name in NAMES:
+        clinics.start(name, TODAY)
 
 
 def round_of_all(clinics, after):
@@ -80,7 +93,7 @@ def certified(report):
     return [one["model_hash"] for one in report["rounds"] if one["phase"] == "certified"]
 
 
-def require_stored_rounds(rounds, stored=FIRST):
+def require_stored_rounds(rounds, stored):
     for before in answers(stored)["verify"]["rounds"]:
         require_same(rounds[before["number"]], before)
 
@@ -112,34 +125,7 @@ def require_nothing_spent_twice(home, before):
         assert all(last < begun or ended < first for _, begun, ended in same), subject
 
 
-def test_the_stored_federation_goes_on(tmp_path):
-    unpack(tmp_path)
-    with running(tmp_path) as clinics:
-        for name in NAMES:
-            clinics.start(name, TODAY)
-        number = round_of_all(clinics, 2)
-        rounds = audited(clinics)
-    require_stored_rounds(rounds)
-    assert rounds[number]["admitted"] == [0, 1, 2, 3]
-
-
-def test_the_stored_federation_goes_on_from_its_backups(tmp_path):
-    port = unpack(tmp_path)
-    (tmp_path / "federation.toml").unlink()
-    for name in BACKED_UP:
-        shutil.rmtree(tmp_path / name)
-        TODAY("restore", tmp_path / f"{name}.backup", "--dir", tmp_path / name)
-    relocate(tmp_path, port)
-    with running(tmp_path) as clinics:
-        for name in NAMES:
-            clinics.start(name, TODAY)
-        number = round_of_all(clinics, 2)
-        rounds = audited(clinics)
-    require_stored_rounds(rounds)
-    assert rounds[number]["admitted"] == [0, 1, 2, 3]
-
-
-IN_CI = {"risk": [pytest.mark.ci]}
+IN_CI = {"4d1742ff-risk": [pytest.mark.ci]}
 EVERY_TASK = [
     pytest.param(
         stored, id=name, marks=[pytest.mark.torch] * stored.plan.is_transformer + IN_CI.get(name, [])
@@ -148,39 +134,35 @@ EVERY_TASK = [
         TASKS | TASKS_OF_13704274 | TASKS_OF_D8BC4538 | TASKS_OF_177D5A9E | TASKS_OF_4D1742FF
     ).items()
     if stored.name in (*PLANS, "risk-rules", "network-sizes")  # the others have finished
+    and is_trained(stored)
 ]
 
 
 @pytest.mark.parametrize("stored", EVERY_TASK)
-def test_every_task_of_a_release_goes_on_beside_nodes_of_that_release(tmp_path, stored):
-    """With two nodes of either program, no quorum signs unless both decide alike."""
-    folder, program = tmp_path / "clinics", released(stored.release, tmp_path / "program")
+def test_every_task_of_a_release_goes_on(tmp_path, stored):
+    folder = tmp_path / "clinics"
     unpack(folder, stored)
     with running(folder) as clinics:
-        for name in NAMES:
-            clinics.start(name, TODAY if name in NAMES[:2] else program)
+        start_all(clinics)
         number = next_round(clinics, stored)
         rounds = audited(clinics)
     require_stored_rounds(rounds, stored)
     assert len(rounds[number]["admitted"]) >= 3
-    assert program("audit", "verify", folder / "bundle.zip")["passed"]
     for name in NAMES if stored.plan.is_secure else ():
         require_nothing_spent_twice(folder / name, answers(stored)[name]["spent"])
 
 
-def test_a_site_declines_to_state_its_family_beside_nodes_of_the_last_release(tmp_path):
-    folder, program = tmp_path / "clinics", released("4d1742ff", tmp_path / "program")
+def test_a_site_declines_to_state_its_family_in_a_stored_federation(tmp_path):
+    folder = tmp_path / "clinics"
     unpack(folder, TASKS["forecast"])
     (folder / NAMES[1] / "policy.toml").write_text("state_family = false")
     with running(folder) as clinics:
-        for name in NAMES:
-            clinics.start(name, TODAY if name in NAMES[:2] else program)
+        start_all(clinics)
         number = round_of_all(clinics, 2)
         assert audited(clinics)[number]["admitted"] == [0, 1, 2, 3]
     report = TODAY("audit", "verify", folder / "bundle.zip")
     assert [model["family"] is None for model in report["models"]] == [False, True, False, False]
     assert report["disputes"] == []
-    assert program("audit", "verify", folder / "bundle.zip")["passed"]
     assert refusal(folder / "bundle.zip", TrustInputs()) is None
 
 
@@ -195,108 +177,104 @@ def model_of_the_release_alone(folder, stored, program):
     return program("results", "--dir", folder / "south")["model"]
 
 
-@pytest.mark.parametrize(
-    "stored",
-    [
-        pytest.param(TASKS_OF_D8BC4538["d8bc4538-statistics-curves"], marks=pytest.mark.ci),
-        TASKS_OF_D8BC4538["d8bc4538-statistics-clusters"],
-        TASKS_OF_177D5A9E["177d5a9e-statistics-named"],
-    ],
-    ids=str,
-)
-def test_statistics_that_were_stopped_midway_end_as_their_release_ended_them(tmp_path, stored):
-    folder, program = tmp_path / "clinics", released(stored.release, tmp_path / "program")
+@pytest.mark.ci
+def test_statistics_that_were_stopped_midway_end_as_their_release_ended_them(tmp_path):
+    folder, stored = tmp_path / "clinics", TASKS_OF_177D5A9E["177d5a9e-statistics-named"]
     unpack(folder, stored, midway=True)
     assert run("results", "--dir", folder / "south")["state"] != "finished"
     with running(folder) as clinics:
-        for member in NAMES:
-            clinics.start(member, TODAY if member in NAMES[:2] else program)
+        start_all(clinics)
         for node in clinics.nodes.values():
             node.expect(lambda line: line["event"] == "converged", ROUND_SECONDS)
         audited(clinics)
     found, said = run("results", "--dir", folder / "south"), answers(stored)["south"]["results"]
     # A site computes its own sums in floats, whose last digit can differ from the machine that stored them.
     if found["model"] != said["model"]:
+        program = released(stored.release, tmp_path / "program")
         said = said | {"model": model_of_the_release_alone(tmp_path / "alone", stored, program)}
     require_same_statistics(found, said)
-    assert program("audit", "verify", folder / "bundle.zip")["passed"]
     assert refusal(folder / "bundle.zip", TrustInputs()) is None
 
 
-VERSION_AND_RULES = {
-    "2e47c226": ("0.1.0", 7),
-    "13704274": ("0.1.0", 8),
-    "d8bc4538": ("0.2.0", 9),
-    "177d5a9e": ("0.3.0", 10),
-    "4d1742ff": ("0.4.0", 11),
-}
+def closed_bundle(folder, study):
+    """Close a study, and return the models of its certified rounds; both verifiers pass its bundle."""
+    bundle = folder / f"{study}.zip"
+    TODAY("study", "close", study, "-o", bundle, "--dir", folder / FOUNDER)
+    assert refusal(bundle, TrustInputs()) is None
+    return certified(TODAY("audit", "verify", bundle))
 
 
-def require_upgrades_named(folder, behind, release):
-    their_version, their_rules = VERSION_AND_RULES[release]
-    east = "--dir", folder / "east"
-    versions = {name: their_version if name in behind else VERSION for name in NAMES}
-    assert TODAY("status", *east)["versions"] == versions
-    proposed = TODAY("study", "propose", "again", "--from", FINISHED, "--purpose", "Once more", *east)
-    if their_rules >= RULES_10.version:  # a new plan names later rules only if it needs them
-        assert "must upgrade" not in proposed["detail"]
-    elif their_version != VERSION:  # members tell each other apart only by their versions
-        assert proposed["detail"].startswith(f"{', '.join(behind)} must upgrade to ledgerfed ")
-
-
-@pytest.mark.parametrize("host", ["today", "released"])
-@pytest.mark.parametrize(
-    "stored", [*CONSORTIA[:-1], pytest.param(CONSORTIA[-1], marks=pytest.mark.ci)], ids=str
-)
-def test_a_stored_consortium_ends_and_starts_its_studies_beside_nodes_of_its_release(tmp_path, stored, host):
-    folder, program = tmp_path / "clinics", released(stored.release, tmp_path / "program")
-    first_two = (TODAY, program) if host == "today" else (program, TODAY)
-    unpack(folder, stored)
-    with running(folder) as clinics:
-        for name, version in zip(NAMES, (*first_two, TODAY, program), strict=True):
-            clinics.start(name, version)
-        for name in NAMES:
-            hear(clinics, name, "converged", RUNNING)
-        for name, version in (("east", TODAY), ("west", program)):
-            table = folder / f"patients-{name}.csv"
-            version("study", "approve", WAITING, table, "--yes", "--dir", folder / name)
-        for name in NAMES:
-            hear(clinics, name, "certified", WAITING, round=2)
-        require_upgrades_named(folder, [NAMES[host == "today"], "west"], stored.release)
-        for study in (FINISHED, RUNNING):
-            first_two[0]("study", "close", study, "-o", tmp_path / f"{study}.zip", "--dir", folder / FOUNDER)
-    for study in (FINISHED, RUNNING):
-        bundle = tmp_path / f"{study}.zip"
-        before, now = map(certified, (answers(stored)[f"verify {study}"], TODAY("audit", "verify", bundle)))
-        assert (now[: len(before)], len(now) > len(before)) == (before, study == RUNNING)
-        assert program("audit", "verify", bundle)["passed"]
-        assert refusal(bundle, TrustInputs()) is None
+def require_pooled_hazards(folder, study):
     rows = pd.concat(pd.read_csv(folder / f"patients-{name}.csv").assign(site=name) for name in NAMES)
     terms = pd.DataFrame({"treated": rows["arm"] == "treated", "age": rows["age"]}).astype(float)
     pooled = sm.PHReg(rows["days"], terms, rows["dead"] == "yes", strata=rows["site"], ties="efron").fit()
     for name in (FOUNDER, "south"):
-        ours = lf.open(folder / name, study=RUNNING).results["hazards"].params
+        ours = lf.open(folder / name, study=study).results["hazards"].params
         assert ours.to_numpy() == pytest.approx(pooled.params, abs=1e-5)
 
 
-@pytest.mark.parametrize("service", ["today", "released"])
-def test_a_linked_study_of_177d5a9e_ends_and_a_short_bundle_is_completed(tmp_path, service):
+def approve(folder, study, names):
+    for name in names:
+        TODAY("study", "approve", study, folder / f"patients-{name}.csv", "--yes", "--dir", folder / name)
+
+
+@pytest.mark.parametrize(
+    "stored",
+    [
+        pytest.param(stored, marks=[pytest.mark.ci] if stored == WITH_COPIES else [])
+        for stored in CONSORTIA
+        if stored.release not in BEFORE_RULES_10
+    ],
+    ids=str,
+)
+def test_a_stored_consortium_ends_and_starts_its_studies(tmp_path, stored):
+    folder = tmp_path / "clinics"
+    unpack(folder, stored)
+    with running(folder) as clinics:
+        start_all(clinics)
+        for name in NAMES:
+            hear(clinics, name, "converged", RUNNING)
+        approve(folder, WAITING, ("east", "west"))
+        for name in NAMES:
+            hear(clinics, name, "certified", WAITING, round=2)
+        assert TODAY("status", "--dir", folder / "east")["versions"] == dict.fromkeys(NAMES, VERSION)
+        for study in (FINISHED, RUNNING):
+            before, now = certified(answers(stored)[f"verify {study}"]), closed_bundle(folder, study)
+            assert (now[: len(before)], len(now) > len(before)) == (before, study == RUNNING)
+    require_pooled_hazards(folder, RUNNING)
+
+
+@pytest.mark.parametrize("stored", [one for one in CONSORTIA if one.release in BEFORE_RULES_10], ids=str)
+def test_a_consortium_from_before_rules_10_closes_a_study_and_ends_a_successor(tmp_path, stored):
+    folder = tmp_path / "clinics"
+    unpack(folder, stored)
+    with running(folder) as clinics:
+        start_all(clinics)
+        clinics.await_started()
+        assert closed_bundle(folder, FINISHED) == certified(answers(stored)[f"verify {FINISHED}"])
+        for name in NAMES:  # a new plan gives min_cell another meaning than the first releases did
+            TODAY("policy", "accept", "--dir", folder / name)
+        TODAY("study", "propose", "again", "--from", RUNNING, "--purpose", "Again", "--dir", folder / FOUNDER)
+        for name in PARTNERS:
+            until((folder / name / "studies" / "again").exists, seconds=ROUND_SECONDS)
+        approve(folder, "again", PARTNERS)
+        for name in NAMES:
+            hear(clinics, name, "converged", "again")
+    require_pooled_hazards(folder, "again")
+
+
+def test_a_linked_study_of_177d5a9e_ends_and_a_short_bundle_is_completed(tmp_path):
     """The service hosts the chain, and builds its table from the stored file of users."""
-    folder, program = tmp_path / "clinics", released(FURTHER_STUDIES.release, tmp_path / "program")
-    first, second = (TODAY, program) if service == "today" else (program, TODAY)
-    versions = dict(zip(NAMES, (first, second, first, second), strict=True))
+    folder = tmp_path / "clinics"
     unpack(folder, FURTHER_STUDIES)
     outcomes = {name: folder / "linked" / f"outcomes-{name}.csv" for name in HOSPITALS}
     with running(folder) as clinics:
-        for name, version in versions.items():
-            clinics.start(name, version)
+        start_all(clinics)
         clinics.await_started()
         for name in HOSPITALS:
-            versions[name](
-                "study", "approve", LINKED_WAITING, outcomes[name], "--yes", "--dir", folder / name
-            )
+            TODAY("study", "approve", LINKED_WAITING, outcomes[name], "--yes", "--dir", folder / name)
         await_linked_results(clinics, LINKED_WAITING)
-        first(
+        TODAY(
             "audit", "export", "--study", LINKED_WAITING, "--dir", folder / SERVICE, "-o", folder / "new.zip"
         )
         until(
@@ -308,19 +286,17 @@ def test_a_linked_study_of_177d5a9e_ends_and_a_short_bundle_is_completed(tmp_pat
     for name in HOSPITALS:
         patients = set(pd.read_csv(outcomes[name], dtype=str)["unique_id"])
         assert set(lf.open(folder / name, study=LINKED_WAITING).scores["unique_id"]) == users & patients
-    for version in (TODAY, program):
-        assert version("audit", "verify", folder / "new.zip")["passed"]
+    assert TODAY("audit", "verify", folder / "new.zip")["passed"]
     completed = run("audit", "verify", final_bundle(folder, "west"))
     assert (len(certified(completed)), completed["lacking_rounds"]) == (2, [])
 
 
-def test_the_flower_app_of_2e47c226_keeps_its_state_beside_nodes_of_that_release(tmp_path, monkeypatch):
-    folder, program = tmp_path / "clinics", released("2e47c226", tmp_path / "program")
+def test_the_flower_app_of_2e47c226_keeps_its_state(tmp_path, monkeypatch):
+    folder = tmp_path / "clinics"
     unpack(folder, stored := LATER_TASKS["flower-app"])
     monkeypatch.setenv("FLOWER_PYTHON", str(flower_python()))
     with running(folder) as clinics:
-        for name in NAMES:
-            clinics.start(name, TODAY if name in NAMES[:2] else program)
+        start_all(clinics)
         for node in clinics.nodes.values():
             node.expect(lambda line: line["event"] == "finished", ROUND_SECONDS)
         rounds = audited(clinics)
@@ -330,8 +306,10 @@ def test_the_flower_app_of_2e47c226_keeps_its_state_beside_nodes_of_that_release
     assert len(trainings) >= 3
 
 
-@pytest.mark.parametrize("stored", [TASKS[name] for name in ("forecast", "risk", "network")], ids=str)
-def test_a_federation_of_55f9e6c_goes_on_from_its_backups(tmp_path, stored):
+@pytest.mark.parametrize(
+    "stored", [TASKS["forecast"], TASKS["network"], TASKS_OF_177D5A9E["177d5a9e-risk"]], ids=str
+)
+def test_a_federation_goes_on_from_its_backups(tmp_path, stored):
     port, passphrase = unpack(tmp_path, stored), tmp_path / "passphrase"
     (tmp_path / "federation.toml").unlink()
     passphrase.write_text(PASSPHRASE)
@@ -341,53 +319,32 @@ def test_a_federation_of_55f9e6c_goes_on_from_its_backups(tmp_path, stored):
         TODAY("restore", tmp_path / f"{name}.backup", *home)
     relocate(tmp_path, port, stored)
     with running(tmp_path) as clinics:
-        for name in NAMES:
-            clinics.start(name, TODAY)
+        start_all(clinics)
         number = next_round(clinics, stored)
         rounds = audited(clinics)
     require_stored_rounds(rounds, stored)
     assert len(rounds[number]["admitted"]) >= 3
 
 
-def test_the_stored_federation_moves_to_todays_contract(tmp_path):
-    unpack(tmp_path)
-    stored = {path.name: path.read_bytes() for path in (tmp_path / FOUNDER / "forecasts").iterdir()}
-    moved = TODAY("upgrade", "--dir", tmp_path / FOUNDER)
-    with running(tmp_path) as clinics:
-        clinics.start(FOUNDER, TODAY)
-        clinics.await_started()
-        partners = [name for name in NAMES if name != FOUNDER]
-        refused = called("upgrade", "--dir", str(tmp_path / partners[0]))
-        assert f"'{FOUNDER}' moves this federation" in refused.err
-        for name in partners:
-            followed = TODAY("upgrade", "--dir", tmp_path / name, "--federation", moved["federation"])
-            assert followed["contract"] == moved["contract"]
-            clinics.start(name, TODAY)
-        round_of_all(clinics, 0)
-        bundle = tmp_path / "bundle.zip"
-        TODAY("audit", "export", "--dir", tmp_path / FOUNDER, "-o", bundle)
-    report = TODAY("audit", "verify", bundle, "--predecessor", moved["bundle"])
-    assert (report["passed"], report["contract"]) == (True, moved["contract"])
-    (aside,) = (tmp_path / FOUNDER).glob("forecasts-*")
-    assert {path.name: path.read_bytes() for path in aside.iterdir()} == stored
-    assert "contract version 3" in str(report["steps"][2])
-
-
-@pytest.mark.parametrize("release", ["f92c6ee", "55f9e6c"])
-def test_nodes_are_upgraded_one_at_a_time(tmp_path, release):
-    old, folder, upgraded = released(release, tmp_path / "program"), tmp_path / "clinics", set()
-    folder.mkdir()
+@pytest.mark.parametrize("is_restored", [False, True], ids=["directories", "backups"])
+def test_a_federation_of_contract_2_goes_on_once_0_5_0_has_moved_it(tmp_path, is_restored):
+    """Today's nodes have tried first, as when members install this release before they read of the move."""
+    folder = tmp_path / "clinics"
+    port = unpack(folder)
+    for name in NAMES:
+        refused = called("up", "--dir", str(folder / name), "--file", str(folder / "federation.toml"))
+        assert "`ledgerfed upgrade` of ledgerfed 0.5.0" in refused.err
+    if is_restored:
+        shutil.rmtree(folder / "south")
+        TODAY("restore", folder / "south.backup", "--dir", folder / "south")
+        relocate(folder, port)
+    moved = move_to_contract_3(folder, tmp_path / "program")
     with running(folder) as clinics:
-        clinics.found(old)
-        numbers = [clinics.await_round(0)]
-        for name in ("south", FOUNDER, "east", "west"):
-            if name == "east":  # today's program migrates a directory in which the old node still runs
-                TODAY("audit", "export", "--dir", folder / "west", "-o", tmp_path / "west.zip")
-                upgraded.add("west")
-            clinics.start(name, TODAY)
-            upgraded.add(name)
-            numbers.append(round_of_all(clinics, numbers[-1]))
-            marked = {name for name in NAMES if (folder / name / MARKER).exists()}
-            assert marked == (upgraded if release == "f92c6ee" else set(NAMES))
-        rounds = audited(clinics)
-    assert [rounds[number]["admitted"] for number in numbers[1:]] == [[0, 1, 2, 3]] * 4
+        start_all(clinics)
+        round_of_all(clinics, 0)
+        TODAY("audit", "export", "--dir", folder / FOUNDER, "-o", folder / "bundle.zip")
+    report = TODAY("audit", "verify", folder / "bundle.zip", "--predecessor", moved["bundle"])
+    assert (report["passed"], report["contract"]) == (True, moved["contract"])
+    assert "contract version 3" in str(report["steps"][2])
+    before = TODAY("audit", "verify", moved["bundle"])
+    require_stored_rounds({entry["number"]: entry for entry in before["rounds"]}, FIRST)

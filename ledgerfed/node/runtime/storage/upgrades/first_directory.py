@@ -5,17 +5,23 @@ The file is made from the record, the stored configuration and the events of the
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from contextlib import ExitStack, contextmanager, nullcontext
+from collections.abc import Iterable
+from contextlib import nullcontext
 from dataclasses import dataclass
 from itertools import takewhile
 from pathlib import Path
-from typing import Final
 
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, InvalidValueError
 from ledgerfed.ledger.gateway import LedgerGateway
-from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.federation_file import (
+    FOUNDED,
+    FederationFile,
+    read_federation_file,
+    write_federation_file,
+)
 from ledgerfed.node.runtime.chain.devnet import own_chain
+from ledgerfed.node.runtime.storage.upgrades import FIRST_RECORD
+from ledgerfed.node.runtime.storage.upgrades.read_only import writable_directory
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.federation import Federation
@@ -26,11 +32,8 @@ from ledgerfed.protocol.versions import CONTRACT_1
 from ledgerfed.store.blobs import BlobStore
 from ledgerfed.store.chain_log import canonical_events, find_federation
 from ledgerfed.store.chain_place import OWN_CHAIN
-from ledgerfed.store.lock import locked
 from ledgerfed.store.workspace import Store, open_store
 from ledgerfed.transport import Peer
-
-FIRST_LOCK: Final = "node.lock"
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,17 +45,38 @@ class FirstRecord(Document):
     config_hash: Hash
 
 
-@contextmanager
-def first_lock(directory: Path) -> Iterator[None]:
-    """Hold the lock of the first release's node; ConfigurationError: such a node runs in the directory."""
-    with ExitStack() as stack:
-        try:
-            stack.enter_context(locked(directory / FIRST_LOCK, wait=False))
-        except BlockingIOError as error:
-            raise ConfigurationError(
-                f"another process runs the node of {directory}; stop it first"
-            ) from error
-        yield
+def upgrade_first_directory(home: Path, rpc: str | None) -> Path:
+    """Write the federation file of a directory that has only the record; return the directory with that file.
+
+    The events come from the directory's index, else from the chain at `rpc`, else from its own chain.
+
+    Raises:
+        ChainUnreachableError: none of them has the events.
+        ConfigurationError: the record is damaged, or contradicts the events.
+    """
+    home = writable_directory(home, *sorted(entry.name for entry in home.iterdir()))
+    if not (home / FOUNDED).exists():  # a temporary copy may have it from an earlier call
+        write_federation_file(home / FOUNDED, _federation_file(home / FIRST_RECORD, rpc))
+    return home
+
+
+def first_federation(home: Path) -> Federation | None:
+    """Return the federation of the first release to which a directory still belongs, without asking a chain.
+
+    Raises:
+        ConfigurationError: the record or the federation file is damaged.
+    """
+    if not (home / FIRST_RECORD).exists():
+        return None
+    if not (home / FOUNDED).exists():
+        return read_record(home / FIRST_RECORD).federation
+    # The record stays after a move. And members may keep a federation file under the record's name.
+    file = read_federation_file(home / FOUNDED)
+    try:
+        recorded = FirstRecord.from_bytes((home / FIRST_RECORD).read_bytes()).federation
+    except InvalidValueError:
+        return None
+    return recorded if recorded == file.federation else None
 
 
 def read_record(path: Path) -> FirstRecord:
@@ -69,14 +93,8 @@ def read_record(path: Path) -> FirstRecord:
         ) from error
 
 
-def federation_file_of(path: Path, rpc: str | None) -> FederationFile:
-    """Return the federation of the directory whose record is at `path`; the members have no names or URLs.
-
-    The events come from the directory's index, else from the chain at `rpc`, else from its own chain.
-    Raises:
-        ChainUnreachableError: none of them has the events.
-        ConfigurationError: the record is damaged, or contradicts the events.
-    """
+def _federation_file(path: Path, rpc: str | None) -> FederationFile:
+    """Return the federation of the directory whose record is at `path`; the members have no names or URLs."""
     record = read_record(path)
     with open_store(path.parent) as store:
         state = _deployed(record, _indexed(store, record)) or _deployed(record, _on_chain(store, record, rpc))
