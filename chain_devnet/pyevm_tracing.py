@@ -21,7 +21,6 @@ from chain_devnet.block import Log
 from chain_devnet.pyevm_deadline import WATCHED, check_deadline
 from chain_devnet.tracing import Frame, Recorder
 
-CREATIONS = ("CREATE", "CREATE2")
 RENAMED = {"SHA3": "KECCAK256"}
 WORDS: dict[type[VMError], str] = {
     Revert: "execution reverted",

@@ -24,7 +24,6 @@ from chain_devnet.block_stream import BlockStream
 from chain_devnet.chain import Chain
 from chain_devnet.rpc.dispatch import (
     FOR_PARTNERS,
-    FOR_READERS,
     INVALID_REQUEST,
     METHODS,
     NO_SESSION,
@@ -46,16 +45,15 @@ def build_app(
     *,
     guarded: bool = False,
     closed: bool = False,
-    read_only: bool = False,
     label: str = "",
 ) -> Starlette:
     """The ASGI application that answers for `chain`; `send_seconds` bound how slowly a client may read.
 
     `label` ends the answer to `web3_clientVersion`.
     """
-    public = labelled(FOR_READERS if read_only else FOR_PARTNERS, label)
-    own = public if closed or read_only else labelled(METHODS, label)
-    guarded = guarded or closed or read_only
+    public = labelled(FOR_PARTNERS, label)
+    own = public if closed else labelled(METHODS, label)
+    guarded = guarded or closed
 
     async def post(request: Request) -> Response:
         body = await _read_body(request)

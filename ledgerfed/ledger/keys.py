@@ -32,8 +32,6 @@ _GROUP_ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD036414
 """Of secp256k1; a private key is a number from 1 to one below it."""
 SCRYPT_WORK = 2
 """scrypt's cost for a password of 32 random bytes. It can be low, since nobody guesses such a password."""
-CHOSEN_PASSWORD_WORK = 1 << 18
-"""scrypt's cost for a password that a person has chosen; geth's standard."""
 _PUBLISHED_BYTES = bytes.fromhex(
     """
     f39fd6e51aad88f6f4ce6ab8827279cfffb92266 70997970c51812dc3a010c7d01b50e0d17dc79c8

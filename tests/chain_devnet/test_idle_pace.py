@@ -1,4 +1,4 @@
-"""A chain on which nothing happens makes few blocks, and nobody waits for them."""
+"""A chain on which nothing happens makes no blocks, and nobody waits for them."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ pytestmark = pytest.mark.integration
 
 
 @pytest.mark.slow
-def test_blocks_become_rare_when_many_were_empty_until_a_transaction_comes(
+def test_blocks_stop_when_many_were_empty_until_a_transaction_comes(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(producer, "IDLE_BLOCKS", 5)
-    with DevnetServer(block_time=0.01, idle_time=3600) as server:
+    with DevnetServer(block_time=0.01, tempo=lambda _: producer.Tempo()) as server:
         web3 = Web3(HTTPProvider(server.url))
         for _ in range(2):
             before = server.chain.head.header.number

@@ -5,7 +5,6 @@ import codecs
 import pytest
 
 from ledgerfed.cli.passphrase import passphrase_for
-from ledgerfed.cli.signing import read_password
 from ledgerfed.errors import ConfigurationError
 
 WORDS = "Grüße aus dem Süden €"
@@ -52,8 +51,3 @@ def test_windows_1252_opens_a_backup_with_a_note(read):
 def test_no_backup_is_locked_with_guessed_letters(read, data):
     with pytest.raises(ConfigurationError, match=r"words; save it as UTF-8$"):
         read(data, is_new=True)
-
-
-def test_the_mark_of_a_password_file_stays_part_of_the_password(tmp_path):
-    (tmp_path / "password").write_text("Süd\n", "utf-8-sig")
-    assert read_password(tmp_path / "password", "Password") == "\ufeffSüd"

@@ -305,38 +305,6 @@ class Basis:
         """The keccak-256 of the canonical document (32 bytes)."""
         return document_hash(self.document())
 
-    def at_horizon(self, steps: int) -> Basis:
-        """Return the basis of direct forecasts several rows ahead.
-
-        Lags of the target and of channels move back by `steps` - 1, so that row t holds only what is known
-        at t - `steps`. Calendar terms and channels at lag 0 are known ahead and stay.
-
-        Parameters
-        ----------
-        steps : int
-            The horizon, in rows.
-
-        Returns
-        -------
-        Basis
-            The basis with the moved lags; for 1 step, an equal one.
-
-        Raises
-        ------
-        InvalidValueError
-            Less than 1 step, a lag would become too long, or the basis has `ahead`.
-        """
-        require_range("the steps of a horizon", steps, 1, MAX_LAG)
-        if self.ahead and steps > 1:
-            raise InvalidValueError(
-                f"a basis for every horizon has no lags to move {steps} steps; use it as is"
-            )
-        return replace(
-            self,
-            lags=tuple(lag + steps - 1 for lag in self.lags),
-            channels=tuple(replace(t, lag=t.lag + steps - 1) if t.lag else t for t in self.channels),
-        )
-
     def without_year(self) -> Basis:
         """Return the basis of a seasonally adjusted series.
 

@@ -23,7 +23,7 @@ from ledgerfed.data.tables.holidays import is_flag, marks, tells_of_holidays
 from ledgerfed.data.tables.keys import key_name
 from ledgerfed.data.tables.numbers import NOT_AVAILABLE, is_number
 from ledgerfed.data.tables.series_keys import Keys, find_keys, groups_of, repeats_within
-from ledgerfed.data.tables.series_rows import LongRows, SeriesRows, by_series
+from ledgerfed.data.tables.series_rows import LongRows
 from ledgerfed.data.tables.spellings import Spelling
 from ledgerfed.data.tables.table import JOIN, UNNAMED, Kind, Table, columns_named
 from ledgerfed.data.tables.time_names import PARTS, Role, role_of
@@ -134,15 +134,6 @@ def offsets_of(table: Table, time: str, *, zoned: bool) -> Integers | None:
     """Return how many seconds each row's clock is ahead of UTC; Unix times have 0 if they are `zoned`."""
     column = table.columns[time]
     return np.zeros(len(table), np.int64) if zoned and column.utc else column.offsets
-
-
-def series_of(table: Table, layout: Layout, columns: Sequence[str] = ()) -> tuple[SeriesRows, ...]:
-    """Return the series of a table, each with the requested other `columns`.
-
-    Raises:
-        InvalidValueError: a column is in doubt, or a series has two rows for one time.
-    """
-    return by_series(*long_rows(table, layout, columns)[:4])
 
 
 def long_rows(table: Table, layout: Layout, columns: Sequence[str], *, zoned: bool = False) -> LongRows:

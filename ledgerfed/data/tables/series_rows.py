@@ -190,8 +190,3 @@ def by_series(
 def two_values(name: str, time: np.datetime64) -> str:
     """Return what is wrong with a series that has two values for one time, and the remedy."""
     return f"{name!r} has two rows for {time}; keep one of them"
-
-
-def step_in_words(step: int) -> str:
-    """Return a number of seconds in words, such as `1 day` or `15 minutes`."""
-    return str(Frequency(step))

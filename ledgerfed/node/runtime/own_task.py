@@ -20,7 +20,6 @@ from typing import Final, Self
 
 from ledgerfed.errors import (
     ChainAwayError,
-    ConfigurationError,
     LedgerFedError,
     NoMemberError,
     VerificationError,
@@ -123,11 +122,11 @@ class OwnTask:
         return self._opened[2](node)
 
     def recorder(self, config: FederationConfig, seat: Seat) -> Recorder | None:
-        """Return what keeps the member's results; None for a stand-in, and for a node without a site."""
+        """Return what keeps the member's results; None for a stand-in."""
         if self._opened is None:
             return None
         task, setup, _ = self._opened
-        return None if setup.site is None else task.recorder(setup.site, config, seat)
+        return task.recorder(setup.site, config, seat)
 
     @contextmanager
     def attempt(self) -> Iterator[None]:
@@ -162,9 +161,8 @@ class OwnTask:
             setup = self._current()
             with _LOADING:
                 task = task_for(setup.file.config)
-            if setup.site is not None:
-                self._limits = SiteLimits(setup.site, setup.file.config, setup.signer.address)
-            make = setup.task or self._files.enter_context(_node_task(task, setup))
+            self._limits = SiteLimits(setup.site, setup.file.config, setup.signer.address)
+            make = self._files.enter_context(_node_task(task, setup))
         except (Exception, SystemExit) as error:  # noqa: BLE001 - raised again, or told
             self._fail(error)
         else:
@@ -184,10 +182,6 @@ class OwnTask:
 def _node_task(task: Task, setup: NodeSetup) -> AbstractContextManager[TaskMaker]:
     """Return what makes the member's updates in the federation's privacy mode, once its files are read."""
     config = setup.file.config
-    if setup.site is None:
-        raise ConfigurationError(
-            f"{config.name!r} needs the member's data; start its node with `ledgerfed up`"
-        )
     if refusal := refusal_to_train(setup.site.home):
         return nullcontext(partial(stand_in, why=refusal, is_final=True))
     if mode_of(config).hides_updates:

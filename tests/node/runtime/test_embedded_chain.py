@@ -14,6 +14,7 @@ from support.harness.ports import reserved_port
 from support.harness.waiting import until
 
 from chain_devnet import DevnetServer, dev_accounts
+from chain_devnet.producer import Tempo
 from ledgerfed.errors import ChainUnreachableError
 from ledgerfed.ledger.chain import block_number
 from ledgerfed.ledger.deployment import deploy
@@ -112,7 +113,8 @@ def test_several_blocks_a_second_keep_to_the_clock_and_nobody_is_rich() -> None:
 
 
 def test_a_resting_chain_wakes_for_those_who_count_blocks() -> None:
-    with DevnetServer(block_time=0.01, idle_time=3600, idle_blocks=2) as server:
+    with DevnetServer(block_time=0.01, idle_blocks=2, tempo=lambda _: Tempo()) as server:
+        server.stay_awake(2)
         until(lambda: server.chain.head.header.number == 2)
         server.stay_awake(5)
         until(lambda: server.chain.head.header.number >= 7)

@@ -62,15 +62,6 @@ def total(trials: Sequence[Record], key: str) -> int:
     return sum(int(trial[key]) for trial in trials)
 
 
-def admitted_by_strength(attack: Record) -> dict[float, float]:
-    """Return the share of Byzantine updates that were admitted with weight, by ascending strength."""
-    trials = [trial for trial in attack["trials"] if trial["hostile"]]
-    return {
-        strength: _share([t for t in trials if t["strength"] == strength], "hostile_admitted", "hostile")
-        for strength in sorted({trial["strength"] for trial in trials})
-    }
-
-
 def as_csv(found: Record) -> str:
     """Return every trial as a line of comma-separated values (RFC 4180), a header first."""
     out = io.StringIO()

@@ -68,8 +68,6 @@ def with_founders_peers(home: Path, contacts: Sequence[str]) -> tuple[str, ...]:
 
 def readdressed(home: Path, setup: NodeSetup) -> NodeSetup:
     """Return a node's setup with the addresses that its directory has now."""
-    if setup.site is None or setup.links is None:  # `ledgerfed node` gets them as arguments
-        return setup
     if (startup := remembered(home)) is not None:
         return replace(setup, url=startup.url, bind=startup.bind, links=startup.links)
     contacts = with_founders_peers(home, setup.links.contacts)
