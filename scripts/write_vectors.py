@@ -48,7 +48,7 @@ from ledgerfed.protocol.charter import (
     StudyProposal,
     study_digest,
 )
-from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.entry import Block, Entry, Nearness, encode_entry
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf, SignedScoreCommitment
@@ -68,6 +68,7 @@ from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.reputation import NEWCOMER, Evidence, Reputation, reputation_tree, result_hash
 from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
 from ledgerfed.protocol.risk.newton import NewtonUpdate, RiskBin, Summary, Validation, encode_newton
+from ledgerfed.protocol.round_limits import Gates, Windows
 from ledgerfed.protocol.rule import NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, ScoreVector, lower_median
 from ledgerfed.protocol.signature import address_of, sign_digest

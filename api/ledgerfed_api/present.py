@@ -31,7 +31,7 @@ from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Verdict
 from ledgerfed.protocol.model import GlobalModel, decode_model
-from ledgerfed.protocol.network.basis import NetworkBasis
+from ledgerfed.protocol.network.basis import NETWORK, NetworkBasis
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.quorum import quorum_among
 from ledgerfed.protocol.replay.events import Genesis
@@ -39,12 +39,11 @@ from ledgerfed.protocol.replay.rounds import CertifiedRound
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.risk.basis import read_risk_basis
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
-from ledgerfed.protocol.task import CONSORTIUM, FORECAST, LINKED, NETWORK, RISK, STATISTICS, TRANSFORMER
+from ledgerfed.protocol.task import CONSORTIUM, FORECAST, LINKED, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.results.conduct import conduct_of
-from ledgerfed.results.updates import UpdateRow
-from ledgerfed.results.updates import verdict_of as verdict_of
+from ledgerfed.results.updates import UpdateRow, verdict_of
 from ledgerfed.store.records import ReputationRecord, RoundRecord, TrailRecord
 from ledgerfed_api import present_epochs as epochs
 from ledgerfed_api import schemas

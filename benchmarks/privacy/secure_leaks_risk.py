@@ -31,6 +31,7 @@ from ledgerfed.protocol.noise import CLIP, Noise
 from ledgerfed.protocol.noise_budget import honest_members
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.results.risk.newton_steps import Step
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.model.cohort import Cohort, cohort_of
 from ledgerfed.tasks.risk.model.data import RiskData
@@ -40,7 +41,7 @@ from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.noise import clipped
 from ledgerfed.tasks.risk.model.noise_task import quantities
 from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.shared_model import Step, in_floats
+from ledgerfed.tasks.risk.model.shared_model import in_floats
 from ledgerfed.tasks.risk.model.sum_choice import sums_of
 from ledgerfed.tasks.risk.model.task import RiskTask
 from ledgerfed.tasks.risk.model.totals import CUT, in_units

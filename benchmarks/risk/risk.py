@@ -25,8 +25,8 @@ from benchmarks.risk import risk_rivals as rivals
 from benchmarks.risk.risk_attacks import Ring, shuffled_labels
 from ledgerfed.data.metrics import auroc, log_loss
 from ledgerfed.node.training.task import RoundStart
+from ledgerfed.results.risk.newton_steps import Step
 from ledgerfed.tasks.risk.defaults import risk_configuration
-from ledgerfed.tasks.risk.model.shared_model import Step
 from ledgerfed.tasks.risk.model.task import RiskTask
 
 Figures = Iterator[tuple[str, float]]

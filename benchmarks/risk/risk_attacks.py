@@ -24,9 +24,10 @@ from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.risk.descent import Stage
 from ledgerfed.protocol.risk.newton import NewtonUpdate
 from ledgerfed.protocol.score import ONE
+from ledgerfed.results.risk.newton_steps import Step, penalty_matrix
 from ledgerfed.results.risk.step_scores import LIMITS_11, Sizes, shares
 from ledgerfed.tasks.risk.model.newton import square_root
-from ledgerfed.tasks.risk.model.shared_model import Step, in_floats, penalty_matrix, total
+from ledgerfed.tasks.risk.model.shared_model import in_floats, total
 from ledgerfed.tasks.risk.model.task import RiskTask
 
 AMPLITUDES = {2: (1, 2), 3: (0.5, 0.75, 1, 1.5, 2, 3, 5)}

@@ -16,7 +16,7 @@ from ledgerfed.consensus.authenticate import authenticate, score_root, sealed_tr
 from ledgerfed.ledger.keys import Signer, demo_key
 from ledgerfed.node.rounds import messages as topics
 from ledgerfed.node.rounds.messages import Statement
-from ledgerfed.node.simulation.dry_run import NOWHERE
+from ledgerfed.node.training.self_check import NOWHERE
 from ledgerfed.protocol.commitment import Commitment, make_leaf
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf, SignedScoreCommitment
 from ledgerfed.protocol.hashing import keccak, word

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.node.simulation.dry_run import NOWHERE
+from ledgerfed.node.training.self_check import NOWHERE
 from ledgerfed.transport import Links, Peer
 from ledgerfed.transport.links import FULL, TOPOLOGIES
 from ledgerfed.transport.zenoh_transport import ZenohTransport

@@ -25,9 +25,10 @@ from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.network.basis import NETWORK
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.risk.rule import Rule
-from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
+from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS, TRANSFORMER
 
 _BASIS_KEY: Final = {STATISTICS: "plan", RISK: "basis", NETWORK: "basis", TRANSFORMER: "basis"}
 """The key under which the settings hold the whole basis, by task."""

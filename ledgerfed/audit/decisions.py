@@ -17,8 +17,8 @@ from dataclasses import dataclass
 
 from ledgerfed.audit.round_checks import RoundDocuments, in_round
 from ledgerfed.consensus.decide import decide
-from ledgerfed.consensus.gates import RoundInput
 from ledgerfed.consensus.history import authors_of_copies, held_openings, past_updates
+from ledgerfed.consensus.round_input import RoundInput
 from ledgerfed.errors import RoundAbortedError, VerificationError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest

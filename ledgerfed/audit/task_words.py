@@ -15,7 +15,8 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.task import CONSORTIUM, FORECAST, LINKED, NETWORK, RISK, STATISTICS, TRANSFORMER
+from ledgerfed.protocol.network.basis import NETWORK
+from ledgerfed.protocol.task import CONSORTIUM, FORECAST, LINKED, RISK, STATISTICS, TRANSFORMER
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -29,15 +29,12 @@ from typing import Annotated, Any
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.demos.text import STEPS, next_steps
-from ledgerfed.cli.demos.workspace import OWN, PICTURE, RISK, STATISTICS, claim
+from ledgerfed.cli.demos.text import next_steps
+from ledgerfed.cli.demos.workspace import RISK, STATISTICS, claim
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.serve import PORT
 from ledgerfed.errors import ConfigurationError, VerificationError
-from ledgerfed.node.runtime.storage.directory import SEED_FILE
 from ledgerfed.node.runtime.storage.showcase import WORKSPACES
-
-__all__ = ["OWN", "PICTURE", "SEED_FILE", "STEPS", "demo"]
 
 TASKS = ("forecast", "risk", "statistics")
 """The federations, in the order in which they run."""

@@ -14,7 +14,8 @@ from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.node.runtime.storage.directory import founded, own_signer, require_founded, require_home
-from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS
+from ledgerfed.protocol.network.basis import NETWORK
+from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
 from ledgerfed.tasks.products import product_in
 
 key_app = typer.Typer(

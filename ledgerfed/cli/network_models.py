@@ -7,7 +7,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.cli.output import aligned, emit
-from ledgerfed.protocol.task import NETWORK, TRANSFORMER
+from ledgerfed.protocol.network.basis import NETWORK
+from ledgerfed.protocol.task import TRANSFORMER
 
 MOST_SHOWN: Final = 20
 

@@ -22,7 +22,8 @@ from ledgerfed.protocol.task import LINKED
 if TYPE_CHECKING:
     import pandas as pd
 
-    from ledgerfed.tasks.risk.member import Certified, RiskMember
+    from ledgerfed.tasks.risk.certified import Certified
+    from ledgerfed.tasks.risk.member import RiskMember
     from ledgerfed.tasks.transformer.risk_member import Blended, TransformerRiskMember
 
 

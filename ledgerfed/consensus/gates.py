@@ -33,11 +33,8 @@ from ledgerfed.consensus.aggregation.information import ExactInformation
 from ledgerfed.consensus.authenticate import effective_leaves, equivocators
 from ledgerfed.consensus.draw import drawn, measures_while_not_drawn
 from ledgerfed.consensus.round_input import (
-    MEASURE_MAX,
     Candidate,
-    PastUpdate,
     RoundInput,
-    information_of,
     measured,
     order_key,
 )
@@ -50,18 +47,6 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.transition import Force
 from ledgerfed.protocol.update import read_payload
-
-__all__ = [
-    "COPY_OF",
-    "Candidate",
-    "RoundInput",
-    "absence",
-    "decoded",
-    "needed_shards",
-    "pass_gates",
-    "refusal",
-]
-__all__ += ["MEASURE_MAX", "PastUpdate", "information_of", "order_key"]  # released under this module
 
 COPY_OF = "copy_of"
 """The name under which a verdict records the index of the member whose earlier data was copied."""

@@ -14,7 +14,8 @@ from typing import Any
 
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, NotFoundError
 from ledgerfed.ledger.lag import patiently
-from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity
+from ledgerfed.ledger.rpc import JsonRpc, data, quantity
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.replay.events import BlockHeader
 

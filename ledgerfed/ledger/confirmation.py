@@ -16,7 +16,7 @@ from dataclasses import asdict
 
 from ledgerfed.errors import VerificationError
 from ledgerfed.ledger.reader import LedgerReader
-from ledgerfed.ledger.rpc import RpcError
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.ledger.views import Standing
 from ledgerfed.protocol.hashing import EMPTY, to_hex
 from ledgerfed.protocol.replay import FederationState

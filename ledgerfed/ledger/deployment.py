@@ -37,7 +37,8 @@ from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.outbox import RECEIPT_TIMEOUT, Outbox
 from ledgerfed.ledger.outbox_file import OutboxFile
 from ledgerfed.ledger.reader import LedgerReader
-from ledgerfed.ledger.rpc import JsonRpc, RpcError, data
+from ledgerfed.ledger.rpc import JsonRpc, data
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.ledger.transactions import MinedTransaction, block_gas_limit, call_request, receipt_of
 from ledgerfed.ledger.views import NOBODY
 from ledgerfed.protocol.configuration import FederationConfig

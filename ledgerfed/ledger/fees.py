@@ -12,7 +12,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ledgerfed.ledger.rpc import JsonRpc, RpcError, quantity
+from ledgerfed.ledger.rpc import JsonRpc, quantity
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.protocol.hashing import to_hex
 
 DEFAULT_TIP = 10**9

@@ -27,7 +27,8 @@ from typing import Any, Final
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, NotFoundError, UnprovableError
 from ledgerfed.ledger.deployment import FOUNDING_GAS, why_not_run
 from ledgerfed.ledger.proofs import prove_block, prove_storage
-from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity
+from ledgerfed.ledger.rpc import JsonRpc, data, quantity
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.protocol.hashing import to_hex
 
 LOG_RANGES: Final = (2000, 500, 100, 10, 1)

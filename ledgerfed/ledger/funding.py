@@ -13,7 +13,8 @@ from typing import Final
 from ledgerfed.errors import ConfigurationError, WaitTimeoutError
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.keys import DEMO_CHAIN_IDS
-from ledgerfed.ledger.rpc import JsonRpc, RpcError, quantity
+from ledgerfed.ledger.rpc import JsonRpc, quantity
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.protocol.hashing import to_hex
 
 GRANT: Final = 10**19

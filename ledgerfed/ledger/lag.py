@@ -13,7 +13,8 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final, TypeVar
 
 from ledgerfed.errors import NotFoundError
-from ledgerfed.ledger.rpc import JsonRpc, RpcError
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.protocol.replay.events import BlockHeader
 
 BRIEFLY: Final = (0.0, 0.05, 0.2)

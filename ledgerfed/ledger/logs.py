@@ -19,7 +19,8 @@ from functools import lru_cache, partial
 from typing import Any, Final
 
 from ledgerfed.ledger.lag import AT_LENGTH, patiently
-from ledgerfed.ledger.rpc import JsonRpc, RpcError
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.protocol.hashing import keccak, to_hex
 
 Json = dict[str, Any]

@@ -52,7 +52,8 @@ from ledgerfed.ledger.chain import block_number
 from ledgerfed.ledger.fees import Fees, present_fees, raised
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.raw_transaction import read_signed
-from ledgerfed.ledger.rpc import JsonRpc, RpcError
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.ledger.transactions import (
     MinedTransaction,
     NotIndexedError,

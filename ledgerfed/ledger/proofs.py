@@ -20,7 +20,8 @@ from typing import Any
 
 from ledgerfed.errors import UnprovableError
 from ledgerfed.ledger.lag import AT_LENGTH, all_of
-from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity
+from ledgerfed.ledger.rpc import JsonRpc, data, quantity
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.protocol.hashing import keccak, to_hex, word
 
 _NUMERIC_HEADER_FIELDS = frozenset(

@@ -25,7 +25,8 @@ from ledgerfed.ledger.events import decode_events, is_certificate
 from ledgerfed.ledger.lag import AT_LENGTH, BRIEFLY, all_of, patiently
 from ledgerfed.ledger.logs import Json, Logs, in_bloom
 from ledgerfed.ledger.proofs import prove_block, prove_storage
-from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity
+from ledgerfed.ledger.rpc import JsonRpc, data, quantity
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.ledger.transactions import ObservedTransaction, certificate_of, observe_transaction
 from ledgerfed.ledger.views import (
     LedgerState,

@@ -16,7 +16,8 @@ from ledgerfed.errors import ChainAwayError, ConfigurationError, ConflictError, 
 from ledgerfed.ledger.calls import TransactionKind, kind_of
 from ledgerfed.ledger.fees import Fees
 from ledgerfed.ledger.keys import Signer
-from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity, reverted
+from ledgerfed.ledger.rpc import JsonRpc, data, quantity, reverted
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.replay.certificates import signatures_of
 

@@ -14,7 +14,8 @@ from typing import Any
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError
 from ledgerfed.ledger.artifact import contract_with
 from ledgerfed.ledger.calls import functions
-from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, reverted
+from ledgerfed.ledger.rpc import JsonRpc, data, reverted
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.transcript import Phase

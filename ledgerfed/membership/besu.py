@@ -23,8 +23,7 @@ from typing import Final
 import rlp
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.membership.besu_settings import COMPOSE, CONFIG, CONFIG_TEXT, compose_text
-from ledgerfed.membership.besu_settings import IMAGE as IMAGE
+from ledgerfed.membership.besu_settings import COMPOSE, CONFIG, CONFIG_TEXT, IMAGE, compose_text
 from ledgerfed.protocol.hashing import keccak, require_range, to_hex
 
 P2P_PORT: Final = 30303

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from math import ceil
 
-from ledgerfed.protocol.configuration import Windows
+from ledgerfed.protocol.round_limits import Windows
 
 FORCE_SECONDS, CHALLENGE_SECONDS = 1.5, 3.0
 """The least on the embedded chain. Every round waits out the first, and only the next round the second."""

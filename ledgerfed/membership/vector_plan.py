@@ -8,7 +8,7 @@ from typing import Any, Final, Self
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.optimizer_plan import DECIMAL_FIELDS, OPTIMIZERS, chosen_optimizer, decimal_text
-from ledgerfed.protocol.configuration import MAX_STALE_ROUNDS, FederationConfig
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, field_names, unset, without_unset
 from ledgerfed.protocol.network.basis import (
     MAX_ROUNDS,
@@ -19,6 +19,7 @@ from ledgerfed.protocol.network.basis import (
     require_scoring_loss,
 )
 from ledgerfed.protocol.network.optimizer import FEDAVG, NUMBERS, PROXIMAL_MU, require_number
+from ledgerfed.protocol.round_limits import MAX_STALE_ROUNDS
 from ledgerfed.protocol.rule import NETWORK_RULES, Rule
 from ledgerfed.protocol.score import ONE
 

@@ -26,7 +26,6 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.anchor import AnchorPlace
 from ledgerfed.protocol.basis_shape import plan_in, read_shape
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
-from ledgerfed.protocol.configuration_checks import MAX_COMMITTEE as MAX_COMMITTEE
 from ledgerfed.protocol.configuration_checks import require_consistent
 from ledgerfed.protocol.document import Document, Readers, read_value
 from ledgerfed.protocol.hashing import Hash, keccak
@@ -59,9 +58,7 @@ from ledgerfed.protocol.quorum import (
 )
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.risk.basis import RiskBasis, read_risk_basis
-from ledgerfed.protocol.round_limits import MAX_STALE_ROUNDS as MAX_STALE_ROUNDS
-from ledgerfed.protocol.round_limits import Gates as Gates
-from ledgerfed.protocol.round_limits import Windows as Windows
+from ledgerfed.protocol.round_limits import Gates, Windows
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.task import CONSORTIUM, TaskId, implied_task

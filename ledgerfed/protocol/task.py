@@ -16,21 +16,6 @@ from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.network.basis import NETWORK
 from ledgerfed.protocol.update import Exchange
 
-__all__ = [
-    "BUILT_IN",
-    "CONSORTIUM",
-    "FORECAST",
-    "IMPLIED",
-    "LINKED",
-    "NETWORK",
-    "RISK",
-    "STATISTICS",
-    "TRANSFORMER",
-    "TaskId",
-    "implied_task",
-    "task_in_settings",
-]
-
 FORECAST: Final = "forecast"
 RISK: Final = "risk"
 TRANSFORMER: Final = "transformer"

@@ -18,7 +18,8 @@ from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
 from ledgerfed.node.runtime.results import open_member
-from ledgerfed.node.runtime.storage.directory import DEFAULT_NODE, require_founded
+from ledgerfed.node.runtime.storage.default_paths import DEFAULT_NODE
+from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.answering import (
     answer_study,
     approve_study,

@@ -72,7 +72,7 @@ def merge_settings(
 ) -> ColumnSettings:
     """Return IT's `declared` settings of a table, and the mapping over them."""
     from ledgerfed.data.modalities.column_settings import ColumnSetting
-    from ledgerfed.data.modalities.source import plain
+    from ledgerfed.data.tables.headings import plain
 
     unset, before = ColumnSetting(), by_column(declared, [entry.column for entry in mapping])
     chosen = {entry.column: entry for entry in mapping}
@@ -114,7 +114,7 @@ def _spelled(name: str, columns: Collection[str]) -> str:
 
 def merge_setting(declared: ColumnSetting, entry: MappedColumn) -> ColumnSetting:
     """Return IT's `declared` setting of one column, and its mapping over that."""
-    from ledgerfed.data.modalities.source import plain
+    from ledgerfed.data.tables.headings import plain
 
     merged = replace(declared, name="" if entry.name == entry.column else entry.name)
     if entry.missing:  # rule 1

@@ -14,8 +14,9 @@ from ledgerfed.data.modalities.column_settings import with_settings
 from ledgerfed.data.modalities.folder import has_files
 from ledgerfed.data.modalities.labels import coded, labels
 from ledgerfed.data.modalities.source import Source as Opened
-from ledgerfed.data.modalities.source import open_source, plain, source_of
+from ledgerfed.data.modalities.source import open_source, source_of
 from ledgerfed.data.modalities.source_tables import main_table
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.data.tables.long_headings import name_columns, value_column
 from ledgerfed.data.tables.schema import lay_out
 from ledgerfed.data.tables.source import Source

@@ -6,7 +6,7 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from ledgerfed.node.runtime.storage.directory import DEFAULT_NODE
+from ledgerfed.node.runtime.storage.default_paths import DEFAULT_NODE
 from ledgerfed.node.runtime.storage.moving_rounds import Move, move_old_rounds
 from ledgerfed.node.runtime.studies.choosing import named_directory, usual_directory
 from ledgerfed.sdk.keywords import Place

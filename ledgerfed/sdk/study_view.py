@@ -19,6 +19,7 @@ from ledgerfed.membership.settings_words import ADDED, differences, in_words
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import planned_configuration
 from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.membership.studies.waiting import clock
 from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.directory import require_founded
@@ -26,7 +27,7 @@ from ledgerfed.node.runtime.storage.own_checkpoint import kept_checkpoint
 from ledgerfed.node.runtime.studies.answering import Contribution
 from ledgerfed.node.runtime.studies.brief import exposures_in_words
 from ledgerfed.node.runtime.studies.disclosing import StudyDisclosure, disclosure_of, may_load
-from ledgerfed.node.runtime.studies.overview import Part, Reply, StudySummary, clock, summary_named
+from ledgerfed.node.runtime.studies.overview import Part, Reply, StudySummary, summary_named
 from ledgerfed.node.runtime.studies.site_view import SiteView, site_view
 from ledgerfed.node.runtime.studies.stated_sizes import sizes_and_exemptions, study_sizes
 from ledgerfed.node.runtime.studies.table_check import TableCheck, check_table, unsigned_rules, wanted_by

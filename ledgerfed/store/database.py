@@ -29,8 +29,7 @@ from sqlalchemy.exc import TimeoutError as PoolTimeoutError
 from sqlalchemy.pool import ConnectionPoolEntry
 
 from ledgerfed.display.shell import shell_words
-from ledgerfed.errors import RESTORE as RESTORE
-from ledgerfed.errors import StoreError, shown_url, without_secrets
+from ledgerfed.errors import RESTORE, StoreError, shown_url, without_secrets
 from ledgerfed.files import disk_full, is_damage
 from ledgerfed.store.study_folders import consortium_home
 

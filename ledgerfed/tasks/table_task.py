@@ -14,8 +14,8 @@ from ledgerfed.membership.secure_settings import PRICE, PRICE_OF_DESCENT, promis
 from ledgerfed.membership.settings import Settings
 from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
 from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.network.basis import NETWORK
 from ledgerfed.protocol.privacy import SECURE_SUM
-from ledgerfed.protocol.task import NETWORK
 
 
 def require_no_client(file: FounderFile) -> None:

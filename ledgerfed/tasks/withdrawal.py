@@ -9,7 +9,8 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS
+from ledgerfed.protocol.network.basis import NETWORK
+from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
 from ledgerfed.tasks.products import product_in
 
 ERASED, OBSTACLE = "erased encodings", "obstacle to rounds"

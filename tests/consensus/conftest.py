@@ -19,7 +19,7 @@ from ledgerfed.consensus import PastUpdate, RoundInput, authenticate, decide
 from ledgerfed.consensus.authenticate import score_root, sealed_transcript
 from ledgerfed.data.regression import Information, dequantise, information, quantise
 from ledgerfed.protocol.canonical import canonical_json
-from ledgerfed.protocol.configuration import FederationConfig, Windows
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf, SignedScoreCommitment
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.fixedpoint import FixedVector
@@ -29,6 +29,7 @@ from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.protocol.model import GlobalModel, genesis_model
 from ledgerfed.protocol.payload import Update, decode_update, encode_update, family_tag
 from ledgerfed.protocol.reputation import Evidence, Reputation
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.score import NOT_HELD, ONE, ScoreVector
 from ledgerfed.protocol.signature import address_of, sign_digest
 from ledgerfed.protocol.transition import Dispute, Force, Scores, Transition

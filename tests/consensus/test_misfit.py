@@ -11,8 +11,9 @@ from ledgerfed.consensus import PastUpdate
 from ledgerfed.data.regression import dequantise, model_to_theta, quantise
 from ledgerfed.data.regression.random_effects import with_least_residual, with_misfit_as_noise
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.configuration import FederationConfig, Gates
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.round_limits import Gates
 from ledgerfed.protocol.score import ONE
 
 FAR = (-0.6, 0.1, 0.5)

@@ -23,7 +23,7 @@ from ledgerfed.consensus.aggregation.shards import decode_shard
 from ledgerfed.consensus.reputation import influence
 from ledgerfed.consensus.vector.direction import BAD_NAME
 from ledgerfed.errors import InvalidValueError, NotFoundError, RoundAbortedError
-from ledgerfed.node.simulation.dry_run import NOWHERE
+from ledgerfed.node.training.self_check import NOWHERE
 from ledgerfed.protocol.commitment import make_leaf
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Conduct, Manifest, Reason

@@ -13,8 +13,9 @@ from ledgerfed.node.simulation.dry_run import TaskRun
 from ledgerfed.protocol.manifest import Conduct, Manifest, Reason
 from ledgerfed.protocol.risk.newton import MAX_RIDGE, NewtonUpdate
 from ledgerfed.protocol.score import ONE
+from ledgerfed.results.risk.newton_steps import Step
 from ledgerfed.tasks.risk.defaults import risk_configuration
-from ledgerfed.tasks.risk.model.shared_model import Step, total
+from ledgerfed.tasks.risk.model.shared_model import total
 from ledgerfed.tasks.risk.model.task import RiskTask
 
 

@@ -10,8 +10,8 @@ import numpy as np
 import pytest
 
 from ledgerfed.consensus.collusion import APART, BAND, COMMON, suspects
-from ledgerfed.consensus.gates import order_key
 from ledgerfed.consensus.reputation import HARD, STATISTICAL
+from ledgerfed.consensus.round_input import order_key
 from ledgerfed.protocol.manifest import Conduct, Scorer
 from ledgerfed.protocol.reputation import Evidence, Reputation
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, lower_median

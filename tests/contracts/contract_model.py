@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from ledgerfed.protocol.change import VACANT, Change
-from ledgerfed.protocol.configuration import MAX_COMMITTEE
+from ledgerfed.protocol.configuration_checks import MAX_COMMITTEE
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import (
     Abort,

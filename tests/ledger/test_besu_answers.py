@@ -10,7 +10,8 @@ from ledgerfed.errors import ChainAwayError, ConfigurationError, ConflictError, 
 from ledgerfed.ledger.fitness import findings
 from ledgerfed.ledger.proofs import prove_storage
 from ledgerfed.ledger.reader import LedgerReader
-from ledgerfed.ledger.rpc import JsonRpc, RpcError
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.ledger.transactions import transmit
 from ledgerfed.protocol.federation import Federation
 

@@ -22,7 +22,8 @@ from ledgerfed.errors import (
 from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.ledger.rpc import JsonRpc, RpcError
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.protocol.hashing import keccak
 
 ADDRESS = keccak(b"somewhere")[-20:]

@@ -29,7 +29,8 @@ from websockets.sync.server import serve
 from chain_devnet import DevnetServer
 from ledgerfed.errors import ChainAwayError, ChainUnreachableError, LedgerFedError
 from ledgerfed.ledger import failover
-from ledgerfed.ledger.rpc import JsonRpc, RpcError, pausing_by
+from ledgerfed.ledger.rpc import JsonRpc, pausing_by
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.transport.pins import pin_of
 

@@ -10,7 +10,6 @@ from ledgerfed.ledger.events import decode_events
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.ledger.views import NOBODY, LedgerState, Notice, RegisteredNode
-from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.replay.events import (
     Aborted,
@@ -22,6 +21,7 @@ from ledgerfed.protocol.replay.events import (
     Scored,
     Sealed,
 )
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.transcript import Phase, registry_hash
 from ledgerfed.protocol.transition import Certify, Force, Scores, Seal
 

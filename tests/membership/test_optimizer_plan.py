@@ -13,7 +13,7 @@ from support.network.networks import TinyClient, tiny_federation
 import ledgerfed as lf
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.vector_plan import NetworkPlan
-from ledgerfed.node.simulation.dry_run import NOWHERE
+from ledgerfed.node.training.self_check import NOWHERE
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.network.basis import Tensor, Training

@@ -12,9 +12,10 @@ from support.harness.sampling import sweep
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.anchor import AnchorPlace
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
-from ledgerfed.protocol.configuration import FederationConfig, Windows
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.transition import Force

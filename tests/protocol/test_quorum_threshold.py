@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from ledgerfed.protocol.configuration import MAX_COMMITTEE
+from ledgerfed.protocol.configuration_checks import MAX_COMMITTEE
 from ledgerfed.protocol.quorum import at_least, faults_among, honest_majority, one_honest, quorum
 
 

@@ -9,7 +9,8 @@ from released.stored_clinics import unpack
 from released.test_stored_studies_go_on import round_of_all
 from support.harness.ports import reserved_port
 
-from ledgerfed.ledger.rpc import JsonRpc, RpcError
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.node.runtime.chain.access import endpoints_for_partners
 from ledgerfed.store.privacy import keep_private
 

@@ -27,7 +27,9 @@ from ledgerfed.ledger.keys import demo_key
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.replay.words import event_columns, namer
 from ledgerfed.report.page import SIMULATED_START, Authorship, report_page
-from ledgerfed.report.pdf.document import column_widths, drawing_of, pdf_of
+from ledgerfed.report.pdf.document import pdf_of
+from ledgerfed.report.pdf.plots import drawing_of
+from ledgerfed.report.pdf.tables import column_widths
 from ledgerfed.report.provenance import lineage, model_provenance, opened, signed
 from ledgerfed.report.update_views import reputation_chart
 from ledgerfed.transport.tls import TlsKey

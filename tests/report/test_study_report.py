@@ -22,7 +22,8 @@ from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.protocol.replay.words import namer
 from ledgerfed.report.figures import svg_of
 from ledgerfed.report.page import report_page
-from ledgerfed.report.pdf.document import column_widths, pdf_of
+from ledgerfed.report.pdf.document import pdf_of
+from ledgerfed.report.pdf.tables import column_widths
 from ledgerfed.report.provenance import lineage, model_provenance
 from ledgerfed.results.statistics.analysis import build_result
 from ledgerfed.results.statistics.tables import table_of

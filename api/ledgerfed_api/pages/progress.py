@@ -12,18 +12,10 @@ from enum import StrEnum
 from typing import Final
 
 from ledgerfed.membership.studies.record import Stage
-from ledgerfed.membership.studies.waiting import Awaits, Wait
+from ledgerfed.membership.studies.waiting import Awaits, Wait, clock
 from ledgerfed.node.runtime.health.standing import read_sight
 from ledgerfed.node.runtime.studies.condition import StudyState
-from ledgerfed.node.runtime.studies.overview import (
-    DAMAGED,
-    ERASED,
-    LAPSED,
-    STOPPED,
-    Part,
-    StudySummary,
-    clock,
-)
+from ledgerfed.node.runtime.studies.overview import DAMAGED, ERASED, LAPSED, STOPPED, Part, StudySummary
 from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.store.names import read_names

@@ -115,7 +115,7 @@ def send_form(request: Request, filled: schemas.FilledForm) -> schemas.DraftItem
 @router.get("/drafts/{name}", summary="Page: a draft", openapi_extra={"parameters": MAPPING_PARAMETERS})
 def show_draft(request: Request, name: Name) -> Response:
     """For researchers. A custodian checks and signs the draft here, or returns it."""
-    from ledgerfed.node.runtime.studies.overview import clock
+    from ledgerfed.membership.studies.waiting import clock
     from ledgerfed_api.pages.draft_facts import draft_facts
     from ledgerfed_api.pages.review import draft_review
 

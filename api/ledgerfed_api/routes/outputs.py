@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Annotated, Any
 from fastapi import APIRouter, Query, Request
 from fastapi.responses import HTMLResponse, Response
 
+from ledgerfed.membership.studies.waiting import clock
 from ledgerfed.node.runtime.storage.directory import require_founded
-from ledgerfed.node.runtime.studies.overview import clock
 from ledgerfed.results.value import Results
 from ledgerfed.store.site_record import acting
 from ledgerfed_api.access import person_of

@@ -54,7 +54,7 @@ def show_record(
     head: KeptHead = "",
 ) -> Response:
     """For custodians: who signed or downloaded what, when, and under which ethics reference."""
-    from ledgerfed.node.runtime.studies.overview import clock
+    from ledgerfed.membership.studies.waiting import clock
 
     require_role(request, Role.CUSTODIAN)
     site, refusal = site_desk(request), ""

@@ -13,14 +13,6 @@ from ledgerfed.cli.evaluation.baselines import of_rivals, of_table, rival_errors
 from ledgerfed.cli.evaluation.federated import forecast_errors, known_at
 from ledgerfed.cli.evaluation.four_measures import forecast_measures, risk_measures
 from ledgerfed.cli.evaluation.pieces import Piece, fingerprint
-from ledgerfed.cli.evaluation.ratios import NO_WORSE as NO_WORSE
-from ledgerfed.cli.evaluation.ratios import RIVALS as RIVALS
-from ledgerfed.cli.evaluation.ratios import Beside as Beside
-from ledgerfed.cli.evaluation.ratios import beside as beside
-from ledgerfed.cli.evaluation.ratios import beside_all as beside_all
-from ledgerfed.cli.evaluation.ratios import by_line as by_line
-from ledgerfed.cli.evaluation.ratios import draw as draw
-from ledgerfed.cli.evaluation.ratios import tables as tables
 from ledgerfed.cli.evaluation.tables import RISK, Case, Table, find_cases
 from ledgerfed.data.datasets import liver
 from ledgerfed.data.series import Panel

@@ -23,12 +23,13 @@ from ledgerfed.consensus.copies import Copied, Shown, find_copies
 from ledgerfed.consensus.open_rules import Rank
 from ledgerfed.consensus.round_input import Candidate, RoundInput, measured
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.configuration import FederationConfig, Gates
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.risk.basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.risk.newton import EARLY_EVENTS, OWN_INTERCEPT, PATIENTS, NewtonUpdate, Summary
+from ledgerfed.protocol.round_limits import Gates
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import AnyUpdate
 from ledgerfed.protocol.versions import rules_of

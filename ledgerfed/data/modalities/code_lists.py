@@ -16,9 +16,9 @@ from ledgerfed.data.modalities.cells import read_cells
 from ledgerfed.data.modalities.encoder import Clock, ModalityTable
 from ledgerfed.data.modalities.labels import coded
 from ledgerfed.data.modalities.long_tables import long_columns
-from ledgerfed.data.modalities.source import plain
 from ledgerfed.data.modalities.standard_headings import is_meds
 from ledgerfed.data.modalities.variables import Variable
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.data.tables.table import UNNAMED
 
 _OF_CODES: Final = re.compile(

@@ -18,7 +18,8 @@ from ledgerfed.data.modalities.cells import read_cells
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.modalities.labels import coded, counted, label, labels, listed
 from ledgerfed.data.modalities.listed_columns import only_listed
-from ledgerfed.data.modalities.source import Changed, Data, Source, plain
+from ledgerfed.data.modalities.source import Changed, Data, Source
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.data.tables.long_headings import name_columns, value_column
 from ledgerfed.data.tables.missing_codes import codes_among, is_code
 from ledgerfed.display.notes import Note, weight_of_loss

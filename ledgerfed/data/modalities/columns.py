@@ -16,9 +16,10 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import ModalityTable
 from ledgerfed.data.modalities.id_columns import ID_HEADINGS, names_patients
 from ledgerfed.data.modalities.labels import label, listed
-from ledgerfed.data.modalities.source import find_name, plain
+from ledgerfed.data.modalities.source import find_name
 from ledgerfed.data.modalities.static import StaticAttributes
 from ledgerfed.data.modalities.variables import Variable, variables_of
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError
 

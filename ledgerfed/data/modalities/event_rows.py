@@ -15,10 +15,11 @@ from ledgerfed.data.modalities.code_lists import code_column
 from ledgerfed.data.modalities.encoder import Flags, ModalityTable, Texts
 from ledgerfed.data.modalities.labels import Codes, coded, label, listed
 from ledgerfed.data.modalities.long_tables import long_columns
-from ledgerfed.data.modalities.source import find_name, plain
+from ledgerfed.data.modalities.source import find_name
 from ledgerfed.data.modalities.standard_headings import is_meds
 from ledgerfed.data.modalities.variables import variables_of
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.data.tables.numbers import DOTS
 from ledgerfed.errors import InvalidValueError
 

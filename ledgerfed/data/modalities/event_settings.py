@@ -15,8 +15,8 @@ from ledgerfed.data.modalities.categories import LEAST_UNITS, common_levels
 from ledgerfed.data.modalities.event_rows import BIRTH, DEATH, EventRows
 from ledgerfed.data.modalities.labels import Codes
 from ledgerfed.data.modalities.same_ids import count_different
-from ledgerfed.data.modalities.source import plain
 from ledgerfed.data.modalities.variables import variables_of
+from ledgerfed.data.tables.headings import plain
 
 MOST_CODES: Final = 100
 MOST_VALUED: Final = 60

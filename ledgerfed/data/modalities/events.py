@@ -36,13 +36,14 @@ from ledgerfed.data.modalities.history import Alignment, Series
 from ledgerfed.data.modalities.labels import coded, counted, listed, positions
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.patient_counts import count_patients
-from ledgerfed.data.modalities.source import find_name, plain
+from ledgerfed.data.modalities.source import find_name
 from ledgerfed.data.modalities.static import cleared_flags
 from ledgerfed.data.modalities.tabular import Plan, encode_variables
 from ledgerfed.data.modalities.variables import variables_of
 from ledgerfed.data.modalities.window import window_plan, window_settings
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.answers import answers_of
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.display.notes import decisive, routine
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import BOUNDS, Encoding, Settings

@@ -17,7 +17,6 @@ import numpy as np
 from ledgerfed.data.modalities.file_table import optional
 from ledgerfed.data.modalities.hub import sha256_of
 from ledgerfed.data.modalities.network_folders import CONFIG, WEIGHTS, keep
-from ledgerfed.data.modalities.network_folders import VARIABLE as VARIABLE
 from ledgerfed.data.modalities.resnet import BLOCKS, ResNet
 from ledgerfed.data.safetensors import Singles, TensorTypeError, read_tensors
 from ledgerfed.errors import ConfigurationError, InvalidValueError

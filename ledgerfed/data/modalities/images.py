@@ -25,8 +25,7 @@ from ledgerfed.data.modalities.file_table import (
     unused,
 )
 from ledgerfed.data.modalities.image_files import SUFFIXES, shown
-from ledgerfed.data.modalities.network_folders import CONFIG, WEIGHTS, folder_with, keep
-from ledgerfed.data.modalities.network_folders import DEFAULT_NETWORK as DEFAULT_NETWORK
+from ledgerfed.data.modalities.network_folders import CONFIG, DEFAULT_NETWORK, WEIGHTS, folder_with, keep
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.encoding import Settings

@@ -14,7 +14,8 @@ from dataclasses import replace
 import numpy as np
 
 from ledgerfed.data.modalities.labels import coded, counted, labels
-from ledgerfed.data.modalities.source import Source, find_name, plain
+from ledgerfed.data.modalities.source import Source, find_name
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.data.tables.listed_series import are_new, note_new_values
 from ledgerfed.data.tables.long_headings import unnamed_pair
 from ledgerfed.display.notes import Note, subject_of

@@ -9,7 +9,8 @@ from collections.abc import Collection
 from typing import Final
 
 from ledgerfed.data.modalities.encoder import ModalityTable
-from ledgerfed.data.modalities.source import find_name, plain
+from ledgerfed.data.modalities.source import find_name
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.data.tables.long_headings import VALUES, among, name_columns
 
 _REMARKS: Final = frozenset(

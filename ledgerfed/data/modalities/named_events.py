@@ -10,7 +10,8 @@ import numpy as np
 
 from ledgerfed.data.modalities.cells import MARKS, NO_LEVEL
 from ledgerfed.data.modalities.labels import coded, label, listed
-from ledgerfed.data.modalities.source import Source, plain
+from ledgerfed.data.modalities.source import Source
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.errors import NotFoundError
 
 UNKNOWN: Final = NO_LEVEL | MARKS | {"unk", "unknown", "not known"}

@@ -9,7 +9,7 @@ from difflib import SequenceMatcher
 from typing import Final
 
 from ledgerfed.data.modalities.missing_words import may_be_code
-from ledgerfed.data.modalities.source import plain
+from ledgerfed.data.tables.headings import plain
 
 _ALIKE: Final = 0.7
 

@@ -16,8 +16,8 @@ from ledgerfed.data.modalities.labels import coded, labels, listed
 from ledgerfed.data.modalities.later_columns import events_in, find_later_columns, has_shorter_times
 from ledgerfed.data.modalities.named_events import UNKNOWN, NamedEvents
 from ledgerfed.data.modalities.repeated_patients import find_repeated_patients
-from ledgerfed.data.modalities.source import Source, plain
-from ledgerfed.data.tables.headings import has_word, is_called
+from ledgerfed.data.modalities.source import Source
+from ledgerfed.data.tables.headings import has_word, is_called, plain
 from ledgerfed.data.tables.table import UNNAMED
 from ledgerfed.errors import InvalidValueError
 

@@ -17,7 +17,8 @@ from pathlib import Path
 
 from ledgerfed.data.modalities.id_columns import first_field, key_columns, usual_id
 from ledgerfed.data.modalities.labels import label
-from ledgerfed.data.modalities.source import find_name, plain, source_of
+from ledgerfed.data.modalities.source import find_name, source_of
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.data.tables.table import Column, Kind, Table
 
 

@@ -30,7 +30,8 @@ from ledgerfed.data.modalities.id_columns import (
 from ledgerfed.data.modalities.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.modalities.other_names import toml_key
 from ledgerfed.data.modalities.redcap import EVENT, row_keys
-from ledgerfed.data.modalities.source import find_name, plain
+from ledgerfed.data.modalities.source import find_name
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.errors import InvalidValueError
 
 if TYPE_CHECKING:

@@ -34,8 +34,8 @@ from ledgerfed.data.modalities.machine_logs import MachineLog, find_log
 from ledgerfed.data.modalities.outcome_checks import outcome_faults
 from ledgerfed.data.modalities.redcap import row_keys
 from ledgerfed.data.modalities.repeated_patients import RepeatedPatients, find_repeated_patients
-from ledgerfed.data.modalities.source import Data, Source, open_source, plain, with_categories, with_id
-from ledgerfed.data.tables.headings import ROWS
+from ledgerfed.data.modalities.source import Data, Source, open_source, with_categories, with_id
+from ledgerfed.data.tables.headings import ROWS, plain
 from ledgerfed.display.notes import decisive, routine
 from ledgerfed.errors import InvalidValueError, NotFoundError
 

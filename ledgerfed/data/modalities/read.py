@@ -15,8 +15,6 @@ from ledgerfed.data.modalities.standard_headings import is_meds
 from ledgerfed.display.notes import Note, distinct, weight_of_loss
 from ledgerfed.errors import InvalidValueError
 
-__all__ = ["Data", "read_modality"]
-
 
 def read_modality(
     name: str,

@@ -16,7 +16,8 @@ from typing import Any
 
 from ledgerfed.data.modalities.id_columns import usual_id
 from ledgerfed.data.modalities.labels import label, listed
-from ledgerfed.data.modalities.source import Source, plain
+from ledgerfed.data.modalities.source import Source
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.data.tables.simulation_files import member_names
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError

@@ -24,8 +24,7 @@ from ledgerfed.data.modalities.parquet_frames import read_parquet
 from ledgerfed.data.modalities.redcap import EVENT, is_export
 from ledgerfed.data.modalities.standard_headings import IDS, usual_headings
 from ledgerfed.data.tables.first_lines import read_beginning
-from ledgerfed.data.tables.headings import has_word
-from ledgerfed.data.tables.headings import plain as plain
+from ledgerfed.data.tables.headings import has_word, plain
 from ledgerfed.data.tables.named_format import iso_cells, named_format, times_in
 from ledgerfed.data.tables.numbers import MISSING, cells_of, is_number
 from ledgerfed.data.tables.optional_dates import with_optional_dates

@@ -14,8 +14,9 @@ from ledgerfed.data.modalities.encoder import Flags, ModalityTable, Texts
 from ledgerfed.data.modalities.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.modalities.long_tables import long_columns, seems_long
 from ledgerfed.data.modalities.other_names import as_missing, renaming, similar_name
-from ledgerfed.data.modalities.source import find_name, plain
+from ledgerfed.data.modalities.source import find_name
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.data.tables.numbers import DOTS, ERRORS, is_number, on_errors
 from ledgerfed.data.tables.table import UNNAMED
 from ledgerfed.display.notes import Note, decisive, on_column, weight_of_loss

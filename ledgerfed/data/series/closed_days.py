@@ -26,8 +26,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.series.arrays import Booleans, Floats, Integers, Times
-from ledgerfed.data.series.closed_hours import FEWEST_WEEKDAYS, Hours, closed_hours, within
-from ledgerfed.data.series.closed_hours import weekdays as weekdays
+from ledgerfed.data.series.closed_hours import FEWEST_WEEKDAYS, Hours, closed_hours, weekdays, within
 from ledgerfed.data.series.frequency import DAY, WEEK, Frequency, Rule
 from ledgerfed.data.series.panel import Panel, align
 

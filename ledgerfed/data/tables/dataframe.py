@@ -30,22 +30,20 @@ import numpy as np
 from ledgerfed.data.series.arrays import Floats, Integers, Times
 from ledgerfed.data.series.frequency import Frequency
 from ledgerfed.data.series.panel import Panel
-from ledgerfed.data.tables.frame_columns import Columns as Columns
 from ledgerfed.data.tables.frame_columns import (
+    Columns,
     holds_numbers,
     holds_text,
     names_in,
     numbers_in,
+    opened,
     require_columns,
     require_numbers,
 )
-from ledgerfed.data.tables.frame_columns import opened as opened
 from ledgerfed.data.tables.frame_times import read_frame_times
 from ledgerfed.data.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
-from ledgerfed.data.tables.joining import joined as joined
 from ledgerfed.data.tables.keys import distinct
 from ledgerfed.data.tables.levels import MOST_LEVELS, Levels, levels_of
-from ledgerfed.data.tables.panels import KNOWN as KNOWN
 from ledgerfed.data.tables.panels import Covariate, TablePanels, Wanted, all_covariates, to_panels
 from ledgerfed.data.tables.series_rows import LongRows, SeriesRows
 from ledgerfed.data.tables.table import UNNAMED

@@ -24,9 +24,7 @@ import numpy as np
 
 from ledgerfed.data.series.arrays import Floats, Integers, Times, usual_size
 from ledgerfed.data.series.frequency import DAY, WEEK, YEAR, Frequency, Rule
-from ledgerfed.data.tables.far_dates import FAR as FAR
-from ledgerfed.data.tables.far_dates import far_away as far_away
-from ledgerfed.data.tables.far_dates import usual_step
+from ledgerfed.data.tables.far_dates import FAR, far_away, usual_step
 from ledgerfed.data.tables.last_period import Shortfall, incomplete
 from ledgerfed.data.tables.missing_codes import coded
 from ledgerfed.data.tables.series_rows import SeriesRows

@@ -25,9 +25,10 @@ from ledgerfed.data.regression.basis import PAST
 from ledgerfed.data.regression.observed import with_readings
 from ledgerfed.data.series.frequency import Frequency
 from ledgerfed.data.series.panel import Modality, Panel
+from ledgerfed.data.tables.far_dates import FAR, far_away
 from ledgerfed.data.tables.holidays import tells_of_holidays
 from ledgerfed.data.tables.local_clock import on_local_clock
-from ledgerfed.data.tables.outliers import FAR, FEWEST, far_away, without_unusual
+from ledgerfed.data.tables.outliers import FEWEST, without_unusual
 from ledgerfed.data.tables.public_holidays import has_holidays, with_public_holidays
 from ledgerfed.data.tables.regular import Regulariser
 from ledgerfed.data.tables.remarks import Remarks, abridged

@@ -17,7 +17,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from ledgerfed.data.series.arrays import Integers, Times
-from ledgerfed.data.series.closed_days import weekdays
+from ledgerfed.data.series.closed_hours import weekdays
 from ledgerfed.data.series.frequency import DAY, WEEK, Frequency, Rule
 
 _FRIDAY: Final = 4

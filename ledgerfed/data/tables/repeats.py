@@ -17,7 +17,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.series.arrays import Integers, Times
-from ledgerfed.data.series.closed_days import weekdays
+from ledgerfed.data.series.closed_hours import weekdays
 from ledgerfed.data.series.frequency import DAY, HOUR, Frequency
 from ledgerfed.data.tables.remarks import Remarks, some_times
 from ledgerfed.data.tables.runs import aggregated, run_lengths, run_starts

@@ -16,7 +16,8 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from ledgerfed.data.series.arrays import Booleans, Floats, Integers, Times
-from ledgerfed.data.series.closed_days import closing_zeros, weekdays
+from ledgerfed.data.series.closed_days import closing_zeros
+from ledgerfed.data.series.closed_hours import weekdays
 from ledgerfed.data.series.frequency import DAY, HOUR, Frequency
 from ledgerfed.data.series.panel import Modality, Panel
 from ledgerfed.data.series.zones import Zone

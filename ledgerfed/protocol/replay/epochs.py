@@ -17,7 +17,7 @@ from dataclasses import dataclass
 
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.change import VACANT, Change
-from ledgerfed.protocol.configuration import MAX_COMMITTEE
+from ledgerfed.protocol.configuration_checks import MAX_COMMITTEE
 from ledgerfed.protocol.quorum import Threshold, at_least, quorum_among
 
 MAX_MEMBERS = 1024

@@ -13,12 +13,13 @@ from dataclasses import replace
 
 from ledgerfed.protocol import transcript
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.protocol.configuration import MAX_FORCE_WINDOW, Windows
+from ledgerfed.protocol.configuration import MAX_FORCE_WINDOW
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.replay.epochs import MAX_MEMBERS, Epoch
 from ledgerfed.protocol.replay.events import Genesis, LedgerEvent, MemberRegistered, OwnershipTransferred
 from ledgerfed.protocol.replay.rounds import RoundTrace
 from ledgerfed.protocol.replay.state import FederationState, require
+from ledgerfed.protocol.round_limits import Windows
 
 
 def apply_deployment(state: FederationState, event: LedgerEvent) -> FederationState:

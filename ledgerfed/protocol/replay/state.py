@@ -7,7 +7,6 @@ from itertools import pairwise
 
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.change import VACANT, Change
-from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.replay.epochs import Epoch
@@ -26,6 +25,7 @@ from ledgerfed.protocol.replay.events import (
     transition_of,
 )
 from ledgerfed.protocol.replay.rounds import CertifiedRound, DisputeTrace, RoundTrace
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import Transition
 from ledgerfed.protocol.turns import begun_with, idle_turns, turns, turns_by_transcript

@@ -18,7 +18,7 @@ from ledgerfed.display.text import WHITESPACE, escaped, visible
 from ledgerfed.report.pdf.lettering import MONO, Lettering, lettering_for
 from ledgerfed.report.pdf.pages import contents_of, paged
 from ledgerfed.report.pdf.plots import drawing_of
-from ledgerfed.report.pdf.tables import box_of, column_widths, facts_of, grid_of, table_of
+from ledgerfed.report.pdf.tables import box_of, facts_of, grid_of, table_of
 from ledgerfed.report.pdf.text import (
     HEIGHT,
     RULE,
@@ -31,8 +31,6 @@ from ledgerfed.report.pdf.text import (
     style,
     text_of,
 )
-
-__all__ = ["column_widths", "drawing_of", "pdf_of"]
 
 _CODE_POINTS: Final = "Letters for which no font was installed are written as their Unicode code points: {}."
 _SHORT, _BEGINNING = 210, 90

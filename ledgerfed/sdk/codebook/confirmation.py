@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
-from ledgerfed.data.modalities.source import plain
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.data.tables.timing import AGGREGATES
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.wanted_columns import TIMES

@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from ledgerfed.data.modalities.column_settings import ColumnSetting
-from ledgerfed.data.modalities.source import plain
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.studies.table_check import wanted_by
 from ledgerfed.protocol.task import STATISTICS

@@ -24,8 +24,8 @@ from typing import Final
 
 from ledgerfed.data.modalities.column_settings import ColumnSetting, ColumnSettings
 from ledgerfed.data.modalities.labels import listed
-from ledgerfed.data.modalities.source import plain
 from ledgerfed.data.tables.answers import answers_of
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.membership.wanted_columns import IDS, WantedColumn
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.aliases import Alias

@@ -14,7 +14,7 @@ from ledgerfed.data.modalities.source_tables import further_tables
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.basis import VARIATION
 from ledgerfed.data.regression.observed import observed_in
-from ledgerfed.data.tables.dataframe import Columns
+from ledgerfed.data.tables.frame_columns import Columns
 from ledgerfed.data.tables.member import read_member
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.founder_file import Founder

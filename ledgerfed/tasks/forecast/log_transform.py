@@ -12,7 +12,6 @@ import numpy as np
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.features import lagged_columns
 from ledgerfed.data.series import Panel
-from ledgerfed.data.series.standardise import FEWEST_CHANGES as FEWEST_CHANGES
 from ledgerfed.data.series.standardise import log_gain
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.limits import MOST_HORIZON

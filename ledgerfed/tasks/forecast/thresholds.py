@@ -14,7 +14,8 @@ from typing import Final
 
 from ledgerfed.data.regression.own_error import MOST_FOR_NOISE, TWINS, least_variance, nearest
 from ledgerfed.data.regression.random_effects import FAINTEST
-from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN, Gates
+from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
+from ledgerfed.protocol.round_limits import Gates
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.forecast.model.training.discount import FROM_BASE
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from ledgerfed.data.modalities.source import plain
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.display.wording import Wording, compose, join
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.data_use import modality_holds

@@ -17,7 +17,7 @@ from support.risk.model_hub import BLOCK_PAGE, kept, model_hub
 from ledgerfed.data.modalities import image_network
 from ledgerfed.data.modalities.encode import settle
 from ledgerfed.data.modalities.hub import download
-from ledgerfed.data.modalities.images import DEFAULT_NETWORK
+from ledgerfed.data.modalities.network_folders import DEFAULT_NETWORK
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 
 pytestmark = pytest.mark.integration

@@ -8,8 +8,10 @@ import polars as pl
 import pytest
 from support.forecast.daily_series import daily
 
-from ledgerfed.data.tables.dataframe import Columns, joined, read_series
+from ledgerfed.data.tables.dataframe import read_series
+from ledgerfed.data.tables.frame_columns import Columns
 from ledgerfed.data.tables.holidays import marks
+from ledgerfed.data.tables.joining import joined
 from ledgerfed.errors import InvalidValueError
 
 

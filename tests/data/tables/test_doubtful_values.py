@@ -10,9 +10,10 @@ import ledgerfed as lf
 from ledgerfed.data.datasets.transit import load_transit
 from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.series.frequency import DAY
+from ledgerfed.data.tables.far_dates import far_away
 from ledgerfed.data.tables.member import read_member
 from ledgerfed.data.tables.missing_codes import coded
-from ledgerfed.data.tables.outliers import far_away, without_unusual
+from ledgerfed.data.tables.outliers import without_unusual
 from ledgerfed.data.tables.series_rows import SeriesRows
 from ledgerfed.data.tables.source import Source
 

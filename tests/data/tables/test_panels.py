@@ -7,8 +7,9 @@ import pytest
 from ledgerfed.data.regression.basis import ANY, ChannelTerm
 from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.series.frequency import DAY
-from ledgerfed.data.tables.dataframe import KNOWN, read_series
+from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.data.tables.member import read_member
+from ledgerfed.data.tables.panels import KNOWN
 from ledgerfed.data.tables.profile import survey
 from ledgerfed.data.tables.source import Source
 

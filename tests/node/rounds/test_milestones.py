@@ -7,7 +7,7 @@ from support.federations.secure_world import secure
 
 from ledgerfed.node.rounds.messages import PART, SETTLED, TOPICS, VOTE
 from ledgerfed.node.rounds.step_schedule import StepSchedule
-from ledgerfed.protocol.configuration import Windows
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.transport import InProcessTransport, Message
 
 pytestmark = pytest.mark.integration

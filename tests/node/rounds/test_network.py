@@ -10,9 +10,9 @@ import pytest
 from support.transport.lossy_network import Fault, LossyTransport
 
 from ledgerfed.node.rounds.messages import BLOB, EVIDENCE, PAYLOAD, PROPOSAL, SIGNATURE, WORD, Statement
-from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.transport import Message
 

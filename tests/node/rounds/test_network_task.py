@@ -14,11 +14,11 @@ from support.network.networks import TinyClient, tiny_clients, tiny_federation
 from ledgerfed.node.rounds.kept_shards import KeptShards
 from ledgerfed.node.rounds.messages import BLOB
 from ledgerfed.node.rounds.work import AtOnce
-from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.network.basis import Training
 from ledgerfed.protocol.network.vector import decode_vector
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.tasks.network.learner import NodeNetwork
 

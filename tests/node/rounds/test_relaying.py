@@ -10,8 +10,8 @@ from support.transport.lossy_network import LossyTransport
 
 from ledgerfed.node.rounds.messages import EVIDENCE
 from ledgerfed.node.rounds.relayer import Relayer
-from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.typed_data import leaf_digest
 from ledgerfed.transport import Message

@@ -10,7 +10,7 @@ from support.risk.risk_files import MODALITIES, tables
 
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.protocol.configuration import Windows
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk import due as risk_rounds
 from ledgerfed.tasks.risk.defaults import risk_configuration

@@ -3,7 +3,7 @@
 from collections import Counter
 
 from ledgerfed.node.rounds.messages import EVIDENCE, PAYLOAD, TOPICS
-from ledgerfed.protocol.configuration import Windows
+from ledgerfed.protocol.round_limits import Windows
 
 LONG = {"windows": Windows(commit=64, force=2, score=64, certify=64, challenge=0)}
 

@@ -20,7 +20,8 @@ from ledgerfed.ledger.chain import block_number
 from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.fees import present_fees
 from ledgerfed.ledger.keys import LocalSigner
-from ledgerfed.ledger.rpc import JsonRpc, RpcError
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.ledger.transactions import next_nonce, receipt_of, sign
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.node.runtime.chain.embedded import (

@@ -4,8 +4,8 @@ from dataclasses import dataclass, replace
 
 from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.transition import Certify
 from ledgerfed.protocol.typed_data import certificate_digest
 from ledgerfed.tasks.consortium.task import ConsortiumSettings

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ledgerfed.ledger.reader import LedgerReader
-from ledgerfed.protocol.configuration import Windows
+from ledgerfed.protocol.round_limits import Windows
 
 
 def windows_of(ledger: LedgerReader) -> Windows:

@@ -8,7 +8,8 @@ from typing import Any
 
 from chain_devnet import DevnetServer
 from chain_devnet.rpc.dispatch import answer
-from ledgerfed.ledger.rpc import JsonRpc, RpcError
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc_errors import RpcError
 
 
 class DirectRpc(JsonRpc):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ledgerfed.protocol.configuration import Gates
+from ledgerfed.protocol.round_limits import Gates
 from ledgerfed.protocol.score import ONE
 
 USUAL = Gates(

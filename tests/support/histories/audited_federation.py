@@ -12,7 +12,7 @@ from ledgerfed.consensus import RoundInput, decide
 from ledgerfed.consensus.history import past_updates
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.canonical import canonical_json
-from ledgerfed.protocol.configuration import FederationConfig, Windows
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Manifest, Outcome
@@ -20,6 +20,7 @@ from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.replay import FederationState, apply
 from ledgerfed.protocol.replay.events import LedgerEvent
 from ledgerfed.protocol.reputation import Evidence, Reputation
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.score import ONE
 from support.chain.generated_blocks import on_a_chain
 from support.consensus.gate_limits import limits

@@ -15,10 +15,10 @@ from ledgerfed.audit.round_checks import available_shards
 from ledgerfed.consensus.aggregation.differences import encode_difference
 from ledgerfed.consensus.aggregation.shards import encode_shard
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.network.basis import NetworkBasis, Tensor
 from ledgerfed.protocol.network.vector import VectorUpdate
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.score import NOT_HELD, ONE
 from ledgerfed.store.indexer import Finality, observe
 from ledgerfed.tasks.network.defaults import network_config

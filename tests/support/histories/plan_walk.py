@@ -22,11 +22,12 @@ from ledgerfed.consensus.totals.quantities import votes_in
 from ledgerfed.membership.sum_plan import sum_configuration
 from ledgerfed.node.training.spent import Spent
 from ledgerfed.node.training.sum_task import Summand, SumStart, SumTask
-from ledgerfed.protocol.configuration import FederationConfig, Windows
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.entry import Entry, open_values, read_open_values
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.manifest import Manifest, Outcome, Reason
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.task import TaskId
 from ledgerfed.protocol.totals import DeclaredSize, FixedPlan, Progress, Quantity
 from support.histories.audited_federation import Walk

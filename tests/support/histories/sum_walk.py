@@ -20,13 +20,14 @@ from ledgerfed.consensus.summed_round import batch_terms, conclude
 from ledgerfed.data.regression import Basis
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.protocol.canonical import canonical_json
-from ledgerfed.protocol.configuration import FederationConfig, Windows
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.entry import Entry
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.manifest import Manifest, Outcome, Reason
 from ledgerfed.protocol.opened_sum import OpenedSum, Part, RosterVote, part_digest, roster_digest, roster_hash
 from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, ScoreVector
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from support.histories.audited_federation import Walk, make_config

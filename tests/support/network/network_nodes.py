@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.node.simulation.federation import simulated_tasks
-from ledgerfed.protocol.configuration import Windows
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.tasks.network.simulation.nodes import NetworkMember
 from support.network.networks import tiny_federation
 

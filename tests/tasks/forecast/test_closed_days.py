@@ -14,7 +14,8 @@ from ledgerfed.data.series.frequency import DAY
 from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.model.frame import for_people
-from ledgerfed.tasks.forecast.model.predict import forecast, forecast_all
+from ledgerfed.tasks.forecast.model.one_series import forecast
+from ledgerfed.tasks.forecast.model.predict import forecast_all
 
 MONDAY, SUNDAY = 0, 6
 BASIS = shared_columns("y", "", DAY, 300, logarithm=True)

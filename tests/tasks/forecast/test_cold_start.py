@@ -9,7 +9,8 @@ from support.forecast.daily_series import NAMES, daily
 from ledgerfed.data.regression.basis import ANY, ChannelTerm
 from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.series.frequency import DAY
-from ledgerfed.data.tables.dataframe import KNOWN, read_series
+from ledgerfed.data.tables.dataframe import read_series
+from ledgerfed.data.tables.panels import KNOWN
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.model.cold_start import BY_SHARED, shared_paths

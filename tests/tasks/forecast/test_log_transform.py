@@ -17,7 +17,7 @@ from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.log_transform import suits_logarithm
 from ledgerfed.tasks.forecast.model.forecaster import trained
-from ledgerfed.tasks.forecast.model.predict import forecast
+from ledgerfed.tasks.forecast.model.one_series import forecast
 from ledgerfed.tasks.forecast.simulation.rounds import play
 from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan
 

@@ -10,8 +10,9 @@ from support.forecast.daily_series import daily
 from ledgerfed.data.regression.basis import ANY, ChannelTerm
 from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.series.frequency import DAY
-from ledgerfed.data.tables.dataframe import KNOWN, read_series
+from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.data.tables.member import MemberRows, read_member
+from ledgerfed.data.tables.panels import KNOWN
 from ledgerfed.data.tables.series_rows import SeriesRows
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
@@ -29,7 +30,8 @@ from ledgerfed.tasks.forecast.model.accuracy import (
     over_all_series,
 )
 from ledgerfed.tasks.forecast.model.level_shifts import describe_record_change
-from ledgerfed.tasks.forecast.model.predict import forecast, forecast_all
+from ledgerfed.tasks.forecast.model.one_series import forecast
+from ledgerfed.tasks.forecast.model.predict import forecast_all
 
 DAYS = 200
 BASIS = shared_columns("y", "", DAY, DAYS)

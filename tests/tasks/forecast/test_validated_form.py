@@ -9,7 +9,8 @@ import pytest
 from ledgerfed.data.regression.basis import HELD, ChannelTerm
 from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.series import Window
-from ledgerfed.data.tables.dataframe import KNOWN, read_series
+from ledgerfed.data.tables.dataframe import read_series
+from ledgerfed.data.tables.panels import KNOWN
 from ledgerfed.tasks.forecast.families import load_family
 from ledgerfed.tasks.forecast.families.paths import described
 from ledgerfed.tasks.forecast.model.candidates import UNFIT, Candidates

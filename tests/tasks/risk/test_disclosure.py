@@ -4,7 +4,8 @@ import numpy as np
 import pytest
 from support.risk.risk_sites import cohorts, sites
 
-from ledgerfed.tasks.risk.model.disclosure import Behind, masked, sendable, shortage
+from ledgerfed.tasks.risk.model.disclosure import Behind, sendable, shortage
+from ledgerfed.tasks.risk.model.masking import masked
 
 
 @pytest.fixture(scope="module")

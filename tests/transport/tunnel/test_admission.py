@@ -11,7 +11,8 @@ from support.harness.waiting import PATIENCE, until
 from support.transport.one_port import INVITATION, echoed, member
 
 from ledgerfed.errors import ChainAwayError, WrongServerError
-from ledgerfed.ledger.rpc import JsonRpc, RpcError
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.node.runtime.chain.hosting import Hosting
 from ledgerfed.node.runtime.own_port import opened_port
 from ledgerfed.node.runtime.storage.directory import own_signer

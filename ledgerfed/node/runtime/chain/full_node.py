@@ -20,7 +20,8 @@ from typing import Any, Final
 
 from ledgerfed.errors import ChainAwayError, ChainUnreachableError, TransactionRevertedError
 from ledgerfed.ledger.block_feed import BlockFeed, Polling
-from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity, reverted
+from ledgerfed.ledger.rpc import JsonRpc, data, quantity, reverted
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.ledger.shared_rpc import FRESH_SECONDS, KEPT_OF_A_STREAM, RECENT_SECONDS
 from ledgerfed.ledger.transactions import block_gas_limit
 from ledgerfed.node.runtime.chain.differences import ChainDiffersError

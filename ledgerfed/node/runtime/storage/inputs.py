@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.files import read_toml, require_spared
 from ledgerfed.gitignore import GITIGNORE
-from ledgerfed.node.runtime.storage.directory import DEFAULT_FILE
+from ledgerfed.node.runtime.storage.default_paths import DEFAULT_FILE
 from ledgerfed.node.runtime.storage.own_names import FILES, FOLDERS
 from ledgerfed.node.runtime.storage.places import with_present_places
 

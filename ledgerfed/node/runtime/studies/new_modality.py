@@ -17,7 +17,8 @@ from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import settings_of
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.node.runtime.site import Site
-from ledgerfed.node.runtime.storage.directory import DEFAULT_NODE, require_founded
+from ledgerfed.node.runtime.storage.default_paths import DEFAULT_NODE
+from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.wording import proposed_in_words
 from ledgerfed.protocol.privacy import OPEN
 

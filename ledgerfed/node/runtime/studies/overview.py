@@ -22,8 +22,7 @@ from ledgerfed.membership.secure_settings import mode_of
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import named_rules
 from ledgerfed.membership.studies.record import Stage, StudyRecord
-from ledgerfed.membership.studies.waiting import Action, Awaits, Wait, Waiting
-from ledgerfed.membership.studies.waiting import clock as clock
+from ledgerfed.membership.studies.waiting import Action, Awaits, Wait, Waiting, clock
 from ledgerfed.node.runtime.health.standing import read_sight
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.member_record import remembered

@@ -26,13 +26,12 @@ from ledgerfed.tasks.forecast.model.diagnostics import diagnose_forecast
 from ledgerfed.tasks.forecast.model.ensemble import with_own_model
 from ledgerfed.tasks.forecast.model.network import Shared
 from ledgerfed.tasks.forecast.model.notes import about_series
-from ledgerfed.tasks.forecast.model.one_series import ALWAYS_THE_SAME as ALWAYS_THE_SAME
-from ledgerfed.tasks.forecast.model.one_series import forecast as forecast
+from ledgerfed.tasks.forecast.model.one_series import forecast
 from ledgerfed.tasks.forecast.model.parallel import each, require_executor
 from ledgerfed.tasks.forecast.model.plugins import NONE, AddedModels
 from ledgerfed.tasks.forecast.model.result import Forecast, Forecasts
 from ledgerfed.tasks.forecast.model.selection import AUTO
-from ledgerfed.tasks.forecast.model.views import affordable as affordable
+from ledgerfed.tasks.forecast.model.views import affordable
 
 
 def forecast_all(

@@ -21,7 +21,7 @@ from ledgerfed.data.gain import Losses
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.series import Panel
 from ledgerfed.data.series.arrays import Floats, Integers, Times
-from ledgerfed.data.tables.dataframe import Columns
+from ledgerfed.data.tables.frame_columns import Columns
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.quorum import FEWEST_TOLERANT
@@ -32,8 +32,9 @@ from ledgerfed.tasks.forecast.model.last_season import earlier_seasons
 from ledgerfed.tasks.forecast.model.network import Shared
 from ledgerfed.tasks.forecast.model.parallel import each
 from ledgerfed.tasks.forecast.model.plugins import NONE, AddedModels, added_models
-from ledgerfed.tasks.forecast.model.predict import affordable, failure, forecast_all, newest
+from ledgerfed.tasks.forecast.model.predict import failure, forecast_all, newest
 from ledgerfed.tasks.forecast.model.result import Forecast, Forecasts
+from ledgerfed.tasks.forecast.model.views import affordable
 from ledgerfed.tasks.forecast.simulation.played import Played
 
 LEAST_TESTED: Final = 60

@@ -19,9 +19,9 @@ import numpy as np
 
 from ledgerfed.data.series import Panel, align
 from ledgerfed.data.series.arrays import Floats, Times
-from ledgerfed.data.series.closed_days import weekdays
+from ledgerfed.data.series.closed_hours import weekdays
 from ledgerfed.data.series.frequency import DAY, Frequency, Rule
-from ledgerfed.data.tables.dataframe import KNOWN
+from ledgerfed.data.tables.panels import KNOWN
 from ledgerfed.data.tables.public_holidays import CALENDAR
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pandas as pd
 
 from ledgerfed.data.datasets.transit import load_transit
-from ledgerfed.data.tables.dataframe import Columns
+from ledgerfed.data.tables.frame_columns import Columns
 from ledgerfed.data.tables.simulation_files import Found
 
 

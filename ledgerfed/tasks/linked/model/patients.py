@@ -10,11 +10,11 @@ from ledgerfed.data.modalities.encoder import Cases, Flags
 from ledgerfed.data.modalities.labels import counted, listed
 from ledgerfed.data.modalities.outcome_checks import NO_EVENT, is_measurement
 from ledgerfed.data.modalities.outcomes import read_outcomes
-from ledgerfed.data.modalities.source import Data, plain
+from ledgerfed.data.modalities.source import Data
 from ledgerfed.data.modalities.source import Source as OpenTable
 from ledgerfed.data.modalities.standard_headings import MEDS_LABEL
 from ledgerfed.data.modalities.withdrawn import NOBODY, Withdrawn
-from ledgerfed.data.tables.headings import is_called
+from ledgerfed.data.tables.headings import is_called, plain
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import Note, alarm, decisive, distinct
 from ledgerfed.errors import InvalidValueError, NotFoundError

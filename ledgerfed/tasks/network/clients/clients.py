@@ -30,8 +30,7 @@ from ledgerfed.tasks.network.clients.class_names import (
 from ledgerfed.tasks.network.clients.client_calls import Array, CheckedClient, Config, Traits
 from ledgerfed.tasks.network.clients.grid import scale_for, small_weights
 from ledgerfed.tasks.network.clients.learner import Evaluated, Trained, Vector
-from ledgerfed.tasks.network.clients.round_config import SCORING, MemberConfig, with_keys
-from ledgerfed.tasks.network.clients.round_config import round_config as round_config
+from ledgerfed.tasks.network.clients.round_config import SCORING, MemberConfig, round_config, with_keys
 from ledgerfed.tasks.network.clients.running_statistics import marked
 from ledgerfed.tasks.network.clients.time_limit import Turns
 from ledgerfed.tasks.network.clients.vectors import model_shards

@@ -15,8 +15,8 @@ from ledgerfed.data.modalities.event_log import at_risk
 from ledgerfed.data.modalities.labels import among
 from ledgerfed.data.modalities.named import categories_in
 from ledgerfed.data.modalities.outcomes import Outcomes, read_outcomes
-from ledgerfed.data.modalities.read import Data, read_modality
-from ledgerfed.data.modalities.source import Changed, with_categories
+from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.modalities.source import Changed, Data, with_categories
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding, Settings
 from ledgerfed.tasks.risk.model.event_tables import lists_without_rows, timelines

@@ -15,8 +15,8 @@ from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.risk.newton import OFFSETS, Calibration
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.versions import CohortRules
+from ledgerfed.results.risk.newton_steps import JITTER, Step
 from ledgerfed.tasks.risk.model.likelihood import INTERCEPT_RIDGE, RiskRows
-from ledgerfed.tasks.risk.model.shared_model import JITTER, Step
 
 SITE_VARIANCE: Final = 1.0
 """Site intercepts have a standard normal prior."""

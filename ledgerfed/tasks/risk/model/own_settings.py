@@ -25,7 +25,8 @@ from ledgerfed.data.modalities.column_settings import (
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.modalities.labels import label, labels, listed
 from ledgerfed.data.modalities.named_events import NamedEvents
-from ledgerfed.data.modalities.source import Changed, Data, Source, plain, with_time_format
+from ledgerfed.data.modalities.source import Changed, Data, Source, with_time_format
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.data.tables.named_format import named_format
 from ledgerfed.data.tables.read import settings_beside
 from ledgerfed.errors import InvalidValueError

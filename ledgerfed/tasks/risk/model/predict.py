@@ -13,7 +13,7 @@ from ledgerfed.data.modalities.encoder import Cases, Encoded, Work
 from ledgerfed.data.modalities.labels import counted
 from ledgerfed.data.modalities.outcomes import latest_cases, read_cases
 from ledgerfed.data.modalities.patient_table import Roles
-from ledgerfed.data.modalities.read import Data
+from ledgerfed.data.modalities.source import Data
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.labels import Labels
 from ledgerfed.display.notes import decisive

@@ -14,19 +14,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.score import ONE
-from ledgerfed.results.risk.newton_steps import JITTER, Step, along, penalty_matrix
-
-__all__ = [
-    "JITTER",
-    "SharedModel",
-    "Step",
-    "along",
-    "global_theta",
-    "in_floats",
-    "penalty_matrix",
-    "solved",
-    "total",
-]
+from ledgerfed.results.risk.newton_steps import Step
 
 
 @dataclass(frozen=True, eq=False)

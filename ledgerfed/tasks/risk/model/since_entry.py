@@ -14,8 +14,7 @@ from ledgerfed.data.modalities.encoder import Cases, Clock
 from ledgerfed.data.modalities.entry import ENTRY, Entries, read_entries, time_since_entry
 from ledgerfed.data.modalities.labels import counted
 from ledgerfed.data.modalities.named import named_in
-from ledgerfed.data.modalities.read import Data
-from ledgerfed.data.modalities.source import find_name
+from ledgerfed.data.modalities.source import Data, find_name
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError

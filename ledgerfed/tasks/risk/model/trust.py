@@ -7,19 +7,8 @@ from functools import lru_cache
 from ledgerfed.consensus import RoundInput, pass_gates
 from ledgerfed.consensus.newton.scoring import score_inputs
 from ledgerfed.results.risk.step_scores import (
-    GRADIENT,
-    INFORMATION,
-    MAD,
-    MANY,
-    REFITS,
-    REFUSED,
-    UNUSUAL,
-    shares,
     step_scores,
 )
-
-# The constants and `shares` were released under this module's name.
-__all__ = ["GRADIENT", "INFORMATION", "MAD", "MANY", "REFITS", "REFUSED", "UNUSUAL", "score_steps", "shares"]
 
 
 @lru_cache(maxsize=2)

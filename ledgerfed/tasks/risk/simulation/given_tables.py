@@ -13,7 +13,8 @@ from ledgerfed.data.modalities.labels import counted, label, labels, listed
 from ledgerfed.data.modalities.named_events import NamedEvents
 from ledgerfed.data.modalities.outcome_checks import require_alike_outcomes
 from ledgerfed.data.modalities.site_tables import stack_sites, tables_by_site
-from ledgerfed.data.modalities.source import Changed, Data, Source, open_source, plain
+from ledgerfed.data.modalities.source import Changed, Data, Source, open_source
+from ledgerfed.data.tables.headings import plain
 from ledgerfed.display.notes import Note
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.tasks.risk.model.data import RiskData

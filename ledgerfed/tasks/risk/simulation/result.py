@@ -9,7 +9,7 @@ from functools import cached_property
 import numpy as np
 import pandas as pd
 
-from ledgerfed.data.modalities.read import Data
+from ledgerfed.data.modalities.source import Data
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.verdicts import round_table, verdict_table

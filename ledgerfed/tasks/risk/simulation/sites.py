@@ -15,8 +15,7 @@ from ledgerfed.data.modalities.encoder import Cases, Encoded, Flags, Texts, Work
 from ledgerfed.data.modalities.events import is_list
 from ledgerfed.data.modalities.labels import counted
 from ledgerfed.data.modalities.outcomes import Outcomes, latest_cases, read_cases
-from ledgerfed.data.modalities.read import Data
-from ledgerfed.data.modalities.source import open_source
+from ledgerfed.data.modalities.source import Data, open_source
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import require_few_sites
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_MEMBERS

@@ -12,7 +12,7 @@ import numpy as np
 import pandas as pd
 
 from ledgerfed.consensus.finish import Finish
-from ledgerfed.data.modalities.read import Data
+from ledgerfed.data.modalities.source import Data
 from ledgerfed.data.tables.new_study import new_study
 from ledgerfed.display.notes import alarm
 from ledgerfed.errors import InvalidValueError

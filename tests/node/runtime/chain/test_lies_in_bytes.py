@@ -18,7 +18,8 @@ from chain_devnet.state import StateEdit
 from chain_devnet.store import ChainStore
 from chain_devnet.transaction import decode_transaction
 from ledgerfed.ledger.fees import Fees
-from ledgerfed.ledger.rpc import RpcError, reverted
+from ledgerfed.ledger.rpc import reverted
+from ledgerfed.ledger.rpc_errors import RpcError
 from ledgerfed.ledger.transactions import sign
 from ledgerfed.node.runtime.chain.embedded import EARLIER_ID, genesis_of
 

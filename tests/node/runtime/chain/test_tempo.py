@@ -6,8 +6,8 @@ import pytest
 
 from ledgerfed.node.runtime.chain.block_counting import FIRST_PAUSE, BlockRequests
 from ledgerfed.node.runtime.chain.tempo import Patience
-from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.replay.events import Aborted, Certified, Place, Sealed
+from ledgerfed.protocol.round_limits import Windows
 from ledgerfed.protocol.transcript import Phase
 
 WINDOWS = Windows(commit=160, force=6, score=160, certify=160, challenge=12)

@@ -9,7 +9,7 @@ import ledgerfed as lf
 from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.errors import NotFoundError
 from ledgerfed.tasks.forecast.families.chronos import QUANTILES
-from ledgerfed.tasks.forecast.model.predict import forecast
+from ledgerfed.tasks.forecast.model.one_series import forecast
 from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
 from ledgerfed.tasks.forecast.simulation.rounds import play
 from ledgerfed.tasks.forecast.simulation.training_plan import TrainingPlan

@@ -26,8 +26,8 @@ from starlette.routing import Route
 
 from ledgerfed.errors import ChainUnreachableError
 from ledgerfed.ledger.failover import Endpoint
-from ledgerfed.ledger.rpc import BATCH, METHOD_NOT_FOUND, TIMEOUT
-from ledgerfed.ledger.rpc_errors import RequestRefusedError
+from ledgerfed.ledger.rpc import BATCH, TIMEOUT
+from ledgerfed.ledger.rpc_errors import METHOD_NOT_FOUND, RequestRefusedError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.transport.member_tls import MemberTls
 from ledgerfed.transport.tls import TlsKey

@@ -28,7 +28,7 @@ from ledgerfed.data.modalities.withdrawn import Withdrawn
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.observed import observed_in
 from ledgerfed.data.series import Panel
-from ledgerfed.data.tables.dataframe import Columns
+from ledgerfed.data.tables.frame_columns import Columns
 from ledgerfed.data.tables.member import MemberRows, read_member, values_to_train
 from ledgerfed.data.tables.profile import Survey, survey
 from ledgerfed.data.tables.schema import Layout
