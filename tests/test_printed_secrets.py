@@ -2,7 +2,7 @@
 
 import pytest
 
-from ledgerfed.data.modalities.withdrawn import Withdrawn
+from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
 from ledgerfed.membership.invitation import SECRET_BYTES, Invitation
 from ledgerfed.membership.invitees import Invitee
 from ledgerfed.node.runtime.storage.withdrawal_record import Record

@@ -12,7 +12,7 @@ from support.forecast.daily_series import daily
 from support.harness.node_processes import called
 
 import ledgerfed as lf
-from ledgerfed.data.tables.write import ENDINGS, write_table
+from ledgerfed.data.tables.formats.write import ENDINGS, write_table
 
 
 @pytest.fixture(autouse=True)

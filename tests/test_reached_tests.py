@@ -67,7 +67,7 @@ BY_DISTANCE = [
     "tests/data/tables/test_write.py",
     "tests/data/tables/test_dates.py",
     "tests/data/tables/test_read.py",
-    "tests/api/test_pages.py",
+    "tests/api/pages/test_pages.py",
     "tests/test_docs.py",
 ]
 

@@ -8,8 +8,8 @@ from types import SimpleNamespace
 import pytest
 from bs4 import dammit
 
-from ledgerfed.data.modalities.source import open_source
-from ledgerfed.data.tables.first_lines import read_beginning
+from ledgerfed.data.modalities.reading.source import open_source
+from ledgerfed.data.tables.formats.first_lines import read_beginning
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import read_toml
 from ledgerfed.saved_text import SavedText, decode_text

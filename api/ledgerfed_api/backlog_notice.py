@@ -15,8 +15,8 @@ from ledgerfed.errors import LedgerFedError
 from ledgerfed.node.runtime.health.concerns import Concern
 from ledgerfed.node.runtime.storage.backlog import read_backlog
 from ledgerfed.node.runtime.storage.inputs import file_stamp
-from ledgerfed.node.runtime.studies.final_bundle import NOTE
-from ledgerfed.node.runtime.studies.lost_contract import MARK
+from ledgerfed.node.runtime.studies.ending.final_bundle import NOTE
+from ledgerfed.node.runtime.studies.running.lost_contract import MARK
 from ledgerfed.store.kept_history import FILE as HISTORY
 from ledgerfed.transport.peers_note import FILE as PEERS
 from ledgerfed_api.downloads import is_recorded

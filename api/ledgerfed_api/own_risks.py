@@ -40,8 +40,8 @@ if TYPE_CHECKING:
     import pandas as pd
 
     from ledgerfed.tasks.risk.member import RiskMember
-    from ledgerfed.tasks.risk.model.predict import Predictor
-    from ledgerfed.tasks.risk.model.since_entry import TrainingEntries
+    from ledgerfed.tasks.risk.model.predictions.predict import Predictor
+    from ledgerfed.tasks.risk.model.predictions.since_entry import TrainingEntries
 
 LEVEL: Final = 95.0
 OF_TABLES: Final = frozenset({"autoregression", "columns", "events", "static", "window"})
@@ -122,7 +122,7 @@ class _Snapshot:
     @cached_property
     def predictor(self) -> tuple[Predictor, list[str]]:
         """The member's personal model; the shared one, with a note, if its outcomes cannot be read."""
-        from ledgerfed.tasks.risk.model.predict import Predictor
+        from ledgerfed.tasks.risk.model.predictions.predict import Predictor
 
         last, own, notes = self._last, None, []
         try:
@@ -164,7 +164,7 @@ class _Snapshot:
     def log(self) -> TrainingEntries | None:
         """The entries in the member's event log; None if it cannot be read."""
         from ledgerfed.tasks.risk.cohort_files import risk_data
-        from ledgerfed.tasks.risk.model.since_entry import TrainingEntries
+        from ledgerfed.tasks.risk.model.predictions.since_entry import TrainingEntries
 
         try:
             return TrainingEntries.of(
@@ -196,9 +196,9 @@ def _version(member: RiskMember) -> str:
 
 def _outcome_known(member: RiskMember, cases: pd.DataFrame) -> list[bool]:
     """Return for each case whether an outcome (with a horizon: an event) is recorded from its time on."""
-    from ledgerfed.data.modalities.outcomes import read_cases, read_outcomes
+    from ledgerfed.data.modalities.cases.outcomes import read_cases, read_outcomes
     from ledgerfed.tasks.risk.cohort_files import risk_data
-    from ledgerfed.tasks.risk.model.one_table import split_off_attributes_by_basis
+    from ledgerfed.tasks.risk.model.cases.one_table import split_off_attributes_by_basis
 
     source, basis = member.data.source, member.basis
     data, outcome = risk_data(source, {}), source.target or basis.outcome
@@ -250,7 +250,7 @@ def sent_frames(
     """Return a caller's modalities as frames; InvalidValueError, TooLargeError: one may not be read."""
     import pandas as pd
 
-    from ledgerfed.tasks.risk.model.data import require_known
+    from ledgerfed.tasks.risk.model.cases.data import require_known
 
     require_known(modalities, [encoding.name for encoding in encodings])
     for encoding in encodings:

@@ -27,8 +27,8 @@ from benchmarks.controls.layouts import LAYOUTS, Study, draw_studies
 from benchmarks.limits import Check, head, say
 from ledgerfed.cli.app import run
 from ledgerfed.display.notes import kind_of
-from ledgerfed.tasks.risk.model.export import export_model
-from ledgerfed.tasks.risk.model.personal import own_comparison
+from ledgerfed.tasks.risk.model.personalisation.personal import own_comparison
+from ledgerfed.tasks.risk.model.predictions.export import export_model
 
 ABOVE_CHANCE: Final = 0.02
 MOST_PAYING: Final = 0.05

@@ -34,8 +34,8 @@ import ledgerfed as lf
 from benchmarks.risk.risk_media import MEASURES, MEMBERS, Scenario, dealt, ecg
 from ledgerfed.data.metrics import all_measures
 from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
 from ledgerfed.tasks.risk.model.likelihood import risk_of
 from ledgerfed.tasks.transformer.model.risk_inputs import Examples, RiskNetwork, with_waveforms
 from ledgerfed.tasks.transformer.simulation.risk import ALONE, ROUNDS

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.studies.book import SIGNED, StudyBook
-from ledgerfed.node.runtime.studies.exchange import DOSSIER, StudyExchange
+from ledgerfed.node.runtime.studies.proposals.exchange import DOSSIER, StudyExchange
 from ledgerfed.protocol.charter import (
     Answer,
     SignedAnswer,

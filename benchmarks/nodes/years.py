@@ -39,7 +39,7 @@ from support.statistics import generated_studies as studies
 
 from benchmarks.limits import Check, exit_status, head, say
 from benchmarks.nodes.many_studies import WITHOUT_EXTRAS
-from ledgerfed.node.runtime.studies.study_node import ANSWERING_SECONDS
+from ledgerfed.node.runtime.studies.running.study_node import ANSWERING_SECONDS
 
 MOST_GROWTH = 1.25
 SAMPLES, RESTARTS = 15, 3

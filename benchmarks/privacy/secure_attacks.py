@@ -23,12 +23,12 @@ from ledgerfed.node.training.sum_task import Summand, SumStart
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.risk.descent import Descent, Stage
 from ledgerfed.protocol.score import ONE
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.descent_task import DescentSums
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
+from ledgerfed.tasks.risk.model.secure.descent_task import DescentSums
+from ledgerfed.tasks.risk.model.secure.sum_task import RiskSums
+from ledgerfed.tasks.risk.model.secure.totals import in_units
 from ledgerfed.tasks.risk.model.shared_model import in_floats
-from ledgerfed.tasks.risk.model.sum_task import RiskSums
-from ledgerfed.tasks.risk.model.totals import in_units
 from ledgerfed.tasks.risk.simulation.federation import Attack
 
 SIGN_FLIP = "sign flip"

@@ -35,8 +35,8 @@ from ledgerfed.ledger.keys import demo_key
 from ledgerfed.node.rounds.secure import dealer
 from ledgerfed.node.runtime.chain.devnet import own_chain
 from ledgerfed.node.simulation.federation import SimulatedFederation, TaskMember, simulated_tasks
-from ledgerfed.tasks.risk.model.sum_choice import sums_of
-from ledgerfed.tasks.risk.model.totals import in_units
+from ledgerfed.tasks.risk.model.secure.sum_choice import sums_of
+from ledgerfed.tasks.risk.model.secure.totals import in_units
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 
 PATIENTS = 100

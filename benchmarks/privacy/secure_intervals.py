@@ -19,9 +19,9 @@ from benchmarks.risk import risk_data as data
 from benchmarks.risk.risk import Figures, main, trained
 from ledgerfed.data.metrics import auroc, expit
 from ledgerfed.protocol.privacy import SECURE_SUM
-from ledgerfed.tasks.risk.model.own_information import with_estimated_precision
-from ledgerfed.tasks.risk.model.own_weight import own_weight
-from ledgerfed.tasks.risk.model.personal import own_comparison
+from ledgerfed.tasks.risk.model.personalisation.own_information import with_estimated_precision
+from ledgerfed.tasks.risk.model.personalisation.own_weight import own_weight
+from ledgerfed.tasks.risk.model.personalisation.personal import own_comparison
 from ledgerfed.tasks.risk.simulation.comparison import cross_validated
 from ledgerfed.tasks.risk.simulation.federation import FEDERATED, MODELS, RiskFederation
 

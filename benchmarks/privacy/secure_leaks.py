@@ -42,9 +42,9 @@ from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.training.sum_task import SumTask
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.tasks.forecast.model.training.sums import ForecastSums
-from ledgerfed.tasks.risk.model.founding import Survey
-from ledgerfed.tasks.risk.model.noise import noise_terms
-from ledgerfed.tasks.risk.model.units import modality_of_columns
+from ledgerfed.tasks.risk.model.cases.units import modality_of_columns
+from ledgerfed.tasks.risk.model.features.founding import Survey
+from ledgerfed.tasks.risk.model.secure.noise import noise_terms
 
 Figures = Iterator[tuple[str, float]]
 Sight = Callable[[Batch], Reading]

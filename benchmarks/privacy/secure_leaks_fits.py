@@ -34,10 +34,10 @@ from ledgerfed.data.metrics import auroc
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.score import ONE
-from ledgerfed.tasks.risk.model.fit_patients import MOST_FITS
-from ledgerfed.tasks.risk.model.founding import Survey
-from ledgerfed.tasks.risk.model.noise import noise_terms
-from ledgerfed.tasks.risk.model.totals import in_units
+from ledgerfed.tasks.risk.model.features.founding import Survey
+from ledgerfed.tasks.risk.model.secure.fit_patients import MOST_FITS
+from ledgerfed.tasks.risk.model.secure.noise import noise_terms
+from ledgerfed.tasks.risk.model.secure.totals import in_units
 
 STRANGERS, TESTED = 1000, 1000
 LEARNING_SEEDS = (20, 21)

@@ -33,19 +33,19 @@ from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.results.risk.newton_steps import Step
 from ledgerfed.tasks.risk.defaults import risk_configuration
-from ledgerfed.tasks.risk.model.cohort import Cohort, cohort_of
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import Survey, basis_of, survey
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort, cohort_of
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.units import standardised
+from ledgerfed.tasks.risk.model.features.founding import Survey, basis_of, survey
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 from ledgerfed.tasks.risk.model.imputation import completed
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
-from ledgerfed.tasks.risk.model.noise import clipped
-from ledgerfed.tasks.risk.model.noise_task import quantities
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.secure.noise import clipped
+from ledgerfed.tasks.risk.model.secure.noise_task import quantities
+from ledgerfed.tasks.risk.model.secure.sum_choice import sums_of
+from ledgerfed.tasks.risk.model.secure.totals import CUT, in_units
 from ledgerfed.tasks.risk.model.shared_model import in_floats
-from ledgerfed.tasks.risk.model.sum_choice import sums_of
 from ledgerfed.tasks.risk.model.task import RiskTask
-from ledgerfed.tasks.risk.model.totals import CUT, in_units
-from ledgerfed.tasks.risk.model.units import standardised
 from ledgerfed.tasks.risk.simulation.sums import Hidden
 
 TESTED, KNOWN = 400, 3000

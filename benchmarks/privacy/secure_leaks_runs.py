@@ -24,7 +24,7 @@ from ledgerfed.node.training.spent import Span
 from ledgerfed.node.training.sum_task import Summand, SumStart
 from ledgerfed.protocol.risk.descent import Descent, Stage
 from ledgerfed.protocol.score import ONE
-from ledgerfed.tasks.risk.model import gradients
+from ledgerfed.tasks.risk.model.secure import gradients
 
 
 @dataclass(frozen=True, eq=False)

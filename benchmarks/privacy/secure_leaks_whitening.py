@@ -40,8 +40,8 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.risk.descent import Stage
-from ledgerfed.tasks.risk.model.founding import Survey
-from ledgerfed.tasks.risk.model.sketch import NOISE, factors_of, in_whitened, sketched_columns
+from ledgerfed.tasks.risk.model.features.founding import Survey
+from ledgerfed.tasks.risk.model.secure.sketch import NOISE, factors_of, in_whitened, sketched_columns
 
 SHADOWS = 24
 """So many members are made up of known cases, to learn what a sketch is without the tested case."""

@@ -23,12 +23,12 @@ from benchmarks.risk import risk_data as data
 from benchmarks.risk import risk_rivals as rivals
 from benchmarks.risk.risk import features, trained
 from ledgerfed.data.metrics import auroc, log_loss
+from ledgerfed.data.modalities.cases.outcomes import read_cases
 from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.data.modalities.outcomes import read_cases
-from ledgerfed.tasks.risk.model.data import encode_asked, read_tables
-from ledgerfed.tasks.risk.model.local import own_model
-from ledgerfed.tasks.risk.model.predict import Predictor
-from ledgerfed.tasks.risk.model.units import design_of
+from ledgerfed.tasks.risk.model.cases.data import encode_asked, read_tables
+from ledgerfed.tasks.risk.model.cases.units import design_of
+from ledgerfed.tasks.risk.model.personalisation.local import own_model
+from ledgerfed.tasks.risk.model.predictions.predict import Predictor
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 from ledgerfed.tasks.risk.simulation.sums import Hidden
 

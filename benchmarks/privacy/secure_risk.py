@@ -26,10 +26,10 @@ from benchmarks.risk.risk import BYZANTINE, Figures, by_member, features, main, 
 from benchmarks.risk.risk_sites import MID_SIZED, sites, split
 from ledgerfed.data.metrics import all_measures, auroc, log_loss
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.descent_task import DescentSums
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
 from ledgerfed.tasks.risk.model.likelihood import risk_of
-from ledgerfed.tasks.risk.model.totals import in_units
+from ledgerfed.tasks.risk.model.secure.descent_task import DescentSums
+from ledgerfed.tasks.risk.model.secure.totals import in_units
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, on_test_cases
 from ledgerfed.tasks.risk.simulation.federation import Attack, RiskFederation, flip_labels
 from ledgerfed.tasks.risk.simulation.sums import Hidden

@@ -58,10 +58,10 @@ def forecast(
 
     Example: ledgerfed forecast --study visits -o forecasts.csv  # One study of a consortium, into a file
     """
+    from ledgerfed.data.tables.dates.named_format import times_in
+    from ledgerfed.data.tables.formats.write import FOR_PEOPLE, checked_ending, plain, write_table
     from ledgerfed.data.tables.listed_series import read_listing
-    from ledgerfed.data.tables.named_format import times_in
     from ledgerfed.data.tables.read import files_of, written_like
-    from ledgerfed.data.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
     from ledgerfed.membership.modality_tables import named_places, resolved_places
     from ledgerfed.tasks.forecast.member import open_node
     from ledgerfed.tasks.forecast.model.frame import TIME, for_people, forecast_columns

@@ -40,7 +40,7 @@ def show_history(directory: Path, export: Path | None, *, as_json: bool) -> None
 
 
 def _write(path: Path, rows: Sequence[dict[str, Any]]) -> None:
-    from ledgerfed.data.tables.write import write_table
+    from ledgerfed.data.tables.formats.write import write_table
 
     if not rows:
         raise NotFoundError("no metrics are kept here yet; they come with the member's first round")

@@ -64,8 +64,8 @@ def predict(
     Example: ledgerfed predict --study sepsis -o risks.csv
     # All your patients in one study of a consortium, into a file
     """
+    from ledgerfed.data.tables.formats.write import checked_ending
     from ledgerfed.data.tables.read import files_of
-    from ledgerfed.data.tables.write import checked_ending
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.tasks.any_risk import open_any_risk
     from ledgerfed.tasks.products import product_in
@@ -130,7 +130,7 @@ def model(
     """
     from ledgerfed.tasks.any_risk import open_any_risk
     from ledgerfed.tasks.risk.member import NoOwnCasesWarning, RiskMember
-    from ledgerfed.tasks.risk.model.model_kinds import LEGEND
+    from ledgerfed.tasks.risk.model.personalisation.model_kinds import LEGEND
 
     member = open_any_risk(directory, TerminalReporter(as_json=False))
     if not isinstance(member, RiskMember):
@@ -235,7 +235,7 @@ def _about(member: RiskMember, last: Certified) -> tuple[dict[str, Any], str]:
 
 
 def _measure_lines(compared: pd.DataFrame) -> list[str]:
-    from ledgerfed.tasks.risk.model.measuring import CENSORED, WEIGHTED
+    from ledgerfed.tasks.risk.model.measures.measuring import CENSORED, WEIGHTED
 
     lines = [*risk_text.table_lines(compared)]
     if CENSORED in compared:

@@ -17,7 +17,7 @@ def export_risk_model(directory: Path, path: Path, number: int | None, *, as_jso
         InvalidValueError, ConfigurationError: the file has another ending, or cannot be written.
     """
     from ledgerfed.tasks.risk.member import open_risk
-    from ledgerfed.tasks.risk.model.export import export_bytes, export_model
+    from ledgerfed.tasks.risk.model.predictions.export import export_bytes, export_model
 
     if path.suffix.lower() != ".json":
         raise InvalidValueError(f"a risk model is written as JSON, and {path} must end in .json")

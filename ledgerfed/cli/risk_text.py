@@ -45,7 +45,7 @@ def columns_of(frame: pd.DataFrame) -> dict[str, list[Any]]:
 
 def json_columns(frame: pd.DataFrame) -> dict[str, list[Any]]:
     """Return `columns_of` with times as text."""
-    from ledgerfed.data.tables.write import plain
+    from ledgerfed.data.tables.formats.write import plain
 
     return plain(columns_of(frame))
 
@@ -79,7 +79,7 @@ def risk_lines(risks: pd.DataFrame, level: float, top: int | None) -> Iterator[s
 
 def kind_lines(risks: pd.DataFrame) -> Iterator[str]:
     """Yield which kind of model gave the risks."""
-    from ledgerfed.tasks.risk.model.model_kinds import CERTIFIED, KIND, PERSONAL
+    from ledgerfed.tasks.risk.model.personalisation.model_kinds import CERTIFIED, KIND, PERSONAL
 
     words = {
         PERSONAL: "the member's personal model, which adapts the certified one to its own outcomes",
@@ -172,7 +172,7 @@ def comparison_heading(privacy: SecureSum | None) -> str:
 
 def written_risks(risks: pd.DataFrame, output: Path) -> str:
     """Write the cases to a file, and return the line that says so."""
-    from ledgerfed.data.tables.write import write_table
+    from ledgerfed.data.tables.formats.write import write_table
 
     write_table(output, columns_of(risks))
     return f"wrote the risks of {len(risks)} cases to {output}"
@@ -194,7 +194,7 @@ def modality_lines(encodings: Sequence[Encoding]) -> Iterator[str]:
 
 def history_lines(basis: RiskBasis) -> Iterator[str]:
     """Yield how much of a unit's log a prediction needs, by modality."""
-    from ledgerfed.tasks.risk.model.needed_history import history_in_words
+    from ledgerfed.tasks.risk.model.predictions.needed_history import history_in_words
 
     for name, words in history_in_words(basis).items():
         yield f"history      {name}: a prediction needs {words}"

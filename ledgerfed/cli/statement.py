@@ -210,7 +210,7 @@ def _why_unmeasured(task: str) -> str:
 
 def _of_risks(member: RiskMember) -> str:
     """Return the measures of a member's comparison; empty if they would rest on too few events."""
-    from ledgerfed.tasks.risk.model.disclosure import shortage
+    from ledgerfed.tasks.risk.model.privacy.disclosure import shortage
 
     if shortage(member.cohort(), member.basis):
         return ""

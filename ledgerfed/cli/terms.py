@@ -39,8 +39,8 @@ def terms(
         return
     from ledgerfed.membership.consent import TermsFile
     from ledgerfed.membership.terms import MemberTerms
-    from ledgerfed.node.runtime.studies.disclosing import privacy_lines
-    from ledgerfed.node.runtime.studies.roles import is_proposer
+    from ledgerfed.node.runtime.studies.proposals.roles import is_proposer
+    from ledgerfed.node.runtime.studies.review.disclosing import privacy_lines
     from ledgerfed.protocol.small_federation import caveats
 
     config = require_founded(directory).config

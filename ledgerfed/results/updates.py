@@ -231,7 +231,7 @@ def history_updates(
 
 
 def update_columns(rows: Iterable[UpdateRow], names: Names) -> dict[str, list[Any]]:
-    """Return the table by `COLUMNS`, for `data.tables.write`, which keeps names from becoming formulas."""
+    """Return the table by `COLUMNS`, for `tables.formats.write`, which keeps names from being formulas."""
     columns: dict[str, list[Any]] = {name: [] for name in COLUMNS}
     for row in rows:
         for name, value in row.values(names).items():

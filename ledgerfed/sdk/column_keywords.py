@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from ledgerfed.data.tables.headings import plain
+from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.sdk.codebook.entries import Entry
 
 _USED: Final = ("target", "time", "series", "predictors", "categories", "regime")

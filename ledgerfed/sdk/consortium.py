@@ -20,13 +20,6 @@ from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporte
 from ledgerfed.node.runtime.results import open_member
 from ledgerfed.node.runtime.storage.default_paths import DEFAULT_NODE
 from ledgerfed.node.runtime.storage.directory import require_founded
-from ledgerfed.node.runtime.studies.answering import (
-    answer_study,
-    approve_study,
-    hurry_study,
-    invite_to_study,
-    require_approvable,
-)
 from ledgerfed.node.runtime.studies.choosing import named_directory
 from ledgerfed.node.runtime.studies.condition import StudyState
 from ledgerfed.node.runtime.studies.overview import (
@@ -36,7 +29,14 @@ from ledgerfed.node.runtime.studies.overview import (
     study_overview,
     summary_named,
 )
-from ledgerfed.node.runtime.studies.table_check import wanted_by
+from ledgerfed.node.runtime.studies.proposals.answering import (
+    answer_study,
+    approve_study,
+    hurry_study,
+    invite_to_study,
+    require_approvable,
+)
+from ledgerfed.node.runtime.studies.review.table_check import wanted_by
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.task import RISK
 from ledgerfed.sdk.data_keywords import Mapped, find_data_set, product_of_study, with_data_set, with_times
@@ -53,7 +53,7 @@ from ledgerfed.store.site_record import acting, check_record, note
 from ledgerfed.store.study_folders import consortium_home
 
 if TYPE_CHECKING:
-    from ledgerfed.node.runtime.studies.closing import Closing
+    from ledgerfed.node.runtime.studies.ending.closing import Closing
     from ledgerfed.tasks.site_withdrawal import SiteWithdrawal
 
 POLL_SECONDS: Final = 0.5
@@ -474,7 +474,7 @@ class ConsortiumStudy:
             Their names.
         """
         from ledgerfed.membership.studies.book import StudyBook
-        from ledgerfed.node.runtime.studies.evidence_holders import members_without_evidence
+        from ledgerfed.node.runtime.studies.ending.evidence_holders import members_without_evidence
 
         with file_errors():
             return members_without_evidence(StudyBook(self._directory).named(self.name).folder)
@@ -508,7 +508,7 @@ class ConsortiumStudy:
         VerificationError
             The final bundle does not verify; it is kept, and nothing is erased.
         """
-        from ledgerfed.node.runtime.studies.closing import close_study
+        from ledgerfed.node.runtime.studies.ending.closing import close_study
 
         copy = None if output is None else Path(output)
         with file_errors():

@@ -24,7 +24,7 @@ from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.membership.wanted_columns import TIMES, WantedColumn
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.overview import summary_named
-from ledgerfed.node.runtime.studies.table_check import wanted_by
+from ledgerfed.node.runtime.studies.review.table_check import wanted_by
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.options import Scope
 from ledgerfed.protocol.document import field_names

@@ -9,7 +9,7 @@ from typing import Any
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.wanted_columns import AN_EVENT, WantedColumn
-from ledgerfed.node.runtime.studies.table_check import wanted_by
+from ledgerfed.node.runtime.studies.review.table_check import wanted_by
 from ledgerfed.protocol.task import RISK
 from ledgerfed.sdk.codebook.entries import OUTCOMES
 from ledgerfed.sdk.codebook.events import event_column, event_label

@@ -24,8 +24,8 @@ from ledgerfed.files import write_whole
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import settings_of as study_settings
 from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
-from ledgerfed.node.runtime.studies.answering import Offer, invited_to
 from ledgerfed.node.runtime.studies.mail import DRAFTS
+from ledgerfed.node.runtime.studies.proposals.answering import Offer, invited_to
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.options import Scope, Setting, settings_of
 from ledgerfed.protocol.task import FORECAST, LINKED, RISK, STATISTICS

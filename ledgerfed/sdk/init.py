@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Self
 
-from ledgerfed.data.tables.new_study import new_study
+from ledgerfed.data.tables.layout.new_study import new_study
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.modality_tables import Places, as_places

@@ -17,9 +17,9 @@ from ledgerfed.sdk.keywords import Place
 from ledgerfed.sdk.signature import with_keywords
 from ledgerfed.sdk.validation_keywords import LocalValidationKeywords, chosen_measures
 from ledgerfed.sdk.values import file_errors
-from ledgerfed.tasks.risk.model.cohort import encode_cases
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.own_settings import OwnSettings
+from ledgerfed.tasks.risk.model.cases.cohort import encode_cases
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.own_settings import OwnSettings
 from ledgerfed.tasks.risk.scoring.exported import read_exported
 from ledgerfed.tasks.statistics.results import ValidationResult, result_of
 from ledgerfed.tasks.statistics.single_site_validation import validate_alone

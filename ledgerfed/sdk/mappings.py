@@ -17,7 +17,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.task import STATISTICS
 
 if TYPE_CHECKING:
-    from ledgerfed.data.modalities.column_settings import ColumnSetting, ColumnSettings
+    from ledgerfed.data.modalities.reading.column_settings import ColumnSetting, ColumnSettings
 
 MAPPINGS: Final = "mappings"
 """The folder with the column settings that studies were signed with."""
@@ -71,8 +71,8 @@ def merge_settings(
     declared: ColumnSettings, mapping: Sequence[MappedColumn], read_headings: Callable[[], Collection[str]]
 ) -> ColumnSettings:
     """Return IT's `declared` settings of a table, and the mapping over them."""
-    from ledgerfed.data.modalities.column_settings import ColumnSetting
-    from ledgerfed.data.tables.headings import plain
+    from ledgerfed.data.modalities.reading.column_settings import ColumnSetting
+    from ledgerfed.data.tables.layout.headings import plain
 
     unset, before = ColumnSetting(), by_column(declared, [entry.column for entry in mapping])
     chosen = {entry.column: entry for entry in mapping}
@@ -107,14 +107,14 @@ def setting_document(setting: ColumnSetting) -> dict[str, Any]:
 
 
 def _spelled(name: str, columns: Collection[str]) -> str:
-    from ledgerfed.data.modalities.source import find_name
+    from ledgerfed.data.modalities.reading.source import find_name
 
     return find_name({*columns}, name) or name
 
 
 def merge_setting(declared: ColumnSetting, entry: MappedColumn) -> ColumnSetting:
     """Return IT's `declared` setting of one column, and its mapping over that."""
-    from ledgerfed.data.tables.headings import plain
+    from ledgerfed.data.tables.layout.headings import plain
 
     merged = replace(declared, name="" if entry.name == entry.column else entry.name)
     if entry.missing:  # rule 1

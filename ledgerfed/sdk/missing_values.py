@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.cells import quartiles_of, read_cells
-from ledgerfed.data.modalities.column_settings import with_settings
 from ledgerfed.data.modalities.folder import has_files
-from ledgerfed.data.modalities.labels import coded, labels
-from ledgerfed.data.modalities.source import Source as Opened
-from ledgerfed.data.modalities.source import open_source, source_of
-from ledgerfed.data.modalities.source_tables import main_table
-from ledgerfed.data.tables.headings import plain
-from ledgerfed.data.tables.long_headings import name_columns, value_column
-from ledgerfed.data.tables.schema import lay_out
+from ledgerfed.data.modalities.reading.column_settings import with_settings
+from ledgerfed.data.modalities.reading.labels import coded, labels
+from ledgerfed.data.modalities.reading.source import Source as Opened
+from ledgerfed.data.modalities.reading.source import open_source, source_of
+from ledgerfed.data.modalities.reading.source_tables import main_table
+from ledgerfed.data.modalities.table_encoders.cells import quartiles_of, read_cells
+from ledgerfed.data.tables.layout.headings import plain
+from ledgerfed.data.tables.layout.long_headings import name_columns, value_column
+from ledgerfed.data.tables.layout.schema import lay_out
 from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn

@@ -17,8 +17,8 @@ from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import planned_configuration
 from ledgerfed.node.runtime.storage import member_record
 from ledgerfed.node.runtime.storage.directory import remembered
-from ledgerfed.node.runtime.studies.check_hash import settings_path
 from ledgerfed.node.runtime.studies.overview import StudySummary, study_overview
+from ledgerfed.node.runtime.studies.review.check_hash import settings_path
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.statistics.analysis_plan import read_plan
 from ledgerfed.protocol.statistics.certified_model import CertifiedModel

@@ -21,12 +21,16 @@ from ledgerfed.membership.studies.genesis import planned_configuration, settings
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.membership.wanted_columns import TIMES, ColumnCount
 from ledgerfed.node.runtime.progress import Reporter
-from ledgerfed.node.runtime.studies.answering import ROWS_ARE_FIXED, has_fixed_rows, unsigned_proposal
-from ledgerfed.node.runtime.studies.brief import exposures_in_words
-from ledgerfed.node.runtime.studies.check_hash import check_hash
-from ledgerfed.node.runtime.studies.disclosing import disclosure_of
-from ledgerfed.node.runtime.studies.recording import about_data
-from ledgerfed.node.runtime.studies.site_view import SiteView, proposers_view
+from ledgerfed.node.runtime.studies.proposals.answering import (
+    ROWS_ARE_FIXED,
+    has_fixed_rows,
+    unsigned_proposal,
+)
+from ledgerfed.node.runtime.studies.proposals.recording import about_data
+from ledgerfed.node.runtime.studies.review.brief import exposures_in_words
+from ledgerfed.node.runtime.studies.review.check_hash import check_hash
+from ledgerfed.node.runtime.studies.review.disclosing import disclosure_of
+from ledgerfed.node.runtime.studies.review.site_view import SiteView, proposers_view
 from ledgerfed.node.runtime.task import task_for
 from ledgerfed.protocol.task import FORECAST, LINKED
 from ledgerfed.sdk.data_keywords import Mapped, product_of_study, with_data_set

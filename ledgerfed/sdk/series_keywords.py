@@ -6,12 +6,12 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ledgerfed.data.modalities.column_settings import ColumnSetting
-from ledgerfed.data.tables.headings import plain
-from ledgerfed.data.tables.schema import time_column
-from ledgerfed.data.tables.series_keys import find_keys
+from ledgerfed.data.modalities.reading.column_settings import ColumnSetting
+from ledgerfed.data.tables.dates.time_names import PARTS, role_of
+from ledgerfed.data.tables.layout.headings import plain
+from ledgerfed.data.tables.layout.schema import time_column
+from ledgerfed.data.tables.layout.series_keys import find_keys
 from ledgerfed.data.tables.source import Source
-from ledgerfed.data.tables.time_names import PARTS, role_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
 from ledgerfed.membership.studies.record import StudyRecord

@@ -24,13 +24,13 @@ from ledgerfed.membership.studies.genesis import planned_configuration, require_
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
 from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS, JOINED, own_signer
 from ledgerfed.node.runtime.storage.inputs import node_inputs
-from ledgerfed.node.runtime.studies.answering import Contribution, Offer, invited_to, propose_study
-from ledgerfed.node.runtime.studies.brief import brief_of
-from ledgerfed.node.runtime.studies.check_hash import data_hash
-from ledgerfed.node.runtime.studies.disclosing import privacy_lines
-from ledgerfed.node.runtime.studies.site_view import site_view
-from ledgerfed.node.runtime.studies.table_check import wanted_by
-from ledgerfed.node.runtime.studies.wording import settings_in_words
+from ledgerfed.node.runtime.studies.proposals.answering import Contribution, Offer, invited_to, propose_study
+from ledgerfed.node.runtime.studies.review.brief import brief_of
+from ledgerfed.node.runtime.studies.review.check_hash import data_hash
+from ledgerfed.node.runtime.studies.review.disclosing import privacy_lines
+from ledgerfed.node.runtime.studies.review.site_view import site_view
+from ledgerfed.node.runtime.studies.review.table_check import wanted_by
+from ledgerfed.node.runtime.studies.review.wording import settings_in_words
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.privacy import OPEN

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
 
-from ledgerfed.data.tables.new_study import new_study
+from ledgerfed.data.tables.layout.new_study import new_study
 from ledgerfed.display.notes import reworded
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.join_client import require_named
@@ -25,7 +25,7 @@ from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.proposal import Proposal, Request, write_proposal
 from ledgerfed.node.runtime.storage.directory import JOINED
 from ledgerfed.node.runtime.studies.overview import summary_named
-from ledgerfed.node.runtime.studies.wording import root_settings
+from ledgerfed.node.runtime.studies.review.wording import root_settings
 from ledgerfed.options import Scope
 from ledgerfed.protocol.task import FORECAST
 from ledgerfed.sdk.init import Wanted, task_request

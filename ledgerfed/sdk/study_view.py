@@ -24,19 +24,24 @@ from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.own_checkpoint import kept_checkpoint
-from ledgerfed.node.runtime.studies.answering import Contribution
-from ledgerfed.node.runtime.studies.brief import exposures_in_words
-from ledgerfed.node.runtime.studies.disclosing import StudyDisclosure, disclosure_of, may_load
 from ledgerfed.node.runtime.studies.overview import Part, Reply, StudySummary, summary_named
-from ledgerfed.node.runtime.studies.site_view import SiteView, site_view
-from ledgerfed.node.runtime.studies.stated_sizes import sizes_and_exemptions, study_sizes
-from ledgerfed.node.runtime.studies.table_check import TableCheck, check_table, unsigned_rules, wanted_by
-from ledgerfed.node.runtime.studies.wording import (
+from ledgerfed.node.runtime.studies.proposals.answering import Contribution
+from ledgerfed.node.runtime.studies.review.brief import exposures_in_words
+from ledgerfed.node.runtime.studies.review.disclosing import StudyDisclosure, disclosure_of, may_load
+from ledgerfed.node.runtime.studies.review.site_view import SiteView, site_view
+from ledgerfed.node.runtime.studies.review.table_check import (
+    TableCheck,
+    check_table,
+    unsigned_rules,
+    wanted_by,
+)
+from ledgerfed.node.runtime.studies.review.wording import (
     for_people,
     proposed_in_words,
     root_settings,
     settings_in_words,
 )
+from ledgerfed.node.runtime.studies.stated_sizes import sizes_and_exemptions, study_sizes
 from ledgerfed.node.runtime.task import task_for
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.task import BUILT_IN, FORECAST, STATISTICS

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from ledgerfed.membership.studies.record import Stage
-from ledgerfed.node.runtime.studies.new_modality import study_command
+from ledgerfed.node.runtime.studies.proposals.new_modality import study_command
 from ledgerfed.sdk.own_files import OwnFiles, inherited_files, lineage
 
 

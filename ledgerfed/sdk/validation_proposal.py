@@ -15,8 +15,8 @@ from ledgerfed.membership.modality_tables import as_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.studies.choosing import named_directory
-from ledgerfed.node.runtime.studies.model_origin import pack_model
-from ledgerfed.node.runtime.studies.table_check import with_units_of_training
+from ledgerfed.node.runtime.studies.proposals.model_origin import pack_model
+from ledgerfed.node.runtime.studies.review.table_check import with_units_of_training
 from ledgerfed.protocol.statistics.certified_model import CertifiedModel
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.data_keywords import Mapped, find_data_set, further_tables, keywords_for_study

@@ -23,7 +23,7 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Any, Final
 
-from ledgerfed.data.modalities.same_ids import compact, is_distinctive, plain
+from ledgerfed.data.modalities.patients.same_ids import compact, is_distinctive, plain
 from ledgerfed.display.notes import kind_of
 from ledgerfed.display.wording import Wording
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
@@ -34,8 +34,8 @@ from ledgerfed.node.runtime.progress import CallbackReporter, Reporter
 from ledgerfed.node.runtime.storage import member_record
 from ledgerfed.node.runtime.storage.directory import JOINED, founded
 from ledgerfed.node.runtime.storage.withdrawal_record import Record, add_to_record, read_record
-from ledgerfed.node.runtime.studies.overlap import SiteStudy, Standing, recorded_ids, site_studies
-from ledgerfed.node.runtime.studies.site_view import present_patients
+from ledgerfed.node.runtime.studies.review.overlap import SiteStudy, Standing, recorded_ids, site_studies
+from ledgerfed.node.runtime.studies.review.site_view import present_patients
 from ledgerfed.node.runtime.task import Task, task_named
 from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
 from ledgerfed.store import site_record

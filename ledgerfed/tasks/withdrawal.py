@@ -76,8 +76,8 @@ def remedy_of(product: str) -> str:
 
 def units_of(ids: Sequence[str | int]) -> list[str]:
     """Return each id once, as a text; InvalidValueError: there is none, or one is no id."""
-    from ledgerfed.data.modalities.labels import label
-    from ledgerfed.data.modalities.same_ids import plain
+    from ledgerfed.data.modalities.patients.same_ids import plain
+    from ledgerfed.data.modalities.reading.labels import label
 
     if not ids or not all(isinstance(one, str | int) or hasattr(one, "item") for one in ids):
         raise InvalidValueError(f"name each subject by its id, such as 'P023'; got {ids!r:.80}")
@@ -90,7 +90,7 @@ def with_other_studies(directory: Path, withdrawal: Withdrawal) -> Withdrawal:
 
     if withdrawal.id is None or not study_folders(consortium_home(directory)):
         return withdrawal
-    from ledgerfed.node.runtime.studies.overlap import recorded_ids, site_studies
+    from ledgerfed.node.runtime.studies.review.overlap import recorded_ids, site_studies
 
     others = (one for one in site_studies(directory) if not (one.folder and one.folder.samefile(directory)))
     names = ", ".join(one.name for one in others if any(recorded_ids(one, [withdrawal.id])))

@@ -11,7 +11,7 @@ from support.harness.node_processes import called
 from support.statistics.shown_studies import TABLE_ONE, study_of, trial, walk_of
 
 from ledgerfed.membership.studies.book import StudyBook
-from ledgerfed.node.runtime.studies.erasing import erase_study
+from ledgerfed.node.runtime.studies.ending.erasing import erase_study
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.results.statistics.text import NOT_FOR_PUBLICATION
 from ledgerfed.sdk.outputs import site_outputs

@@ -13,7 +13,7 @@ from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.report.page import report_page
 from ledgerfed.results.risk.privacy_loss import false_epsilon, given_epsilon
 from ledgerfed.results.sums import SumFigures
-from ledgerfed.tasks.risk.model.noise import epsilon_of, noise_terms
+from ledgerfed.tasks.risk.model.secure.noise import epsilon_of, noise_terms
 
 FALSE = Noise("0.1", "1e-06", LEAST_SCALE)
 

@@ -14,11 +14,11 @@ from ledgerfed.cli.output import aligned
 from ledgerfed.cli.simulations.line import Line
 from ledgerfed.cli.simulations.text import verdict
 from ledgerfed.data.gain import Gain
-from ledgerfed.data.modalities.likely_roles import LikelyRoles
-from ledgerfed.data.modalities.outcomes import read_outcomes
-from ledgerfed.data.modalities.source import Source
-from ledgerfed.data.tables.simulation_files import read_files
-from ledgerfed.data.tables.timing import Timing
+from ledgerfed.data.modalities.cases.outcomes import read_outcomes
+from ledgerfed.data.modalities.patients.likely_roles import LikelyRoles
+from ledgerfed.data.modalities.reading.source import Source
+from ledgerfed.data.tables.dates.timing import Timing
+from ledgerfed.data.tables.formats.simulation_files import read_files
 from ledgerfed.display.notes import Weight, weight_of
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 from ledgerfed.tasks.risk.simulation.random_members import with_random_members

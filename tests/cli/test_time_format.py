@@ -10,7 +10,7 @@ import pytest
 from support.harness.node_processes import called
 
 import ledgerfed as lf
-from ledgerfed.data.tables.simulation_files import read_files
+from ledgerfed.data.tables.formats.simulation_files import read_files
 from ledgerfed.errors import InvalidValueError
 
 FORMAT = "%d %m %Y %H:%M"

@@ -24,8 +24,8 @@ from ledgerfed.protocol.risk.descent import DEEPEST, FINEST_SCALE, Descent, Stag
 from ledgerfed.protocol.risk.newton import MAX_DESIGN_EFFECT
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.sums import Sums
-from ledgerfed.tasks.risk.model.descent_task import agreement_level
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
+from ledgerfed.tasks.risk.model.secure.descent_task import agreement_level
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 from ledgerfed.tasks.risk.simulation.sums import Hidden
 

@@ -5,7 +5,7 @@ import json
 import numpy as np
 import pytest
 
-from ledgerfed.data.modalities import image_network
+from ledgerfed.data.modalities.imaging import image_network
 from ledgerfed.data.safetensors import read_stored, read_tensors
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.tasks.network.clients.public_set import read_public

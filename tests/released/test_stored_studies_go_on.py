@@ -45,7 +45,7 @@ from support.network.flower_apps import calls, flower_python
 
 import ledgerfed as lf
 from ledgerfed.audit.trust import TrustInputs
-from ledgerfed.node.runtime.studies.final_bundle import read_final_note
+from ledgerfed.node.runtime.studies.ending.final_bundle import read_final_note
 from ledgerfed.version import VERSION
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(1800)]

@@ -21,7 +21,7 @@ from ledgerfed.audit.bundle import open_archive, write_bundle
 from ledgerfed.audit.report import FALLEN, NOT_COMPLETE, NOT_PINNED, Status
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
-from ledgerfed.data.tables.write import encode_table
+from ledgerfed.data.tables.formats.write import encode_table
 from ledgerfed.errors import VerificationError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.protocol.hashing import keccak, to_hex

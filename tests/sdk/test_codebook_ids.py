@@ -11,8 +11,8 @@ from support.federations import planted_sites as planted
 from support.federations.served_studies import on_paper
 
 import ledgerfed as lf
-from ledgerfed.data.modalities.column_settings import ColumnSetting, with_settings
-from ledgerfed.data.modalities.source import open_source
+from ledgerfed.data.modalities.reading.column_settings import ColumnSetting, with_settings
+from ledgerfed.data.modalities.reading.source import open_source
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.series.frequency import DAY
 from ledgerfed.data.tables.member import read_member

@@ -3,7 +3,7 @@
 import pandas as pd
 import pytest
 
-from ledgerfed.data.modalities.column_settings import ColumnSetting
+from ledgerfed.data.modalities.reading.column_settings import ColumnSetting
 from ledgerfed.membership.wanted_columns import AN_EVENT, WantedColumn
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry
 from ledgerfed.sdk.codebook.matching import match_column

@@ -17,8 +17,8 @@ from support.harness.node_processes import called
 
 import ledgerfed as lf
 from ledgerfed.cli.page_answers import answer_on_page
-from ledgerfed.data.modalities.column_settings import ColumnSetting, with_settings
-from ledgerfed.data.modalities.source import open_source
+from ledgerfed.data.modalities.reading.column_settings import ColumnSetting, with_settings
+from ledgerfed.data.modalities.reading.source import open_source
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.series.frequency import DAY
 from ledgerfed.data.tables.member import read_member

@@ -16,9 +16,9 @@ from benchmarks.controls.draws import mean_at_most, share_at_least, share_at_mos
 from benchmarks.controls.layouts import LAYOUTS, draw_studies, early_deaths, machine_runs, one_row
 from benchmarks.limits import FAILS, HOLDS
 from ledgerfed.results.risk.heading import certified_heading
-from ledgerfed.tasks.risk.model.masking import masked_design
-from ledgerfed.tasks.risk.model.personal import own_comparison
-from ledgerfed.tasks.risk.model.validation import validation
+from ledgerfed.tasks.risk.model.measures.validation import validation
+from ledgerfed.tasks.risk.model.personalisation.personal import own_comparison
+from ledgerfed.tasks.risk.model.privacy.masking import masked_design
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 

@@ -13,13 +13,13 @@ from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.tasks.linked.model.ids import read_linkable_cases
 from ledgerfed.tasks.linked.model.tables import Headings, open_table
-from ledgerfed.tasks.risk.model.case_hashes import Behind
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.disclosure import sendable, shortage
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.masking import masked_design
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
+from ledgerfed.tasks.risk.model.privacy.case_hashes import Behind
+from ledgerfed.tasks.risk.model.privacy.disclosure import sendable, shortage
+from ledgerfed.tasks.risk.model.privacy.masking import masked_design
 from ledgerfed.tasks.risk.model.task import RiskTask
 from ledgerfed.tasks.statistics.output_checks import reasons_to_check
 from ledgerfed.tasks.transformer.risk import _split_in_words

@@ -14,10 +14,10 @@ from ledgerfed.membership.consent import open_offers
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.membership.studies.waiting import Action, Awaits, Wait
 from ledgerfed.node.runtime.storage.directory import require_founded
-from ledgerfed.node.runtime.studies.disclosing import disclosure_of
-from ledgerfed.node.runtime.studies.exposure import Exposure, Exposures
 from ledgerfed.node.runtime.studies.going_on import SmallerStudy, smaller_study
 from ledgerfed.node.runtime.studies.overview import Part, StudySummary
+from ledgerfed.node.runtime.studies.review.disclosing import disclosure_of
+from ledgerfed.node.runtime.studies.review.exposure import Exposure, Exposures
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.store.site_record import entries

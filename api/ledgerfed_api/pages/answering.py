@@ -20,7 +20,7 @@ from pydantic import Field
 from ledgerfed.data.tables.consistent_read import consistent_read, require_unchanged
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError
-from ledgerfed.node.runtime.studies.check_hash import data_hash, require_checked
+from ledgerfed.node.runtime.studies.review.check_hash import data_hash, require_checked
 from ledgerfed_api.access import person_of, require_own_page
 from ledgerfed_api.pages.rendering import HEADERS
 from ledgerfed_api.person import Credential

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from ledgerfed.data.modalities.column_settings import ColumnSetting
+from ledgerfed.data.modalities.reading.column_settings import ColumnSetting
 from ledgerfed.membership.wanted_columns import A_FLAG, WantedColumn
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.entries import ColumnKind, Entry

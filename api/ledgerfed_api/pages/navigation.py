@@ -14,7 +14,7 @@ from fastapi import Request
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.node.runtime.storage.directory import KEY
-from ledgerfed.node.runtime.studies.roles import own_address
+from ledgerfed.node.runtime.studies.proposals.roles import own_address
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.store.study_folders import consortium_home, is_study
 from ledgerfed_api.access import may_read, person_of

@@ -13,10 +13,10 @@ from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.naming_consent import WHAT_NAMING_OPENS
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.membership.wanted_columns import TIMES, WantedColumn
-from ledgerfed.node.runtime.studies.disclosing import naming_offer
-from ledgerfed.node.runtime.studies.exposure import Exposures
 from ledgerfed.node.runtime.studies.overview import Part, StudySummary, study_overview
-from ledgerfed.node.runtime.studies.table_check import wanted_by
+from ledgerfed.node.runtime.studies.review.disclosing import naming_offer
+from ledgerfed.node.runtime.studies.review.exposure import Exposures
+from ledgerfed.node.runtime.studies.review.table_check import wanted_by
 from ledgerfed.node.runtime.studies.validations import training_study
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.task import STATISTICS

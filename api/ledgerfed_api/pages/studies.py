@@ -27,13 +27,13 @@ from ledgerfed.node.runtime.health.concerns import (
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.member_record import FILE as MEMBER_FILE
 from ledgerfed.node.runtime.storage.own_checkpoint import kept_checkpoint
-from ledgerfed.node.runtime.studies.brief import brief_of
 from ledgerfed.node.runtime.studies.condition import StudyState
-from ledgerfed.node.runtime.studies.disclosing import disclosure_of, may_load, naming_offer
-from ledgerfed.node.runtime.studies.exposure import Exposures
 from ledgerfed.node.runtime.studies.overview import Part, StudySummary
+from ledgerfed.node.runtime.studies.review.brief import brief_of
+from ledgerfed.node.runtime.studies.review.disclosing import disclosure_of, may_load, naming_offer
+from ledgerfed.node.runtime.studies.review.exposure import Exposures
+from ledgerfed.node.runtime.studies.review.wording import for_people, proposed_in_words
 from ledgerfed.node.runtime.studies.validations import training_study
-from ledgerfed.node.runtime.studies.wording import for_people, proposed_in_words
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.study_view import unlisted_notes

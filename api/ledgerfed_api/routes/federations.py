@@ -22,7 +22,7 @@ from fastapi.responses import FileResponse, Response
 
 from ledgerfed.errors import NotFoundError
 from ledgerfed.ledger.artifact import round_ledger
-from ledgerfed.node.runtime.studies.final_bundle import FINAL
+from ledgerfed.node.runtime.studies.ending.final_bundle import FINAL
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.study_folders import is_study, study_name

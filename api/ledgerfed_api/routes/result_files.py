@@ -113,7 +113,7 @@ def get_model_figure(
 @router.get("/rounds/{round_id}/export", summary="The risk model as a file", **_describe("risk", "json"))
 def get_model_export(desk: DeskOf, federation: FederationId, round_id: RoundId, request: Request) -> Response:
     """The JSON file of `ledgerfed models --export`; its precision only for those who get whole models."""
-    from ledgerfed.tasks.risk.model.export import export_bytes, export_model
+    from ledgerfed.tasks.risk.model.predictions.export import export_bytes, export_model
 
     with desk.look(federation) as view:
         founding = risk_figures.require_risk(view)

@@ -118,7 +118,7 @@ def get_validation(desk: DeskOf, federation: FederationId, round_id: RoundId) ->
 @router.get("/rounds/{round_id}/modalities", response_model=ModalityList, summary="Modalities and encoders")
 def list_modalities(desk: DeskOf, federation: FederationId, round_id: RoundId, asked: WholeAsked) -> Response:
     """Each with its settings and weight hash, and which of the round's admitted members lack it, if known."""
-    from ledgerfed.tasks.risk.model.needed_history import history_in_words
+    from ledgerfed.tasks.risk.model.predictions.needed_history import history_in_words
 
     with desk.look(federation) as view:
         basis, record = require_risk(view), view.round(round_id)

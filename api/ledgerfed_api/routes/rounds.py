@@ -30,6 +30,7 @@ from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.results.updates import verdict_of
 from ledgerfed.store.reading import count_rounds, read_rounds
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api import present
@@ -62,7 +63,7 @@ VerdictFilter = Annotated[
     filter_query("Only with this verdict; absent are the missing ones that were never committed"),
 ]
 _REASONS_OF_VERDICT = {
-    verdict: frozenset(reason for reason in Reason if present.verdict_of(reason) == verdict)
+    verdict: frozenset(reason for reason in Reason if verdict_of(reason) == verdict)
     for verdict in get_args(Verdict)
 }
 """For each value of the filter `verdict`, the manifest's reasons that it stands for."""

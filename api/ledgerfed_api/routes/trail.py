@@ -18,7 +18,7 @@ from typing import Annotated, Any, Literal
 from fastapi import APIRouter, Path
 from fastapi.responses import Response
 
-from ledgerfed.data.tables.write import Columns, encode_table
+from ledgerfed.data.tables.formats.write import Columns, encode_table
 from ledgerfed.errors import StoreError
 from ledgerfed.protocol.replay.events import LedgerEvent
 from ledgerfed.protocol.replay.words import event_columns, namer

@@ -10,7 +10,7 @@ from ledgerfed.display.wording import Wording
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.membership.studies.waiting import Wait
-from ledgerfed.node.runtime.studies.disclosing import disclosure_of
+from ledgerfed.node.runtime.studies.review.disclosing import disclosure_of
 from ledgerfed.protocol.charter import LAST_TIME, Answer, Stance
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex

@@ -85,7 +85,7 @@ def _risk_trial() -> Piece:
 
 def do(trial: Trial) -> dict[str, Any]:
     """Return ledgerfed's errors for each series of a table, with its line, and how the rounds went."""
-    from ledgerfed.data.tables.regular import CounterWarning
+    from ledgerfed.data.tables.grid.regular import CounterWarning
     from ledgerfed.sdk.simulate import simulate
 
     table, h = _table(trial)

@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING, Final
 from ledgerfed.cli.jobs import default_jobs, pool
 from ledgerfed.cli.simulations.line import Line
 from ledgerfed.cli.simulations.table_flags import countries
-from ledgerfed.data.tables.regular import CounterWarning
-from ledgerfed.data.tables.simulation_files import Found, read_files
+from ledgerfed.data.tables.dates.timing import Timing
+from ledgerfed.data.tables.formats.simulation_files import Found, read_files
+from ledgerfed.data.tables.formats.write import EXCEL_ROWS
+from ledgerfed.data.tables.grid.regular import CounterWarning
 from ledgerfed.data.tables.table import names_among
-from ledgerfed.data.tables.timing import Timing
-from ledgerfed.data.tables.write import EXCEL_ROWS
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import require_at_most
 from ledgerfed.membership.modality_tables import named_places

@@ -17,8 +17,8 @@ from ledgerfed.cli.simulations.text import (
     verdict,
     with_gains,
 )
-from ledgerfed.data.tables.simulation_files import Found
-from ledgerfed.data.tables.write import FOR_PEOPLE, plain, write_table
+from ledgerfed.data.tables.formats.simulation_files import Found
+from ledgerfed.data.tables.formats.write import FOR_PEOPLE, plain, write_table
 from ledgerfed.display.numbers import format_for
 from ledgerfed.display.printed_notes import printed_notes
 from ledgerfed.errors import InvalidValueError

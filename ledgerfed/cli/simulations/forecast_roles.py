@@ -12,24 +12,24 @@ import re
 from typing import Final
 
 from ledgerfed.cli.simulations.line import COLUMN, Line, ask, some_columns
-from ledgerfed.data.modalities.likely_roles import PERSONS
-from ledgerfed.data.tables.headings import ROWS, has_word
-from ledgerfed.data.tables.likely_series import (
+from ledgerfed.data.modalities.patients.likely_roles import PERSONS
+from ledgerfed.data.tables.dates.named_format import format_like
+from ledgerfed.data.tables.dates.spellings import Spelling
+from ledgerfed.data.tables.dates.times import different_times
+from ledgerfed.data.tables.grid.regular import CounterSumError
+from ledgerfed.data.tables.grid.spacing import spacing_of
+from ledgerfed.data.tables.layout.headings import ROWS, has_word
+from ledgerfed.data.tables.layout.likely_series import (
     is_in_order,
     is_numbering,
     likely_groups,
     likely_targets,
     names_a_target,
 )
-from ledgerfed.data.tables.named_format import format_like
+from ledgerfed.data.tables.layout.schema import EACH_COLUMN
+from ledgerfed.data.tables.layout.series_keys import find_keys, holds_several
 from ledgerfed.data.tables.read import read_dated, read_table
-from ledgerfed.data.tables.regular import CounterSumError
-from ledgerfed.data.tables.schema import EACH_COLUMN
-from ledgerfed.data.tables.series_keys import find_keys, holds_several
-from ledgerfed.data.tables.spacing import spacing_of
-from ledgerfed.data.tables.spellings import Spelling
 from ledgerfed.data.tables.table import Kind, Table
-from ledgerfed.data.tables.times import different_times
 from ledgerfed.errors import LedgerFedError
 
 _HOW: Final = "HOW"

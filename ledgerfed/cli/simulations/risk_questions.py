@@ -6,11 +6,11 @@ from typing import Final
 
 from ledgerfed.cli.simulations.line import Line, ask, some_columns
 from ledgerfed.cli.simulations.unsettled import UnsettledTableError
-from ledgerfed.data.modalities.id_columns import find_ids
-from ledgerfed.data.modalities.labels import listed
-from ledgerfed.data.modalities.likely_roles import Evidence, LikelyRoles
-from ledgerfed.data.modalities.redcap import is_own
-from ledgerfed.data.modalities.source import Source
+from ledgerfed.data.modalities.patients.id_columns import find_ids
+from ledgerfed.data.modalities.patients.likely_roles import Evidence, LikelyRoles
+from ledgerfed.data.modalities.reading.labels import listed
+from ledgerfed.data.modalities.reading.redcap import is_own
+from ledgerfed.data.modalities.reading.source import Source
 from ledgerfed.data.tables.table import UNNAMED
 from ledgerfed.display.notes import Note
 

@@ -24,7 +24,7 @@ WIDEST: Final = -100.0
 
 def print_report(federation: RiskSimulation, line: Line, notes: Sequence[str]) -> None:
     """Print whether joining pays, with the training's notes; with cases or an output also the risks."""
-    from ledgerfed.data.modalities.variables import UNUSED_COLUMNS
+    from ledgerfed.data.modalities.table_encoders.variables import UNUSED_COLUMNS
     from ledgerfed.tasks.risk.simulation.single_predictors import describe_predictors
 
     level = line.level[0] if line.level else 95
@@ -101,7 +101,7 @@ def _tables(
 ) -> Iterator[list[str]]:
     from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
     from ledgerfed.results.risk.heading import horizon_in_words
-    from ledgerfed.tasks.risk.model.model_kinds import LEGEND
+    from ledgerfed.tasks.risk.model.personalisation.model_kinds import LEGEND
 
     legend = f"{LEGEND}; `centralized` to all members' rows"
     if details:
@@ -131,8 +131,8 @@ def _tables(
 
 def _by_member(compared: pd.DataFrame) -> list[str]:
     """Return a row for each of the first members, with the AUROC of each model."""
-    from ledgerfed.tasks.risk.model.measuring import AUROC_OF_TIME
-    from ledgerfed.tasks.risk.model.time_alone import TIME_ALONE
+    from ledgerfed.tasks.risk.model.measures.measuring import AUROC_OF_TIME
+    from ledgerfed.tasks.risk.model.measures.time_alone import TIME_ALONE
 
     models = {str(name): risk_text.columns_of(rows) for name, rows in compared.groupby("model", sort=False)}
     own = models["federated"]

@@ -17,29 +17,29 @@ import numpy as np
 from ledgerfed.cli.simulations.line import COLUMN, Line, some_columns
 from ledgerfed.cli.simulations.risk import kept_values
 from ledgerfed.cli.simulations.risk_questions import LISTED_OUTCOMES, notes_on_roles, question_on_roles
-from ledgerfed.data.modalities.cells import read_cells
-from ledgerfed.data.modalities.id_columns import find_ids, patient_codes
-from ledgerfed.data.modalities.labels import counted, labels
-from ledgerfed.data.modalities.later_columns import (
+from ledgerfed.data.modalities.cases.later_columns import (
     DEATH,
     LaterColumns,
     end_of_intervals,
     events_in,
     find_later_columns,
 )
-from ledgerfed.data.modalities.likely_roles import LikelyRoles
-from ledgerfed.data.modalities.named_events import NamedEvents
-from ledgerfed.data.modalities.outcome_checks import (
+from ledgerfed.data.modalities.cases.named_events import NamedEvents
+from ledgerfed.data.modalities.cases.outcome_checks import (
     UnlikeOutcomesError,
     continuous_outcome_error,
     is_measurement,
     is_reversed,
     stacked_endpoints,
 )
-from ledgerfed.data.modalities.redcap import row_keys
-from ledgerfed.data.modalities.source import Source, open_source
-from ledgerfed.data.modalities.standard_headings import MEDS_LABEL
-from ledgerfed.data.tables.headings import ROWS, has_word, words_of
+from ledgerfed.data.modalities.patients.id_columns import find_ids, patient_codes
+from ledgerfed.data.modalities.patients.likely_roles import LikelyRoles
+from ledgerfed.data.modalities.reading.labels import counted, labels
+from ledgerfed.data.modalities.reading.redcap import row_keys
+from ledgerfed.data.modalities.reading.source import Source, open_source
+from ledgerfed.data.modalities.reading.standard_headings import MEDS_LABEL
+from ledgerfed.data.modalities.table_encoders.cells import read_cells
+from ledgerfed.data.tables.layout.headings import ROWS, has_word, words_of
 from ledgerfed.data.tables.table import UNNAMED
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.protocol.privacy import OPEN
@@ -58,7 +58,7 @@ _OF_DEATH: Final = rf"{DEATH}|os|surv\w*|[ds]time|futime"
 
 def open_likely_roles(line: Line) -> LikelyRoles | None:
     """Return the tables as a risk model reads them; None if it cannot, which the task then reports."""
-    from ledgerfed.tasks.risk.model.data import RiskData
+    from ledgerfed.tasks.risk.model.cases.data import RiskData
     from ledgerfed.tasks.risk.simulation.given_tables import read_as_given
 
     outcomes: Any = line.files[0] if len(line.files) == 1 else [*line.files]

@@ -17,16 +17,16 @@ from typing import Final
 from ledgerfed.cli.simulations.forecast_roles import has_regular_rows, read_with_times, read_without_times
 from ledgerfed.cli.simulations.line import Line
 from ledgerfed.cli.simulations.risk_roles import open_likely_roles, settle_risk
-from ledgerfed.data.modalities.later_columns import find_later_columns
-from ledgerfed.data.modalities.likely_roles import EVENTS, PERSONS, Evidence, LikelyRoles
-from ledgerfed.data.modalities.outcome_checks import is_measurement
-from ledgerfed.data.tables.headings import has_word
-from ledgerfed.data.tables.likely_series import is_amount, is_in_order, likely_targets
-from ledgerfed.data.tables.schema import EACH_COLUMN
-from ledgerfed.data.tables.series_keys import holds_several
-from ledgerfed.data.tables.spellings import Spelling
+from ledgerfed.data.modalities.cases.later_columns import find_later_columns
+from ledgerfed.data.modalities.cases.outcome_checks import is_measurement
+from ledgerfed.data.modalities.patients.likely_roles import EVENTS, PERSONS, Evidence, LikelyRoles
+from ledgerfed.data.tables.dates.spellings import Spelling
+from ledgerfed.data.tables.dates.time_names import Role, role_of
+from ledgerfed.data.tables.layout.headings import has_word
+from ledgerfed.data.tables.layout.likely_series import is_amount, is_in_order, likely_targets
+from ledgerfed.data.tables.layout.schema import EACH_COLUMN
+from ledgerfed.data.tables.layout.series_keys import holds_several
 from ledgerfed.data.tables.table import Kind, Table
-from ledgerfed.data.tables.time_names import Role, role_of
 from ledgerfed.protocol.task import FORECAST, RISK
 
 _ROW_NUMBERS: Final = r"unnamed|index|idx|row|rownames|obs|observation"

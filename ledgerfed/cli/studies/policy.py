@@ -31,7 +31,7 @@ def policy(
         if (directory, as_json) != (options.DEFAULT_NODE, False):
             raise ConfigurationError(f"write the options after `{context.invoked_subcommand}`")
         return
-    from ledgerfed.node.runtime.studies.policy_check import check_policy
+    from ledgerfed.node.runtime.studies.review.policy_check import check_policy
 
     found = check_policy(directory)
     emit(found.document(), as_json=as_json, lines=found.lines())
@@ -62,7 +62,7 @@ def accept(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
     Example: ledgerfed policy accept
     """
     from ledgerfed.node.runtime.storage.directory import require_home
-    from ledgerfed.node.runtime.studies import min_cell
+    from ledgerfed.node.runtime.studies.review import min_cell
     from ledgerfed.store.study_folders import consortium_home
 
     require_home(directory)

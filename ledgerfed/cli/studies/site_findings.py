@@ -18,9 +18,9 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import urlsplit
 
+from ledgerfed.data.tables.formats.sql import sqlite_files
+from ledgerfed.data.tables.formats.sql_limits import READ_ONLY_BACKENDS
 from ledgerfed.data.tables.source import Source
-from ledgerfed.data.tables.sql import sqlite_files
-from ledgerfed.data.tables.sql_limits import READ_ONLY_BACKENDS
 from ledgerfed.errors import LedgerFedError, without_secrets
 from ledgerfed.node.runtime.studies.smtp import probe, recipients_of, send_mail
 from ledgerfed.protocol.task import STATISTICS
@@ -181,7 +181,7 @@ def _check_data(data: SiteData) -> Iterator[Finding]:
 
 def _check_table(data: SiteData, name: str, place: str, prefix: str) -> Iterator[Finding]:
     """Read a table with its column settings, and yield its size."""
-    from ledgerfed.data.tables.headers import NO_HEADER
+    from ledgerfed.data.tables.layout.headers import NO_HEADER
     from ledgerfed.display.notes import kind_of
 
     part = f"data.{data.name}"

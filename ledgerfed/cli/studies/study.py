@@ -123,8 +123,8 @@ def study_show(
     Example: ledgerfed study show sepsis --data outcomes.csv
     """
     from ledgerfed.membership.retired_rules import RETIRED
-    from ledgerfed.node.runtime.studies.answering import Contribution
     from ledgerfed.node.runtime.studies.overview import Part
+    from ledgerfed.node.runtime.studies.proposals.answering import Contribution
     from ledgerfed.sdk.study_view import study_view
     from ledgerfed.sdk.succession import approval_in_words
     from ledgerfed.sdk.values import source_of
@@ -168,7 +168,7 @@ def study_approve(
 
     Example: ledgerfed study approve sepsis --least 3
     """
-    from ledgerfed.node.runtime.studies.answering import approve_study, require_approvable
+    from ledgerfed.node.runtime.studies.proposals.answering import approve_study, require_approvable
     from ledgerfed.sdk.own_files import validated_model
     from ledgerfed.sdk.studies import contribution_of
     from ledgerfed.sdk.study_view import study_view
@@ -265,7 +265,7 @@ def study_start(
 
     Example: ledgerfed study start sepsis
     """
-    from ledgerfed.node.runtime.studies.answering import hurry_study
+    from ledgerfed.node.runtime.studies.proposals.answering import hurry_study
 
     hurry_study(directory, name)
     tell_signed(directory, name, f"{name!r} waits for no further answer", as_json)
@@ -285,7 +285,7 @@ def study_invite(
 
     Example: ledgerfed study invite sepsis centre
     """
-    from ledgerfed.node.runtime.studies.answering import invite_to_study
+    from ledgerfed.node.runtime.studies.proposals.answering import invite_to_study
 
     invite_to_study(directory, name, members)
     tell_signed(directory, name, f"your approval of {name!r} also holds with {', '.join(members)}", as_json)
@@ -312,7 +312,11 @@ def study_close(
 
     Example: ledgerfed study close sepsis -o sepsis.zip --erase
     """
-    from ledgerfed.node.runtime.studies.closing import close_study, erasure_question, require_output_fit
+    from ledgerfed.node.runtime.studies.ending.closing import (
+        close_study,
+        erasure_question,
+        require_output_fit,
+    )
     from ledgerfed.node.runtime.studies.overview import node_runs, summary_named
 
     if output is not None:  # before the member is asked
@@ -334,8 +338,8 @@ def _the_rest(name: str) -> str:
 
 def _keep_out(directory: Path, name: str, reason: str, as_json: bool, expose: str | None = None) -> None:
     from ledgerfed.membership.studies.record import Stage
-    from ledgerfed.node.runtime.studies.answering import answer_study
     from ledgerfed.node.runtime.studies.overview import Part, summary_named
+    from ledgerfed.node.runtime.studies.proposals.answering import answer_study
     from ledgerfed.protocol.charter import Stance
 
     record = answer_study(directory, name, Stance.DECLINE, reason, [*filter(None, [expose])])

@@ -18,7 +18,7 @@ Rules:
 - from rules 9 on, the last sum also has the observed less the expected events under that mean. The bounds of
   a step cut the pull of a member with another event rate, so these give the global model an `offset`;
 - the sum after that begins the next fit, and so does one under another configuration. Members decide whether
-  they take part (`risk.model.fit_patients`).
+  they take part (`risk.model.secure.fit_patients`).
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The coordinates in which a descent can fit correlated columns, from an opened sketch of the columns.
 
 A *sketch* is the members' sum of k random draws from their columns' second moments, and has no outcome
-(Halko, Martinsson and Tropp 2011; `risk.model.sketch`). Rules:
+(Halko, Martinsson and Tropp 2011; `risk.model.secure.sketch`). Rules:
 - a column whose numbers are all zero is left as it is, and has 0 as its `unexplained` variance;
 - k grows with the root of the independent cases, so that one case shows little more than in the gradients;
 - each other column is weighted until the sketch spends as much on it as on any other (Lewis weights). That

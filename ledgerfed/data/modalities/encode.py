@@ -13,10 +13,6 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.data.modalities import image_files, recording_files
-from ledgerfed.data.modalities.clocks import require_same_clock, time_text
-from ledgerfed.data.modalities.code_lists import lists_events
-from ledgerfed.data.modalities.code_settings import chosen_bounds, chosen_codes, codes_outside
 from ledgerfed.data.modalities.durations import duration_text
 from ledgerfed.data.modalities.encoder import (
     Cases,
@@ -27,14 +23,19 @@ from ledgerfed.data.modalities.encoder import (
     ModalityTable,
     Work,
 )
-from ledgerfed.data.modalities.event_rows import BIRTH
-from ledgerfed.data.modalities.labels import among, counted, label
+from ledgerfed.data.modalities.imaging import image_files
 from ledgerfed.data.modalities.named import named_in
 from ledgerfed.data.modalities.options import Options
-from ledgerfed.data.modalities.redcap import is_export, tidied
+from ledgerfed.data.modalities.reading.clocks import require_same_clock, time_text
+from ledgerfed.data.modalities.reading.labels import among, counted, label
+from ledgerfed.data.modalities.reading.redcap import is_export, tidied
 from ledgerfed.data.modalities.registry import load_encoder
-from ledgerfed.data.modalities.tabular import kept_variables
-from ledgerfed.data.modalities.variables import Variables
+from ledgerfed.data.modalities.signals import recording_files
+from ledgerfed.data.modalities.table_encoders.code_lists import lists_events
+from ledgerfed.data.modalities.table_encoders.code_settings import chosen_bounds, chosen_codes, codes_outside
+from ledgerfed.data.modalities.table_encoders.event_rows import BIRTH
+from ledgerfed.data.modalities.table_encoders.tabular import kept_variables
+from ledgerfed.data.modalities.table_encoders.variables import Variables
 from ledgerfed.display.notes import Note, decisive, distinct, weight_of_loss
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
 from ledgerfed.protocol.encoding import Encoding, Settings

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 import numpy as np
 import numpy.typing as npt
 
-from ledgerfed.data.modalities.withdrawn import NOBODY, Withdrawn
+from ledgerfed.data.modalities.patients.withdrawn import NOBODY, Withdrawn
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.encoding import Settings
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ledgerfed.data.modalities import image_files, recording_files
-from ledgerfed.data.modalities.labels import counted
+from ledgerfed.data.modalities.imaging import image_files
+from ledgerfed.data.modalities.reading.labels import counted
+from ledgerfed.data.modalities.signals import recording_files
 from ledgerfed.errors import InvalidValueError
 
 if TYPE_CHECKING:

@@ -6,11 +6,12 @@
 
 Rules:
 - the grid and the covariates are derived from the rows, and `tables.panels` makes the panels with them;
-- `tables.frame_times` reads the times, and `tables.regular` has the rules for them;
+- `tables.dates.frame_times` reads the times, and `tables.grid.regular` has the rules for them;
 - another column of numbers is known ahead if a series has it for most of the rows to be forecast, and each
   beside most of its values; one of text that is mostly empty, such as the names of holidays, if it says
   something there: it counts as 1 where it does;
-- other text with a few levels is known ahead as numbers are, with an indicator for each (`tables.levels`);
+- other text with a few levels is known ahead as numbers are, with an indicator for each
+  (`tables.values.levels`);
 - any other column of numbers that varies may be an observed covariate, which `data.regression.screening`
   decides. The rest are left out, and `SeriesTable.notes` says so;
 - a column that is known ahead may lack values for some rows to be forecast:
@@ -30,6 +31,8 @@ import numpy as np
 from ledgerfed.data.series.arrays import Floats, Integers, Times
 from ledgerfed.data.series.frequency import Frequency
 from ledgerfed.data.series.panel import Panel
+from ledgerfed.data.tables.dates.frame_times import read_frame_times
+from ledgerfed.data.tables.dates.timing import Timing
 from ledgerfed.data.tables.frame_columns import (
     Columns,
     holds_numbers,
@@ -40,14 +43,12 @@ from ledgerfed.data.tables.frame_columns import (
     require_columns,
     require_numbers,
 )
-from ledgerfed.data.tables.frame_times import read_frame_times
+from ledgerfed.data.tables.grid.series_rows import LongRows, SeriesRows
 from ledgerfed.data.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
-from ledgerfed.data.tables.keys import distinct
-from ledgerfed.data.tables.levels import MOST_LEVELS, Levels, levels_of
+from ledgerfed.data.tables.layout.keys import distinct
 from ledgerfed.data.tables.panels import Covariate, TablePanels, Wanted, all_covariates, to_panels
-from ledgerfed.data.tables.series_rows import LongRows, SeriesRows
 from ledgerfed.data.tables.table import UNNAMED
-from ledgerfed.data.tables.timing import Timing
+from ledgerfed.data.tables.values.levels import MOST_LEVELS, Levels, levels_of
 from ledgerfed.display.notes import Note, decisive, routine
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import MOST_COLUMNS, MOST_ROWS, require_at_most
@@ -97,7 +98,8 @@ def read_series(
 
     `known` names the columns that are known ahead; by default those filled in for most rows to be forecast.
     The columns in `ignore` are not read. Values that look like a slip are left out, unless `keep_unusual`
-    says that they are right (`tables.outliers`). `frequency` is the one that a federation was trained on.
+    says that they are right (`tables.values.outliers`). `frequency` is the one that a federation was trained
+    on.
 
     Raises:
         InvalidValueError: no data frame, or too large a one; a column is missing; or the times of most series

@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.data.tables.keys import row_names
+from ledgerfed.data.tables.layout.keys import row_names
 from ledgerfed.errors import InvalidValueError
 
 _NA_OF_R: Final = -(2**31)
@@ -21,7 +21,8 @@ _NA_OF_R: Final = -(2**31)
 class Columns:
     """The names of the columns that say which series a row is of, when, and how much.
 
-    If several `keys` tell the series apart, the column `series` has the names made of them (`tables.keys`).
+    If several `keys` tell the series apart, the column `series` has the names made of them
+    (`tables.layout.keys`).
     """
 
     series: str = "unique_id"

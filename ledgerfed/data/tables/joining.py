@@ -16,6 +16,7 @@ import narwhals as nw
 import numpy as np
 
 from ledgerfed.data.series.zones import Zone
+from ledgerfed.data.tables.dates.frame_times import FrameTimes, read_frame_times
 from ledgerfed.data.tables.frame_columns import (
     Columns,
     holds_numbers,
@@ -26,7 +27,6 @@ from ledgerfed.data.tables.frame_columns import (
     require_columns,
     require_numbers,
 )
-from ledgerfed.data.tables.frame_times import FrameTimes, read_frame_times
 from ledgerfed.errors import InvalidValueError
 
 if TYPE_CHECKING:

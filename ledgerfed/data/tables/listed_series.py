@@ -1,4 +1,4 @@
-"""Reads a table of series through a codebook, as `modalities.listed_columns` does any other table.
+"""Reads a table of series through a codebook, as `modalities.reading.listed_columns` does any other table.
 
 Rules:
 - unlisted columns, and a long table's rows of unlisted variables, are gone before the times are looked for;
@@ -18,15 +18,15 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from ledgerfed.data.tables.headers import Body
-from ledgerfed.data.tables.headings import plain
-from ledgerfed.data.tables.long_headings import unnamed_pair
-from ledgerfed.data.tables.missing_codes import is_code
-from ledgerfed.data.tables.numbers import DOTS, MISSING
-from ledgerfed.data.tables.plain_numbers import examples_of
-from ledgerfed.data.tables.sheets import Sheet
+from ledgerfed.data.tables.dates.times import is_clock
+from ledgerfed.data.tables.formats.sheets import Sheet
+from ledgerfed.data.tables.layout.headers import Body
+from ledgerfed.data.tables.layout.headings import plain
+from ledgerfed.data.tables.layout.long_headings import unnamed_pair
 from ledgerfed.data.tables.table import UNNAMED, Kind, Table, find_name, names_among
-from ledgerfed.data.tables.times import is_clock
+from ledgerfed.data.tables.values.missing_codes import is_code
+from ledgerfed.data.tables.values.numbers import DOTS, MISSING
+from ledgerfed.data.tables.values.plain_numbers import examples_of
 from ledgerfed.display.notes import Note, decisive, on_column, weight_of_loss
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.files import read_toml

@@ -1,10 +1,11 @@
 """Turns the rows of a table into panels: the one route for nodes, simulations and a founder's profile.
 
 The steps of `to_panels`:
-1. the rows are split by series, and put on the local clock (`tables.local_clock`);
-2. they get one frequency, and one row for each time; a series that cannot is left out (`tables.regular`);
-3. dates and values that look like typing errors are left out (`tables.outliers`), and so is a series that
-   spans too many steps;
+1. the rows are split by series, and put on the local clock (`tables.grid.local_clock`);
+2. they get one frequency, and one row for each time; a series that cannot is left out
+   (`tables.grid.regular`);
+3. dates and values that look like typing errors are left out (`tables.values.outliers`), and so is a series
+   that spans too many steps;
 4. the caller chooses the covariates;
 5. each series becomes a panel, with its public holidays and without the zeros on its closed days
    (`series.closed_days`).
@@ -25,17 +26,17 @@ from ledgerfed.data.regression.basis import PAST
 from ledgerfed.data.regression.observed import with_readings
 from ledgerfed.data.series.frequency import Frequency
 from ledgerfed.data.series.panel import Modality, Panel
-from ledgerfed.data.tables.far_dates import FAR, far_away
+from ledgerfed.data.tables.dates.far_dates import FAR, far_away
+from ledgerfed.data.tables.dates.timing import Timing
+from ledgerfed.data.tables.grid.local_clock import on_local_clock
+from ledgerfed.data.tables.grid.regular import Regulariser
+from ledgerfed.data.tables.grid.resample import far_dates
+from ledgerfed.data.tables.grid.series_rows import MAX_ROWS, LongRows, SeriesRows, open_days, too_long
 from ledgerfed.data.tables.holidays import tells_of_holidays
-from ledgerfed.data.tables.local_clock import on_local_clock
-from ledgerfed.data.tables.outliers import FEWEST, without_unusual
 from ledgerfed.data.tables.public_holidays import has_holidays, with_public_holidays
-from ledgerfed.data.tables.regular import Regulariser
 from ledgerfed.data.tables.remarks import Remarks, abridged
-from ledgerfed.data.tables.resample import far_dates
-from ledgerfed.data.tables.series_rows import MAX_ROWS, LongRows, SeriesRows, open_days, too_long
 from ledgerfed.data.tables.table import UNNAMED
-from ledgerfed.data.tables.timing import Timing
+from ledgerfed.data.tables.values.outliers import FEWEST, without_unusual
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.limits import MOST_ROWS, MOST_SERIES, require_at_most, some_of
 

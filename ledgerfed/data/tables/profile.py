@@ -20,16 +20,16 @@ from ledgerfed.data.regression.screening import screen
 from ledgerfed.data.series.arrays import Floats, usual_size
 from ledgerfed.data.series.frequency import Frequency
 from ledgerfed.data.series.panel import Panel
-from ledgerfed.data.tables.faulty_rows import without_faulty_rows
+from ledgerfed.data.tables.grid.series_rows import SeriesRows
 from ledgerfed.data.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
-from ledgerfed.data.tables.level_columns import own_levels, with_indicators
-from ledgerfed.data.tables.levels import MOST_LEVELS, Levels
+from ledgerfed.data.tables.layout.schema import Layout, lay_out
 from ledgerfed.data.tables.member import MemberRows, usage
 from ledgerfed.data.tables.panels import KNOWN, Covariate, Wanted, all_covariates, to_panels
-from ledgerfed.data.tables.schema import Layout, lay_out
-from ledgerfed.data.tables.series_rows import SeriesRows
 from ledgerfed.data.tables.source import Source
 from ledgerfed.data.tables.table import Kind, Table
+from ledgerfed.data.tables.values.faulty_rows import without_faulty_rows
+from ledgerfed.data.tables.values.level_columns import own_levels, with_indicators
+from ledgerfed.data.tables.values.levels import MOST_LEVELS, Levels
 from ledgerfed.errors import InvalidValueError
 
 _FAR: Final = 2.0

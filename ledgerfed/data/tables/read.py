@@ -1,6 +1,7 @@
 """Reads tables from files (text, Excel, Parquet, Stata, SPSS, SAS) and databases.
 
-`read_table` takes a table as it stands, `read_dated` one of series as it is published (`tables.dated`).
+`read_table` takes a table as it stands, `read_dated` one of series as it is published
+(`tables.layout.dated`).
 
 A file may be written to while it is read, so one that ends within a line is incomplete. Then the reader waits
 a moment, and if the line stays incomplete, the error says to read the file again.
@@ -20,25 +21,25 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.data.tables.dated import Said, dated_table
-from ledgerfed.data.tables.delimited import Dialect, TextTable, split_text, text_table
-from ledgerfed.data.tables.dialect import DIGITS, PLAIN, Writing
-from ledgerfed.data.tables.headers import Body, series_body
+from ledgerfed.data.tables.dates.named_format import named_format, times_in
+from ledgerfed.data.tables.dates.time_parts import with_clock
+from ledgerfed.data.tables.dates.times import REGULAR, is_clock, read_times, regularity, sample
+from ledgerfed.data.tables.formats.delimited import Dialect, TextTable, split_text, text_table
+from ledgerfed.data.tables.formats.dialect import DIGITS, PLAIN, Writing
+from ledgerfed.data.tables.formats.parquet import PARQUET, read_columns
+from ledgerfed.data.tables.formats.shards import shards_of
+from ledgerfed.data.tables.formats.sheets import Sheet, require_size
+from ledgerfed.data.tables.formats.statistics_files import STATISTICS, catalog_of, read_statistics
+from ledgerfed.data.tables.formats.value_labels import Keeps, Labelled
+from ledgerfed.data.tables.formats.workbooks import read_sheet
+from ledgerfed.data.tables.layout.dated import Said, dated_table
+from ledgerfed.data.tables.layout.headers import Body, series_body
+from ledgerfed.data.tables.layout.new_study import is_new_study, new_study
+from ledgerfed.data.tables.layout.row_names import with_row_names
 from ledgerfed.data.tables.listed_series import ListedColumn
-from ledgerfed.data.tables.named_format import named_format, times_in
-from ledgerfed.data.tables.new_study import is_new_study, new_study
-from ledgerfed.data.tables.numbers import cells_of, read_numbers
-from ledgerfed.data.tables.parquet import PARQUET, read_columns
-from ledgerfed.data.tables.plain_numbers import examples_of
-from ledgerfed.data.tables.row_names import with_row_names
-from ledgerfed.data.tables.shards import shards_of
-from ledgerfed.data.tables.sheets import Sheet, require_size
-from ledgerfed.data.tables.statistics_files import STATISTICS, catalog_of, read_statistics
 from ledgerfed.data.tables.table import Column, Kind, Places, Table, text_column
-from ledgerfed.data.tables.time_parts import with_clock
-from ledgerfed.data.tables.times import REGULAR, is_clock, read_times, regularity, sample
-from ledgerfed.data.tables.value_labels import Keeps, Labelled
-from ledgerfed.data.tables.workbooks import read_sheet
+from ledgerfed.data.tables.values.numbers import cells_of, read_numbers
+from ledgerfed.data.tables.values.plain_numbers import examples_of
 from ledgerfed.display.notes import subject_of
 from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError
 
@@ -104,7 +105,7 @@ def read_table(
 
 def read_first_rows(url: str, query: str, rows: int) -> Table:
     """Return the beginning of a database's answer; it raises what `read_table` raises."""
-    from ledgerfed.data.tables.sql import preview_query
+    from ledgerfed.data.tables.formats.sql import preview_query
 
     place, name, columns = preview_query(url, query, rows)
     if not any(columns.values()):
@@ -167,7 +168,7 @@ def files_of(place: str) -> list[Path]:
             *(shards_of(path) if path.is_dir() else ()),
             *filter(None, (catalog_of(path), settings_beside(path))),
         ]
-    from ledgerfed.data.tables.sql import sqlite_files
+    from ledgerfed.data.tables.formats.sql import sqlite_files
 
     return sqlite_files(place)
 
@@ -260,7 +261,7 @@ def _values(
     columns: Mapping[str, Sequence[Any]]
     notes: Sequence[str] = ()
     if path is None:
-        from ledgerfed.data.tables.sql import run_query
+        from ledgerfed.data.tables.formats.sql import run_query
 
         place, name, columns = run_query(place, query)
     elif path.suffix.lower() in STATISTICS:

@@ -14,10 +14,10 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import some_of
 
 if TYPE_CHECKING:
-    from ledgerfed.data.tables.schema import Layout
-    from ledgerfed.data.tables.series_rows import LongRows
+    from ledgerfed.data.tables.dates.timing import Timing
+    from ledgerfed.data.tables.grid.series_rows import LongRows
+    from ledgerfed.data.tables.layout.schema import Layout
     from ledgerfed.data.tables.table import Table
-    from ledgerfed.data.tables.timing import Timing
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,9 +26,10 @@ class Source:
 
     `place` is the path of a table, or a database URL with a `query`. `target`, `time` and `series` name
     columns of the table; those that are None are found. `series` = `columns` means that each column of
-    numbers is a series (`tables.schema`). With `keep_unusual`, values that look like typing errors are used
-    (`tables.outliers`). `sheet` names the sheet of a workbook. `mapping` is the path of a file with
-    column settings, in place of the one beside the table. For the other fields, see `tables.timing`.
+    numbers is a series (`tables.layout.schema`). With `keep_unusual`, values that look like typing errors are
+    used (`tables.values.outliers`). `sheet` names the sheet of a workbook. `mapping` is the path of a file
+    with column settings, in place of the one beside the table. For the other fields, see
+    `tables.dates.timing`.
     """
 
     place: str
@@ -49,14 +50,14 @@ class Source:
     @property
     def timing(self) -> Timing:
         """What the member says about the table's times."""
-        from ledgerfed.data.tables.timing import Timing
+        from ledgerfed.data.tables.dates.timing import Timing
 
         return Timing(self.freq, self.agg, self.timezone, self.country, self.season, self.time_format)
 
     def read(self) -> Table:
         """Return the table; NotFoundError, InvalidValueError: there is none, or it cannot be read."""
+        from ledgerfed.data.tables.dates.named_format import times_in
         from ledgerfed.data.tables.listed_series import read_listing
-        from ledgerfed.data.tables.named_format import times_in
         from ledgerfed.data.tables.read import read_dated
 
         named = self.target, self.series
@@ -70,7 +71,7 @@ class Source:
         """Return the table's rows with these other columns; InvalidValueError: it has no value to use."""
         import numpy as np
 
-        from ledgerfed.data.tables.schema import long_rows
+        from ledgerfed.data.tables.layout.schema import long_rows
 
         rows = long_rows(table, layout, columns, zoned=self.timezone is not None)
         if np.isnan(rows.target).all():

@@ -12,7 +12,7 @@ from typing import Any, Final, overload
 import numpy as np
 
 from ledgerfed.data.series.arrays import Integers
-from ledgerfed.data.tables.spellings import Spelling
+from ledgerfed.data.tables.dates.spellings import Spelling
 from ledgerfed.display.notes import on_column
 from ledgerfed.errors import InvalidValueError, NotFoundError
 

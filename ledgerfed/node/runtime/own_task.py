@@ -34,7 +34,8 @@ from ledgerfed.node.runtime.health.state_reporter import StateReporter
 from ledgerfed.node.runtime.node_setup import NodeSetup
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.refusal import refusal_to_train
-from ledgerfed.node.runtime.studies.limits import SiteLimits
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.studies.running.limits import SiteLimits
 from ledgerfed.node.runtime.task import Recorder, Seat, Task, task_for
 from ledgerfed.protocol.configuration import FederationConfig
 
@@ -100,7 +101,7 @@ class OwnTask:
         self._current, self._failures = current, failures
         self._may_fail, self._excuse = may_fail, excuse
         self._files = ExitStack()
-        self._opened: tuple[Task, NodeSetup, TaskMaker] | None = None
+        self._opened: tuple[Task, Site, TaskMaker] | None = None
         self._limits: SiteLimits | None = None
         self._why = ""
         self.error: BaseException | None = None
@@ -125,8 +126,8 @@ class OwnTask:
         """Return what keeps the member's results; None for a stand-in."""
         if self._opened is None:
             return None
-        task, setup, _ = self._opened
-        return task.recorder(setup.site, config, seat)
+        task, site, _ = self._opened
+        return task.recorder(site, config, seat)
 
     @contextmanager
     def attempt(self) -> Iterator[None]:
@@ -159,14 +160,16 @@ class OwnTask:
             return
         try:
             setup = self._current()
+            site, config = setup.site, setup.file.config
+            assert site is not None
             with _LOADING:
-                task = task_for(setup.file.config)
-            self._limits = SiteLimits(setup.site, setup.file.config, setup.signer.address)
-            make = self._files.enter_context(_node_task(task, setup))
+                task = task_for(config)
+            self._limits = SiteLimits(site, config, setup.signer.address)
+            make = self._files.enter_context(_node_task(task, site, config))
         except (Exception, SystemExit) as error:  # noqa: BLE001 - raised again, or told
             self._fail(error)
         else:
-            self._opened, self._why, self.error = (task, setup, make), "", None
+            self._opened, self._why, self.error = (task, site, make), "", None
 
     def _fail(self, error: BaseException) -> None:
         if isinstance(error, _NOT_THE_TASKS) or not self._may_fail():
@@ -179,11 +182,10 @@ class OwnTask:
         self._files.close()
 
 
-def _node_task(task: Task, setup: NodeSetup) -> AbstractContextManager[TaskMaker]:
+def _node_task(task: Task, site: Site, config: FederationConfig) -> AbstractContextManager[TaskMaker]:
     """Return what makes the member's updates in the federation's privacy mode, once its files are read."""
-    config = setup.file.config
-    if refusal := refusal_to_train(setup.site.home):
+    if refusal := refusal_to_train(site.home):
         return nullcontext(partial(stand_in, why=refusal, is_final=True))
     if mode_of(config).hides_updates:
-        return nullcontext(summing(task.summands(setup.site, config)))
-    return task.learner(setup.site, config)
+        return nullcontext(summing(task.summands(site, config)))
+    return task.learner(site, config)

@@ -12,7 +12,7 @@ def tell_privacy(tell: Reporter, config: FederationConfig, *, is_proposer: bool 
     """Say once who learns what of this member's updates, or of its messages in its role."""
     if config.message_plan is not None:
         from ledgerfed.membership.message_plan import MESSAGES
-        from ledgerfed.node.runtime.studies.disclosing import privacy_in_words
+        from ledgerfed.node.runtime.studies.review.disclosing import privacy_in_words
 
         clauses = privacy_in_words(config, is_proposer=is_proposer)
         tell.once("privacy", f"privacy is {'; '.join(clauses)}", privacy=MESSAGES)

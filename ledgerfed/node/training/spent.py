@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
-from ledgerfed.data.modalities.same_ids import plain
+from ledgerfed.data.modalities.patients.same_ids import plain
 from ledgerfed.protocol.hashing import MAX_NUMBER
 
 EARLIEST: Final = -MAX_NUMBER

@@ -3,7 +3,7 @@
 Rules:
 - the model's bytes have its hash, and the manifest names that hash, the round and the contract;
 - whether the contract has certified that manifest under that configuration is on the chain. Each site looks
-  there before it approves (`node.runtime.studies.model_origin`);
+  there before it approves (`node.runtime.studies.proposals.model_origin`);
 - the model gives a site the columns that are named here, and its outcome. No sum depends on it otherwise.
 """
 

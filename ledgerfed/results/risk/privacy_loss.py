@@ -5,8 +5,8 @@ Gaussian noise in each sum. One patient moves a sum by at most SENSITIVITY, in t
 zero-concentrated differential privacy with rho = (SENSITIVITY / scale)^2 / 2, and rho gives (epsilon, delta)
 by the conversion of Canonne, Kamath and Steinke (2020).
 
-Before they send, members compute the same with OpenDP and a margin (`tasks.risk.model.noise`). So any noise
-that they accept also passes here.
+Before they send, members compute the same with OpenDP and a margin (`tasks.risk.model.secure.noise`). So any
+noise that they accept also passes here.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Warns where statistics, which use the rows as given, depart from the proposal for a column.
 
 Rules:
-- whoever has the rows is warned by their proposal (`data.modalities.column_proposal`);
+- whoever has the rows is warned by their proposal (`data.modalities.reading.column_proposal`);
 - a node's result and an audit have no rows. They warn of the plainest cases, as far as the plan shows them:
   levels that differ only in letter case or are `MARKS`, and a range that ends at one of the `NINES`. Table 1
   also warns of a bin that holds such a code, has `min_cell` rows, and lies far from all others;

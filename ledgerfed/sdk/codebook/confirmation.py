@@ -13,8 +13,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
-from ledgerfed.data.tables.headings import plain
-from ledgerfed.data.tables.timing import AGGREGATES
+from ledgerfed.data.tables.dates.timing import AGGREGATES
+from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.wanted_columns import TIMES
 from ledgerfed.sdk.codebook.aliases import Alias

@@ -101,7 +101,7 @@ class Codebook:
         ids = {entry.column: entry for entry in self.of_table(table) if entry.kind is ColumnKind.ID}
         if len(ids) < 2:
             return next(iter(ids.values()), None)
-        from ledgerfed.data.modalities.id_columns import usual_id
+        from ledgerfed.data.modalities.patients.id_columns import usual_id
 
         return next(ids[heading] for heading in (self.id_column, usual_id(ids), *ids) if heading in ids)
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ledgerfed.data.modalities.labels import listed
-from ledgerfed.data.tables.answers import answers_of
+from ledgerfed.data.modalities.reading.labels import listed
+from ledgerfed.data.tables.values.answers import answers_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, Entry
 from ledgerfed.sdk.mappings import MappedColumn

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
-from ledgerfed.data.modalities.column_settings import ColumnSetting
-from ledgerfed.data.tables.headings import plain
+from ledgerfed.data.modalities.reading.column_settings import ColumnSetting
+from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.membership.studies.book import StudyBook
-from ledgerfed.node.runtime.studies.table_check import wanted_by
+from ledgerfed.node.runtime.studies.review.table_check import wanted_by
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.entries import OUTCOMES, Entry, own_table
 from ledgerfed.sdk.datasets import SiteData, settings_of_signature

@@ -7,8 +7,8 @@ from dataclasses import replace
 from functools import cache, cached_property
 from pathlib import Path
 
-from ledgerfed.data.modalities.column_settings import ColumnSettings
-from ledgerfed.data.modalities.id_columns import USUAL_ID, usual_id
+from ledgerfed.data.modalities.patients.id_columns import USUAL_ID, usual_id
+from ledgerfed.data.modalities.reading.column_settings import ColumnSettings
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.protocol.task import STATISTICS

@@ -22,10 +22,10 @@ from dataclasses import dataclass, replace
 from math import isclose, isnan, nan
 from typing import Final
 
-from ledgerfed.data.modalities.column_settings import ColumnSetting, ColumnSettings
-from ledgerfed.data.modalities.labels import listed
-from ledgerfed.data.tables.answers import answers_of
-from ledgerfed.data.tables.headings import plain
+from ledgerfed.data.modalities.reading.column_settings import ColumnSetting, ColumnSettings
+from ledgerfed.data.modalities.reading.labels import listed
+from ledgerfed.data.tables.layout.headings import plain
+from ledgerfed.data.tables.values.answers import answers_of
 from ledgerfed.membership.wanted_columns import IDS, WantedColumn
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.aliases import Alias

@@ -12,7 +12,7 @@ from pathlib import Path
 from ledgerfed.errors import StoreError
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.wanted_columns import WantedColumn
-from ledgerfed.node.runtime.studies.table_check import wanted_by
+from ledgerfed.node.runtime.studies.review.table_check import wanted_by
 from ledgerfed.protocol.task import BUILT_IN
 from ledgerfed.sdk.codebook.aliases import Alias
 from ledgerfed.sdk.codebook.entries import Codebook

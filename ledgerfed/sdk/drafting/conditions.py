@@ -8,7 +8,7 @@ from datetime import date
 from math import nan
 from typing import Any, Final
 
-from ledgerfed.data.modalities.labels import label
+from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.protocol.versions import RULES
 from ledgerfed.sdk.codebook.entries import ColumnKind
 from ledgerfed.sdk.drafting.answers import number_text, read_number

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from ledgerfed.data.modalities.column_settings import column_settings
 from ledgerfed.data.modalities.durations import length_text
 from ledgerfed.data.modalities.encoder import Clock
+from ledgerfed.data.modalities.reading.column_settings import column_settings
 from ledgerfed.data.series.frequency import Rule
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
@@ -25,7 +25,7 @@ from ledgerfed.sdk.drafts import TASKS, SavedDraft
 from ledgerfed.sdk.own_files import inherited_files
 from ledgerfed.store.site_record import entries
 from ledgerfed.tasks.forecast.settings import Decisions
-from ledgerfed.tasks.risk.model.one_table import attributes_encoding
+from ledgerfed.tasks.risk.model.cases.one_table import attributes_encoding
 from ledgerfed.tasks.risk.options import ONE_PASS, RiskPlan
 from ledgerfed.tasks.risk.settings import RiskDecisions
 from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from ledgerfed.data.modalities.source_tables import further_tables
+from ledgerfed.data.modalities.reading.source_tables import further_tables
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.basis import VARIATION
 from ledgerfed.data.regression.observed import observed_in

@@ -16,7 +16,7 @@ from functools import partial
 import numpy as np
 
 from ledgerfed.consensus import RoundInput
-from ledgerfed.data.modalities.same_ids import count_different
+from ledgerfed.data.modalities.patients.same_ids import count_different
 from ledgerfed.data.regression import model_to_theta
 from ledgerfed.errors import FitError
 from ledgerfed.node.rounds.agent import NodeAgent

@@ -75,7 +75,7 @@ class OwnTable:
 
 def tell_table(tell: Reporter, rows: MemberRows, min_series: int) -> None:
     """Say what of a member's table is used, and whether it has series enough to send anything."""
-    from ledgerfed.data.modalities.same_ids import count_different
+    from ledgerfed.data.modalities.patients.same_ids import count_different
     from ledgerfed.tasks.forecast.min_cohort import shortage
 
     for note in rows.notes:

@@ -22,7 +22,7 @@ from ledgerfed.tasks.linked.own_files import withdrawn_at
 from ledgerfed.tasks.linked.progress import progress_lines
 from ledgerfed.tasks.linked.service import prepare_service
 from ledgerfed.tasks.linked.settings import LinkedSettings, plan_of, terms_of
-from ledgerfed.tasks.risk.model.units import decimal
+from ledgerfed.tasks.risk.model.cases.units import decimal
 
 EXPERIMENTAL: Final = "the task linked is experimental: its protocol has had no outside review"
 

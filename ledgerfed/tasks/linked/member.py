@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from ledgerfed.data.modalities.source_tables import further_tables
+from ledgerfed.data.modalities.reading.source_tables import further_tables
 from ledgerfed.display.notes import Weight, alarm, decisive, distinct, kind_of, weight_of
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.files import require_spared, write_whole
@@ -19,7 +19,7 @@ from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.directory import remembered, require_founded
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.inputs import node_inputs
-from ledgerfed.node.runtime.studies.roles import is_proposer
+from ledgerfed.node.runtime.studies.proposals.roles import is_proposer
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.replay.words import Names, namer
 from ledgerfed.results.risk.odds_ratios import MEAN_DEVIATION
@@ -31,9 +31,9 @@ from ledgerfed.tasks.linked.settings import plan_of, terms_of
 if TYPE_CHECKING:
     import pandas as pd
 
-    from ledgerfed.data.modalities.source import Data
+    from ledgerfed.data.modalities.reading.source import Data
     from ledgerfed.tasks.linked.model.linked_model import LinkedModel
-    from ledgerfed.tasks.risk.model.predict import Predictions
+    from ledgerfed.tasks.risk.model.predictions.predict import Predictions
 
 CONTRADICTION: Final = "contradicting reply"
 """The kind of the alarm that a hospital's reply contradicts the others'."""
@@ -134,7 +134,7 @@ class LinkedMember:
         self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None
     ) -> Predictions:
         """Return what `predict` does, with its notes beside it."""
-        from ledgerfed.tasks.risk.model.predict import Predictions
+        from ledgerfed.tasks.risk.model.predictions.predict import Predictions
 
         model = self.model()
         work = work_in(self.directory, self.tell)
@@ -238,7 +238,7 @@ class LinkedMember:
         """Return the model's modalities in the files of the proposal; attributes stand beside the users."""
         from ledgerfed.tasks.linked.model.tables import open_table
         from ledgerfed.tasks.linked.model.users import USERS
-        from ledgerfed.tasks.risk.model.one_table import attributes_encoding
+        from ledgerfed.tasks.risk.model.cases.one_table import attributes_encoding
 
         files = remembered(self.directory)
         if files is None:

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import numpy as np
 
-from ledgerfed.data.modalities.labels import counted
-from ledgerfed.data.modalities.withdrawn import Withdrawn
+from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
+from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.site import Site
@@ -15,7 +15,7 @@ from ledgerfed.node.runtime.storage import patient_record
 from ledgerfed.node.runtime.storage.directory import founded
 from ledgerfed.node.runtime.storage.patient_record import PatientRecord
 from ledgerfed.node.runtime.storage.withdrawal_record import read_record
-from ledgerfed.node.runtime.studies.roles import is_proposer
+from ledgerfed.node.runtime.studies.proposals.roles import is_proposer
 from ledgerfed.protocol.messages import MessagePlan
 from ledgerfed.store.study_folders import consortium_home, is_study
 from ledgerfed.tasks.linked.exchange.noise import require_noise

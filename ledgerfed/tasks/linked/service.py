@@ -17,7 +17,7 @@ from typing import Final
 
 from ledgerfed.consensus.intersection.layout import ANSWERS, REPLIES, SCORES, TABLE
 from ledgerfed.consensus.intersection.table import seal_of
-from ledgerfed.data.modalities.withdrawn import Withdrawn
+from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.files import sync_directory
 from ledgerfed.node.runtime.task import MessageSeat

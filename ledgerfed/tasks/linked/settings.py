@@ -77,7 +77,7 @@ class LinkedSettings(MessageSettings):
         return MessagePlan(PROTOCOL, STEPS, epsilon=self.epsilon, delta=self.delta, note=note)
 
     def require_terms(self) -> None:
-        from ledgerfed.tasks.risk.model.noise import RANGES
+        from ledgerfed.tasks.risk.model.secure.noise import RANGES
 
         MessageSettings.require_terms(self)
         for name, (least, most) in RANGES.items():

@@ -18,12 +18,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.labels import counted, labels, listed
-from ledgerfed.data.modalities.same_ids import compact
-from ledgerfed.data.modalities.site_tables import tables_by_site
-from ledgerfed.data.modalities.source import Data
-from ledgerfed.data.modalities.source import Source as OpenTable
-from ledgerfed.data.modalities.withdrawn import NOBODY
+from ledgerfed.data.modalities.patients.same_ids import compact
+from ledgerfed.data.modalities.patients.site_tables import tables_by_site
+from ledgerfed.data.modalities.patients.withdrawn import NOBODY
+from ledgerfed.data.modalities.reading.labels import counted, labels, listed
+from ledgerfed.data.modalities.reading.source import Data
+from ledgerfed.data.modalities.reading.source import Source as OpenTable
 from ledgerfed.display.notes import Weight, alarm, decisive, distinct, weight_of
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
 from ledgerfed.node.runtime.summing import usual_size
@@ -51,9 +51,9 @@ from ledgerfed.tasks.linked.model.users import Users, open_users, read_users
 from ledgerfed.tasks.linked.options import DELTA, EPSILON
 from ledgerfed.tasks.linked.service import Service, prepare_service
 from ledgerfed.tasks.linked.settings import LinkedSettings
-from ledgerfed.tasks.risk.model.one_table import attributes_encoding
-from ledgerfed.tasks.risk.model.own_settings import OUTCOMES
-from ledgerfed.tasks.risk.model.units import decimal
+from ledgerfed.tasks.risk.model.cases.one_table import attributes_encoding
+from ledgerfed.tasks.risk.model.cases.own_settings import OUTCOMES
+from ledgerfed.tasks.risk.model.cases.units import decimal
 from ledgerfed.tasks.risk.simulation.sites import Progress, one_thread
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.data.modalities.source_tables import main_table
+from ledgerfed.data.modalities.reading.source_tables import main_table
 from ledgerfed.data.tables.listed_series import NEW_VALUES
 from ledgerfed.data.tables.read import files_of
 from ledgerfed.data.tables.source import Source
@@ -23,11 +23,11 @@ from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.versions import NEWEST_RULES, CohortRules
-from ledgerfed.tasks.risk.model.cohort import Cohort, EncodedCases, encode_cases
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.disclosure import shortage
-from ledgerfed.tasks.risk.model.one_table import attributes_encoding, split_off_attributes_by_basis
-from ledgerfed.tasks.risk.model.own_settings import OwnSettings
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort, EncodedCases, encode_cases
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.one_table import attributes_encoding, split_off_attributes_by_basis
+from ledgerfed.tasks.risk.model.cases.own_settings import OwnSettings
+from ledgerfed.tasks.risk.model.privacy.disclosure import shortage
 
 SETTLED_SECONDS: Final = 3.0
 """Files are read when they have stayed as they are for so long: a program may be writing several."""

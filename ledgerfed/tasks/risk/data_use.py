@@ -14,10 +14,10 @@ from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk.basis import RiskBasis, read_risk_basis
 from ledgerfed.tasks.risk.cohort_files import risk_data
-from ledgerfed.tasks.risk.model.data import labelled, read_tables
-from ledgerfed.tasks.risk.model.fit_patients import MOST_ANSWERS, MOST_FITS
-from ledgerfed.tasks.risk.model.one_table import attributes_encoding, split_off_attributes_by_basis
-from ledgerfed.tasks.risk.model.own_settings import OUTCOMES
+from ledgerfed.tasks.risk.model.cases.data import labelled, read_tables
+from ledgerfed.tasks.risk.model.cases.one_table import attributes_encoding, split_off_attributes_by_basis
+from ledgerfed.tasks.risk.model.cases.own_settings import OUTCOMES
+from ledgerfed.tasks.risk.model.secure.fit_patients import MOST_ANSWERS, MOST_FITS
 from ledgerfed.tasks.risk.options import unit_key
 from ledgerfed.tasks.table_patients import named_patients, table_patients
 

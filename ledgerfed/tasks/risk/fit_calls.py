@@ -1,7 +1,7 @@
 """The messages by which members agree that a model is fitted by descent again.
 
-Each fit uses every member's patients once more (`risk.model.fit_patients`), so faulty members must not be
-able to ask for many. Rules:
+Each fit uses every member's patients once more (`risk.model.secure.fit_patients`), so faulty members must not
+be able to ask for many. Rules:
 - a member with enough new outcomes sends a *wish*. A fit follows the wishes of as many members as a sum
   needs, since the new patients of all of them hide each other;
 - one member's *call* is enough, but a node follows calls once in PAUSE_DAYS. Every refit that it answers

@@ -21,7 +21,7 @@ from typing import Final
 
 from ledgerfed.consensus.newton.descent import standing
 from ledgerfed.consensus.newton.totals import totals_are_due
-from ledgerfed.data.modalities.same_ids import plain
+from ledgerfed.data.modalities.patients.same_ids import plain
 from ledgerfed.node.rounds.context import NodeContext
 from ledgerfed.node.rounds.reporting import EVER
 from ledgerfed.node.training.spent import Span
@@ -29,11 +29,11 @@ from ledgerfed.node.training.sum_task import Summand, SumStart
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.risk.descent import Descent, Stage
 from ledgerfed.tasks.risk.fit_calls import FitCalls
-from ledgerfed.tasks.risk.model.case_hashes import Behind, Case, PresentCases, diff_cases
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.descent_task import DescentSums
-from ledgerfed.tasks.risk.model.fit_patients import FitPatients
-from ledgerfed.tasks.risk.model.sum_task import cases_of
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.privacy.case_hashes import Behind, Case, PresentCases, diff_cases
+from ledgerfed.tasks.risk.model.secure.descent_task import DescentSums
+from ledgerfed.tasks.risk.model.secure.fit_patients import FitPatients
+from ledgerfed.tasks.risk.model.secure.sum_task import cases_of
 from ledgerfed.tasks.risk.sizes import outgrown_in_words
 
 NEW_SHARE: Final = 0.5

@@ -24,9 +24,9 @@ from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.risk.basis import AUTO, RiskBasis, regime_in_words
 from ledgerfed.tasks.risk.cohort_files import risk_data
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.units import FEWEST_VALUES
+from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 from ledgerfed.tasks.risk.options import RiskPlan
 from ledgerfed.tasks.risk.partners_modalities import with_modalities
 from ledgerfed.tasks.risk.settings import RiskDecisions
@@ -38,7 +38,7 @@ def proposed(
     """Return the basis that the founder's files give now, and notes on it.
 
     With secure sums, it has only public ranges, unless the plan says `publish_units`.
-    `risk.model.founding.survey` explains `from_entry`.
+    `risk.model.features.founding.survey` explains `from_entry`.
     Raises:
         InvalidValueError: the files cannot be used; or units are missing, and `publish` is false.
         ConfigurationError: an encoder has other weights than the founder's settings name.

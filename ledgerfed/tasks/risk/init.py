@@ -24,7 +24,7 @@ from ledgerfed.tasks.risk.founding import (
     proposed,
     ranges_in_words,
 )
-from ledgerfed.tasks.risk.model.one_table import attributes_settings
+from ledgerfed.tasks.risk.model.cases.one_table import attributes_settings
 from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan, refuse_open_limits, require_fit
 from ledgerfed.tasks.risk.partners_modalities import only_needed
 from ledgerfed.tasks.risk.settings import RiskDecisions

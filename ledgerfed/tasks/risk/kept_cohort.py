@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.node.rounds.reporting import EVER, OLD_ROWS, Reporter
-from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
 
 
 class KeptCohort:

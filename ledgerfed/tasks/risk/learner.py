@@ -2,11 +2,11 @@
 
 Rules:
 - the cases behind an update are in the journal before it leaves, and the next update is made from cases that
-  differ from all of them by enough events, or from the same (`risk.model.disclosure`);
+  differ from all of them by enough events, or from the same (`risk.model.privacy.disclosure`);
 - a node has new data while a round is due (`tasks.risk.due`), and when it may send other cases than those
   behind its update in the last certified round;
-- it calls for rounds until a refit lacks the cases that it has removed or corrected (`risk.model.refit`),
-  also if it may send nothing itself, and for MOST_ROUNDS at most;
+- it calls for rounds until a refit lacks the cases that it has removed or corrected
+  (`risk.model.privacy.refit`), also if it may send nothing itself, and for MOST_ROUNDS at most;
 - a member with too few events sends nothing, but scores the others and receives the model;
 - an error in the member's files stops the node at its start; later it is reported, and the node goes on with
   the cases that it read before.
@@ -35,11 +35,11 @@ from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.risk.basis import RiskBasis, read_risk_basis
 from ledgerfed.tasks.risk.due import FitStatus, fit_status
 from ledgerfed.tasks.risk.kept_cohort import KeptCohort
-from ledgerfed.tasks.risk.model.case_hashes import Behind, PresentCases
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.disclosure import sendable
-from ledgerfed.tasks.risk.model.rare_cases import without_rare
-from ledgerfed.tasks.risk.model.refit import first_refit, last_round_with_case
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.privacy.case_hashes import Behind, PresentCases
+from ledgerfed.tasks.risk.model.privacy.disclosure import sendable
+from ledgerfed.tasks.risk.model.privacy.rare_cases import without_rare
+from ledgerfed.tasks.risk.model.privacy.refit import first_refit, last_round_with_case
 from ledgerfed.tasks.risk.model.task import MOST_ROUNDS, RiskTask
 from ledgerfed.tasks.risk.refit_calls import RefitCalls
 

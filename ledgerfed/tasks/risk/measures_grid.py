@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from ledgerfed.data.gain import GAIN, HIGH, LOW
 from ledgerfed.results.value import NO_FIGURE, Grid
-from ledgerfed.tasks.risk.model.measuring import AUROC_OF_TIME, CENSORED
+from ledgerfed.tasks.risk.model.measures.measuring import AUROC_OF_TIME, CENSORED
 
 _MEASURES: Final = {
     "cases": ("Cases", ",.0f"),

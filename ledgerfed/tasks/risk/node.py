@@ -71,9 +71,9 @@ def prepare_summands(site: Site, config: FederationConfig) -> Callable[[NodeCont
     # Imported here, so that a node with open updates never loads the code of secure aggregation.
     from ledgerfed.tasks.risk.fit_calls import FitCalls
     from ledgerfed.tasks.risk.fits import NodeFits
-    from ledgerfed.tasks.risk.model.descent_task import DescentSums
-    from ledgerfed.tasks.risk.model.noise import require_guarantee
-    from ledgerfed.tasks.risk.model.sum_choice import spent_ids, sums_of
+    from ledgerfed.tasks.risk.model.secure.descent_task import DescentSums
+    from ledgerfed.tasks.risk.model.secure.noise import require_guarantee
+    from ledgerfed.tasks.risk.model.secure.sum_choice import spent_ids, sums_of
 
     files = _read_cohort_files(site, config, for_secure_sums=True)
 

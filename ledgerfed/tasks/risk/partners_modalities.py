@@ -14,8 +14,8 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Feature, Scale
 from ledgerfed.membership.modality_tables import ModalitySettings, kept_settings
 from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
-from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.units import Design, column_of
+from ledgerfed.tasks.risk.model.cases.units import Design, column_of
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 
 Modalities = Mapping[str, ModalitySettings]
 

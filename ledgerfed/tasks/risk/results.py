@@ -18,8 +18,8 @@ from ledgerfed.results.value import Results, Table
 from ledgerfed.tasks.risk.drift.watch import measure_drift
 from ledgerfed.tasks.risk.measures_grid import measures_grid
 from ledgerfed.tasks.risk.member import NoOwnCasesWarning, RiskMember
-from ledgerfed.tasks.risk.model.measuring import CENSORED, WEIGHTED
-from ledgerfed.tasks.risk.model.model_kinds import KIND, LEGEND
+from ledgerfed.tasks.risk.model.measures.measuring import CENSORED, WEIGHTED
+from ledgerfed.tasks.risk.model.personalisation.model_kinds import KIND, LEGEND
 
 if TYPE_CHECKING:
     import pandas as pd

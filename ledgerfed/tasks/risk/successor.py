@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from ledgerfed.data.tables.headings import plain
+from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.display.wording import Wording, compose, join
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.data_use import modality_holds
@@ -21,9 +21,9 @@ from ledgerfed.protocol.versions import RULES
 from ledgerfed.results.risk.feature_words import column_words
 from ledgerfed.tasks.risk.cohort_files import has_attributes
 from ledgerfed.tasks.risk.init import proposal_of, risk_founder
-from ledgerfed.tasks.risk.model.needed_history import history_in_words
-from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, attributes_encoding
-from ledgerfed.tasks.risk.model.options import regime_setting
+from ledgerfed.tasks.risk.model.cases.one_table import ATTRIBUTES, attributes_encoding
+from ledgerfed.tasks.risk.model.features.options import regime_setting
+from ledgerfed.tasks.risk.model.predictions.needed_history import history_in_words
 from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan
 from ledgerfed.tasks.risk.partners_modalities import kept_from
 from ledgerfed.tasks.risk.settings import RiskDecisions

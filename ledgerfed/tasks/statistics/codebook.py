@@ -25,12 +25,12 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
-from ledgerfed.data.modalities.column_proposal import FEW_NUMBERS, FEWEST_BESIDE_CODE
-from ledgerfed.data.modalities.labels import label
+from ledgerfed.data.modalities.reading.column_proposal import FEW_NUMBERS, FEWEST_BESIDE_CODE
+from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.data.tables.answers import answers_of
-from ledgerfed.data.tables.keys import distinct
-from ledgerfed.data.tables.missing_codes import codes_among
+from ledgerfed.data.tables.layout.keys import distinct
+from ledgerfed.data.tables.values.answers import answers_of
+from ledgerfed.data.tables.values.missing_codes import codes_among
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import (
     BINOMIAL,

@@ -1,8 +1,8 @@
 """Reads one column of a site's table as its entry in the codebook says.
 
 Rules:
-- cells are read as everywhere (`modalities.cells`): NA, dots and ? are missing, and a limit such as <0.01
-  stands in for its value. A level of the codebook is that level, whatever else it could mean;
+- cells are read as everywhere (`modalities.table_encoders.cells`): NA, dots and ? are missing, and a limit
+  such as <0.01 stands in for its value. A level of the codebook is that level, whatever else it could mean;
 - yes and no are numbers only in an event, or in a range from 0 to 1;
 - dates become days since 1970, with a time of day as a fraction. A column of numbers holds these already;
 - a time with a zone counts as the clocks there show it;
@@ -20,18 +20,18 @@ from typing import TYPE_CHECKING, Final, NoReturn
 
 import numpy as np
 
-from ledgerfed.data.modalities.cells import MARKS, NO_LEVEL, Cells, read_cells
-from ledgerfed.data.modalities.clocks import read_clock
-from ledgerfed.data.modalities.column_proposal import propose_column
 from ledgerfed.data.modalities.durations import DAY
 from ledgerfed.data.modalities.encoder import Clock
-from ledgerfed.data.modalities.labels import Codes, coded, counted, label, listed
-from ledgerfed.data.modalities.missing_words import rare_words
-from ledgerfed.data.modalities.other_names import as_missing
+from ledgerfed.data.modalities.reading.clocks import read_clock
+from ledgerfed.data.modalities.reading.column_proposal import propose_column
+from ledgerfed.data.modalities.reading.labels import Codes, coded, counted, label, listed
+from ledgerfed.data.modalities.reading.other_names import as_missing
+from ledgerfed.data.modalities.table_encoders.cells import MARKS, NO_LEVEL, Cells, read_cells
+from ledgerfed.data.modalities.table_encoders.missing_words import rare_words
 from ledgerfed.data.series.arrays import Booleans, Floats
-from ledgerfed.data.tables.missing_codes import CODES, is_code
-from ledgerfed.data.tables.numbers import MISSING, NOT_AVAILABLE, is_number
-from ledgerfed.data.tables.times import is_time
+from ledgerfed.data.tables.dates.times import is_time
+from ledgerfed.data.tables.values.missing_codes import CODES, is_code
+from ledgerfed.data.tables.values.numbers import MISSING, NOT_AVAILABLE, is_number
 from ledgerfed.display.notes import Note
 from ledgerfed.display.text import without_middle
 from ledgerfed.errors import InvalidValueError

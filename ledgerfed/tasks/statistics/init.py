@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
-from ledgerfed.data.tables.named_format import times_in
+from ledgerfed.data.tables.dates.named_format import times_in
 from ledgerfed.data.tables.read import read_table
 from ledgerfed.data.tables.source import Source
 from ledgerfed.data.tables.table import Kind, Table

@@ -16,9 +16,9 @@ from math import isnan, nan
 
 import numpy as np
 
-from ledgerfed.data.modalities.labels import label
+from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.data.tables.answers import answers_of
+from ledgerfed.data.tables.values.answers import answers_of
 from ledgerfed.protocol.statistics.analysis_plan import Variable
 
 

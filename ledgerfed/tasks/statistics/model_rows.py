@@ -7,8 +7,8 @@ from typing import Any
 
 import numpy as np
 
-from ledgerfed.data.modalities.same_ids import plain
-from ledgerfed.data.modalities.withdrawn import short_hash
+from ledgerfed.data.modalities.patients.same_ids import plain
+from ledgerfed.data.modalities.patients.withdrawn import short_hash
 from ledgerfed.display.notes import subject_of
 from ledgerfed.membership.scored_cases import ScoredCases
 from ledgerfed.node.runtime.site import Site

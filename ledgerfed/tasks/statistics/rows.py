@@ -18,12 +18,12 @@ from typing import TYPE_CHECKING, Any, Final, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from ledgerfed.data.modalities.labels import counted, labels, listed
-from ledgerfed.data.modalities.other_names import renaming, similar_name
-from ledgerfed.data.modalities.patient_counts import count_patients, number_patients
-from ledgerfed.data.modalities.same_ids import merged_note
-from ledgerfed.data.modalities.source import find_name
-from ledgerfed.data.modalities.withdrawn import Withdrawn
+from ledgerfed.data.modalities.patients.patient_counts import count_patients, number_patients
+from ledgerfed.data.modalities.patients.same_ids import merged_note
+from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
+from ledgerfed.data.modalities.reading.labels import counted, labels, listed
+from ledgerfed.data.modalities.reading.other_names import renaming, similar_name
+from ledgerfed.data.modalities.reading.source import find_name
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.files import write_whole

@@ -9,8 +9,8 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.cells import quartiles_of, read_cells
-from ledgerfed.data.modalities.labels import labels
+from ledgerfed.data.modalities.reading.labels import labels
+from ledgerfed.data.modalities.table_encoders.cells import quartiles_of, read_cells
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.wanted_columns import IDS, ColumnCount, WantedColumn

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ledgerfed.data.modalities.source import with_time_format
+from ledgerfed.data.modalities.reading.source import with_time_format
 from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.encoding_work import work_in
@@ -20,20 +20,20 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.network.member import NetworkMember, certified_in, open_network
 from ledgerfed.tasks.risk.cohort_files import cohort_in_words, own_cohort, own_settings, risk_data
-from ledgerfed.tasks.risk.model.checks import without
-from ledgerfed.tasks.risk.model.data import encode_asked
-from ledgerfed.tasks.risk.model.doubtful_values import checked_values
-from ledgerfed.tasks.risk.model.predict import (
+from ledgerfed.tasks.risk.model.cases.data import encode_asked
+from ledgerfed.tasks.risk.model.cases.units import design_of
+from ledgerfed.tasks.risk.model.cases.withdrawn_cases import for_prediction
+from ledgerfed.tasks.risk.model.data_checks.checks import without
+from ledgerfed.tasks.risk.model.predictions.doubtful_values import checked_values
+from ledgerfed.tasks.risk.model.predictions.predict import (
     Predictions,
     asked_cases,
     doubts,
     require_round,
     with_round_and_model,
 )
-from ledgerfed.tasks.risk.model.short_history import with_short_histories
-from ledgerfed.tasks.risk.model.since_entry import TrainingEntries, with_entry
-from ledgerfed.tasks.risk.model.units import design_of
-from ledgerfed.tasks.risk.model.withdrawn_cases import for_prediction
+from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
+from ledgerfed.tasks.risk.model.predictions.since_entry import TrainingEntries, with_entry
 from ledgerfed.tasks.risk.withdrawal.methods import Withdrawing
 from ledgerfed.tasks.transformer.model.risk_ensemble import Ensemble, comparison
 from ledgerfed.tasks.transformer.model.risk_inputs import COHORT_RULES, Examples, RiskNetwork, with_waveforms
@@ -41,7 +41,7 @@ from ledgerfed.tasks.transformer.model.risk_inputs import COHORT_RULES, Examples
 if TYPE_CHECKING:
     import pandas as pd
 
-    from ledgerfed.data.modalities.source import Data
+    from ledgerfed.data.modalities.reading.source import Data
 
 
 @dataclass(frozen=True, slots=True, eq=False)

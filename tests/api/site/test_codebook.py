@@ -14,9 +14,9 @@ from support.federations.custodian_office import ARM, IN_WEEKS, PLAN, cases, ope
 from support.federations.served_studies import HERE
 
 import ledgerfed as lf
-from ledgerfed.data.tables import sql
+from ledgerfed.data.tables.formats import sql
 from ledgerfed.membership.wanted_columns import WantedColumn
-from ledgerfed.node.runtime.studies.table_check import with_units_of_training
+from ledgerfed.node.runtime.studies.review.table_check import with_units_of_training
 from ledgerfed.sdk.codebook.labels import study_entries
 from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.store.site_record import check_record, entries

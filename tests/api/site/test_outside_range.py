@@ -12,7 +12,7 @@ from support.statistics.shown_studies import TABLE_ONE, study_of, walk_of
 import ledgerfed as lf
 from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.studies.genesis import planned_configuration
-from ledgerfed.node.runtime.studies.roles import own_address
+from ledgerfed.node.runtime.studies.proposals.roles import own_address
 from ledgerfed.protocol.charter import LONGEST_TEXT
 from ledgerfed.protocol.statistics.analysis_plan import read_plan
 from ledgerfed.results.statistics.outside_range import statement_on

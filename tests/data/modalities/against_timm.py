@@ -13,7 +13,7 @@ import timm
 import torch
 from support.risk.image_networks import CHANNELS, IMAGE, generated_weights, write_network
 
-from ledgerfed.data.modalities import image_network
+from ledgerfed.data.modalities.imaging import image_network
 
 VECTORS = Path(__file__).parents[2] / "vectors/resnet.json"
 

@@ -7,7 +7,7 @@ import pandas as pd
 import pyarrow as pa
 import pytest
 
-from ledgerfed.data.modalities.source import open_source
+from ledgerfed.data.modalities.reading.source import open_source
 
 DAYS = pa.chunked_array([[date(1970, 1, 2)], [None, date(9999, 12, 31)]])
 

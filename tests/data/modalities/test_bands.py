@@ -10,11 +10,11 @@ import soundfile
 import wfdb
 from support.risk.media_tables import cases, encoded, listed, named, notes
 
-from ledgerfed.data.modalities import band_windows
 from ledgerfed.data.modalities.encode import settle
 from ledgerfed.data.modalities.encoder import Cases, Clock, Work
 from ledgerfed.data.modalities.folder import folder_table
-from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.modalities.reading.read import read_modality
+from ledgerfed.data.modalities.signals import band_windows
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 
 RATE = 400

@@ -4,10 +4,10 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from ledgerfed.data.modalities.cases.outcomes import read_cases, read_outcomes
 from ledgerfed.data.modalities.encode import encode, settle
-from ledgerfed.data.modalities.outcomes import read_cases, read_outcomes
-from ledgerfed.data.modalities.read import read_modality
-from ledgerfed.data.tables.numbers import NOT_AVAILABLE, read_numbers
+from ledgerfed.data.modalities.reading.read import read_modality
+from ledgerfed.data.tables.values.numbers import NOT_AVAILABLE, read_numbers
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
 

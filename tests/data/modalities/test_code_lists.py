@@ -4,9 +4,9 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from ledgerfed.data.modalities import labels
-from ledgerfed.data.modalities.code_lists import code_column
 from ledgerfed.data.modalities.encoder import Clock, ModalityTable
+from ledgerfed.data.modalities.reading import labels
+from ledgerfed.data.modalities.table_encoders.code_lists import code_column
 
 
 def table_of(**columns):

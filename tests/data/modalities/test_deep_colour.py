@@ -6,7 +6,7 @@ import zlib
 import numpy as np
 import pytest
 
-from ledgerfed.data.modalities.image_files import read_image
+from ledgerfed.data.modalities.imaging.image_files import read_image
 from ledgerfed.errors import InvalidValueError
 
 SIZE = 16

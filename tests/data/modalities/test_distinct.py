@@ -4,10 +4,10 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from ledgerfed.data.modalities.clocks import read_clock
-from ledgerfed.data.modalities.distinct import for_each
-from ledgerfed.data.modalities.labels import among, coded, label, positions
-from ledgerfed.data.tables import missing_codes
+from ledgerfed.data.modalities.reading.clocks import read_clock
+from ledgerfed.data.modalities.reading.distinct import for_each
+from ledgerfed.data.modalities.reading.labels import among, coded, label, positions
+from ledgerfed.data.tables.values import missing_codes
 
 RNG = np.random.default_rng(0)
 CELLS = np.array(["b", " b", 7, 7.0, "007", None, np.nan, *map(str, range(40))], dtype=object)

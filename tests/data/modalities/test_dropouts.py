@@ -8,11 +8,11 @@ import soundfile
 from scipy.signal import lfilter
 from support.risk.media_tables import cases, encoded, listed, named, notes
 
-from ledgerfed.data.modalities.dropouts import lost_samples
 from ledgerfed.data.modalities.encode import settle
 from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.data.modalities.raw_windows import raw_windows, window_of
-from ledgerfed.data.modalities.waveform import waveform_features
+from ledgerfed.data.modalities.signals.dropouts import lost_samples
+from ledgerfed.data.modalities.signals.raw_windows import raw_windows, window_of
+from ledgerfed.data.modalities.signals.waveform import waveform_features
 from ledgerfed.errors import InvalidValueError
 
 T = np.arange(1200)

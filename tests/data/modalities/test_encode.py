@@ -10,9 +10,9 @@ import pytest
 
 from ledgerfed.data.modalities import encode as encoding_module
 from ledgerfed.data.modalities import registry
+from ledgerfed.data.modalities.cases.outcomes import read_cases
 from ledgerfed.data.modalities.encode import encode, settle
-from ledgerfed.data.modalities.outcomes import read_cases
-from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.modalities.reading.read import read_modality
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 
 PLUGIN = """

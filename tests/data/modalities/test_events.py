@@ -4,10 +4,10 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from ledgerfed.data.modalities.cases.outcomes import read_cases, read_outcomes
 from ledgerfed.data.modalities.encode import encode, settle
-from ledgerfed.data.modalities.event_settings import MOST_CODES
-from ledgerfed.data.modalities.outcomes import read_cases, read_outcomes
-from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.modalities.reading.read import read_modality
+from ledgerfed.data.modalities.table_encoders.event_settings import MOST_CODES
 from ledgerfed.data.tables.read import files_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding

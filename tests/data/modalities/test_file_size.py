@@ -6,7 +6,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from ledgerfed.data.modalities.source import open_source
+from ledgerfed.data.modalities.reading.source import open_source
 from ledgerfed.data.tables.read import read_dated, read_table
 
 ROWS, COPIES = 40, 70

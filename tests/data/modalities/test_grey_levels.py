@@ -5,7 +5,7 @@ import pydicom
 import pytest
 from PIL import Image
 
-from ledgerfed.data.modalities.image_files import read_image, shown
+from ledgerfed.data.modalities.imaging.image_files import read_image, shown
 from ledgerfed.errors import InvalidValueError
 
 SIZE = 48

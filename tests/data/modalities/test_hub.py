@@ -14,10 +14,10 @@ from support.risk.image_networks import generated_weights, write_network
 from support.risk.media_tables import cases, encoded, listed
 from support.risk.model_hub import BLOCK_PAGE, kept, model_hub
 
-from ledgerfed.data.modalities import image_network
 from ledgerfed.data.modalities.encode import settle
 from ledgerfed.data.modalities.hub import download
-from ledgerfed.data.modalities.network_folders import DEFAULT_NETWORK
+from ledgerfed.data.modalities.imaging import image_network
+from ledgerfed.data.modalities.imaging.network_folders import DEFAULT_NETWORK
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 
 pytestmark = pytest.mark.integration
@@ -244,5 +244,7 @@ def test_the_released_download_leaves_the_file_at_its_path(hub, versions, tmp_pa
 
 @pytest.mark.slow
 def test_huggingface_hub_is_imported_only_for_a_download() -> None:
-    program = "import sys, ledgerfed.data.modalities.images; sys.exit('huggingface_hub' in sys.modules)"
+    program = (
+        "import sys, ledgerfed.data.modalities.imaging.images; sys.exit('huggingface_hub' in sys.modules)"
+    )
     assert finished([sys.executable, "-c", program]).returncode == 0

@@ -13,12 +13,12 @@ from PIL import Image
 from support.risk.image_networks import generated_weights, write_network
 from support.risk.media_tables import cases, encoded, listed, notes
 
-from ledgerfed.data.modalities import image_network, images
 from ledgerfed.data.modalities.cache import Cache
 from ledgerfed.data.modalities.encode import settle
 from ledgerfed.data.modalities.encoder import Scale, Work
-from ledgerfed.data.modalities.image_files import read_image
-from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.modalities.imaging import image_network, images
+from ledgerfed.data.modalities.imaging.image_files import read_image
+from ledgerfed.data.modalities.reading.read import read_modality
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 
 GREY = (np.add.outer(np.arange(32) * 5, np.arange(32) * 2) + 20).astype(np.uint8)

@@ -4,9 +4,9 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from ledgerfed.data.modalities.cases.outcomes import read_cases
 from ledgerfed.data.modalities.encode import encode, settle
-from ledgerfed.data.modalities.outcomes import read_cases
-from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.modalities.reading.read import read_modality
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
 

@@ -6,11 +6,11 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from ledgerfed.data.modalities.cases.event_log import at_risk, default_every
+from ledgerfed.data.modalities.cases.outcomes import latest_cases, read_cases, read_outcomes
 from ledgerfed.data.modalities.durations import duration_text, parse_duration
 from ledgerfed.data.modalities.encoder import Clock
-from ledgerfed.data.modalities.event_log import at_risk, default_every
-from ledgerfed.data.modalities.outcomes import latest_cases, read_cases, read_outcomes
-from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.modalities.reading.read import read_modality
 from ledgerfed.errors import InvalidValueError
 
 

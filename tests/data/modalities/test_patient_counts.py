@@ -3,7 +3,7 @@
 import numpy as np
 import pandas as pd
 
-from ledgerfed.data.modalities.patient_counts import count_patients, number_patients
+from ledgerfed.data.modalities.patients.patient_counts import count_patients, number_patients
 
 
 def test_all_spellings_of_an_id_are_one_patient():

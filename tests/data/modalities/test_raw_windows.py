@@ -9,7 +9,7 @@ from support.risk.media_tables import cases, listed
 
 from ledgerfed.data.modalities.encode import settle
 from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.data.modalities.raw_windows import Window, raw_windows, window_of
+from ledgerfed.data.modalities.signals.raw_windows import Window, raw_windows, window_of
 
 
 def written(folder, rate=360, channels=2, gain=0.3, spoiled_from=70):

@@ -8,11 +8,11 @@ import pandas as pd
 import polars as pl
 import pytest
 
-from ledgerfed.data.modalities import parquet_frames, source
 from ledgerfed.data.modalities.encode import settle
 from ledgerfed.data.modalities.encoder import Clock
-from ledgerfed.data.modalities.read import read_modality
-from ledgerfed.data.modalities.variables import variables_of
+from ledgerfed.data.modalities.reading import parquet_frames, source
+from ledgerfed.data.modalities.reading.read import read_modality
+from ledgerfed.data.modalities.table_encoders.variables import variables_of
 from ledgerfed.errors import InvalidValueError, NotFoundError
 
 ROWS = pd.DataFrame(

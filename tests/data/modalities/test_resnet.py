@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from support.risk.image_networks import IMAGE, generated_weights, write_network
 
-from ledgerfed.data.modalities.resnet import ResNet
+from ledgerfed.data.modalities.imaging.resnet import ResNet
 from ledgerfed.data.safetensors import read_tensors
 
 OF_TIMM = json.loads((Path(__file__).parents[2] / "vectors/resnet.json").read_text())

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from ledgerfed.data.modalities.same_ids import compact, is_distinctive
+from ledgerfed.data.modalities.patients.same_ids import compact, is_distinctive
 
 
 @pytest.mark.parametrize(

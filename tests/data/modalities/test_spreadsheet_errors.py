@@ -4,10 +4,10 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from ledgerfed.data.modalities.read import read_modality
-from ledgerfed.data.modalities.variables import variables_of
-from ledgerfed.data.tables.numbers import SPREADSHEET_ERRORS
+from ledgerfed.data.modalities.reading.read import read_modality
+from ledgerfed.data.modalities.table_encoders.variables import variables_of
 from ledgerfed.data.tables.read import read_dated
+from ledgerfed.data.tables.values.numbers import SPREADSHEET_ERRORS
 from ledgerfed.display.notes import kind_of, subject_of
 
 

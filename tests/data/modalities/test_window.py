@@ -7,11 +7,11 @@ import pandas as pd
 import pytest
 from statsmodels.regression.linear_model import yule_walker
 
-from ledgerfed.data.modalities import history
+from ledgerfed.data.modalities.cases.outcomes import read_cases
 from ledgerfed.data.modalities.encode import encode, settle
 from ledgerfed.data.modalities.encoder import Scale
-from ledgerfed.data.modalities.outcomes import read_cases
-from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.modalities.reading.read import read_modality
+from ledgerfed.data.modalities.table_encoders import history
 from ledgerfed.errors import InvalidValueError
 
 REFERENCE = {

@@ -7,9 +7,11 @@ import pandas as pd
 import pytest
 
 from ledgerfed import limits
-from ledgerfed.data.modalities.source import open_source
-from ledgerfed.data.tables import cell_spans, delimited, plain_numbers, read
-from ledgerfed.data.tables.plain_numbers import NumberCells
+from ledgerfed.data.modalities.reading.source import open_source
+from ledgerfed.data.tables import read
+from ledgerfed.data.tables.formats import cell_spans, delimited
+from ledgerfed.data.tables.values import plain_numbers
+from ledgerfed.data.tables.values.plain_numbers import NumberCells
 from ledgerfed.errors import InvalidValueError
 
 STRAYS = (

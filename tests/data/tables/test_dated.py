@@ -13,11 +13,11 @@ import pytest
 from openpyxl import Workbook
 from support.forecast.written_tables import DAYS, VALUES, daily_rows, written
 
+from ledgerfed.data.tables.dates.spellings import Spelling
+from ledgerfed.data.tables.dates.timing import Timing
+from ledgerfed.data.tables.formats.simulation_files import read_files
 from ledgerfed.data.tables.read import read_dated, read_table, written_like
-from ledgerfed.data.tables.simulation_files import read_files
-from ledgerfed.data.tables.spellings import Spelling
 from ledgerfed.data.tables.table import Kind
-from ledgerfed.data.tables.timing import Timing
 from ledgerfed.errors import InvalidValueError, NotFoundError
 
 MONTHS = pd.date_range("2021-01-01", periods=36, freq="MS")

@@ -10,12 +10,12 @@ import ledgerfed as lf
 from ledgerfed.data.datasets.transit import load_transit
 from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.series.frequency import DAY
-from ledgerfed.data.tables.far_dates import far_away
+from ledgerfed.data.tables.dates.far_dates import far_away
+from ledgerfed.data.tables.grid.series_rows import SeriesRows
 from ledgerfed.data.tables.member import read_member
-from ledgerfed.data.tables.missing_codes import coded
-from ledgerfed.data.tables.outliers import without_unusual
-from ledgerfed.data.tables.series_rows import SeriesRows
 from ledgerfed.data.tables.source import Source
+from ledgerfed.data.tables.values.missing_codes import coded
+from ledgerfed.data.tables.values.outliers import without_unusual
 
 WEEK = np.array([100.0, 105, 110, 110, 130, 70, 50])
 

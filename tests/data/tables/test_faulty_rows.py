@@ -6,9 +6,9 @@ import pytest
 
 from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.series.frequency import DAY
+from ledgerfed.data.tables.formats.simulation_files import read_files
 from ledgerfed.data.tables.member import read_member
 from ledgerfed.data.tables.profile import survey
-from ledgerfed.data.tables.simulation_files import read_files
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ledgerfed.data.tables.first_lines import series_in_columns
+from ledgerfed.data.tables.formats.first_lines import series_in_columns
 
 
 @pytest.mark.parametrize(

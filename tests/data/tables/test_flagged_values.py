@@ -6,7 +6,7 @@ import pandas as pd
 import pytest
 from support.forecast.written_tables import written
 
-from ledgerfed.data.tables.simulation_files import read_files
+from ledgerfed.data.tables.formats.simulation_files import read_files
 from ledgerfed.errors import InvalidValueError
 
 MONTHS = pd.date_range("2021-01-01", periods=36, freq="MS")

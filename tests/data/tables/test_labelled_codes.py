@@ -2,7 +2,7 @@
 
 import pytest
 
-from ledgerfed.data.tables.value_labels import with_labels
+from ledgerfed.data.tables.formats.value_labels import with_labels
 
 WEIGHTS, AGES = range(45, 130), range(30, 88)
 

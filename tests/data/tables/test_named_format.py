@@ -8,13 +8,13 @@ import pandas as pd
 import polars as pl
 import pytest
 
-from ledgerfed.data.modalities.source import open_source, with_time_format
-from ledgerfed.data.modalities.source_tables import further_tables
+from ledgerfed.data.modalities.reading.source import open_source, with_time_format
+from ledgerfed.data.modalities.reading.source_tables import further_tables
+from ledgerfed.data.tables.dates.frame_times import read_frame_times
+from ledgerfed.data.tables.dates.named_format import checked_format, format_like, iso_cells, times_in
+from ledgerfed.data.tables.dates.timing import Timing
 from ledgerfed.data.tables.frame_columns import opened
-from ledgerfed.data.tables.frame_times import read_frame_times
-from ledgerfed.data.tables.named_format import checked_format, format_like, iso_cells, times_in
 from ledgerfed.data.tables.source import Source
-from ledgerfed.data.tables.timing import Timing
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.forecast.simulation.frames import Frames
 from ledgerfed.tasks.risk.cohort_files import risk_data

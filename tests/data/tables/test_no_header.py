@@ -5,9 +5,9 @@ import pandas as pd
 import pytest
 
 import ledgerfed as lf
-from ledgerfed.data.modalities.source import open_source
-from ledgerfed.data.tables.headers import NO_HEADER
-from ledgerfed.data.tables.new_study import new_study
+from ledgerfed.data.modalities.reading.source import open_source
+from ledgerfed.data.tables.layout.headers import NO_HEADER
+from ledgerfed.data.tables.layout.new_study import new_study
 from ledgerfed.data.tables.read import read_dated, read_table
 from ledgerfed.display.notes import Weight, kind_of, weight_of
 from ledgerfed.errors import InvalidValueError

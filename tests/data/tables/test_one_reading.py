@@ -4,9 +4,9 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from ledgerfed.data.modalities.outcomes import read_outcomes
-from ledgerfed.data.modalities.read import read_modality
-from ledgerfed.data.modalities.variables import variables_of
+from ledgerfed.data.modalities.cases.outcomes import read_outcomes
+from ledgerfed.data.modalities.reading.read import read_modality
+from ledgerfed.data.modalities.table_encoders.variables import variables_of
 from ledgerfed.data.tables.read import read_dated
 from ledgerfed.data.tables.table import Kind
 from ledgerfed.errors import InvalidValueError

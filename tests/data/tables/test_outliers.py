@@ -18,9 +18,9 @@ from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.series.frequency import DAY
 from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.data.tables.member import read_member
-from ledgerfed.data.tables.outliers import unusual
 from ledgerfed.data.tables.profile import survey
 from ledgerfed.data.tables.source import Source
+from ledgerfed.data.tables.values.outliers import unusual
 from ledgerfed.tasks.forecast.model.training.reading import read_table
 
 SLIP = "uni, 2026-12-19: "

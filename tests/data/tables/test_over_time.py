@@ -13,9 +13,9 @@ import ledgerfed as lf
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.series.frequency import DAY
 from ledgerfed.data.tables.dataframe import read_series
+from ledgerfed.data.tables.dates.timing import Timing
 from ledgerfed.data.tables.member import read_member
 from ledgerfed.data.tables.source import Source
-from ledgerfed.data.tables.timing import Timing
 from ledgerfed.display.notes import Weight, kind_of, weight_of
 from ledgerfed.errors import InvalidValueError
 

@@ -9,11 +9,11 @@ import pytest
 from support.forecast.written_tables import written
 
 from ledgerfed import limits
-from ledgerfed.data.tables import parquet
-from ledgerfed.data.tables.missing_codes import coded
-from ledgerfed.data.tables.outliers import without_unusual
-from ledgerfed.data.tables.series_rows import SeriesRows
-from ledgerfed.data.tables.simulation_files import read_files
+from ledgerfed.data.tables.formats import parquet
+from ledgerfed.data.tables.formats.simulation_files import read_files
+from ledgerfed.data.tables.grid.series_rows import SeriesRows
+from ledgerfed.data.tables.values.missing_codes import coded
+from ledgerfed.data.tables.values.outliers import without_unusual
 from ledgerfed.errors import InvalidValueError
 
 MONTHS = pd.date_range("2001-01-01", periods=36, freq="MS")

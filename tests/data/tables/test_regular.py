@@ -10,11 +10,11 @@ from ledgerfed.data.regression import Basis
 from ledgerfed.data.series.frequency import DAY, Frequency, Rule
 from ledgerfed.data.tables import dataframe, panels
 from ledgerfed.data.tables.dataframe import read_series
+from ledgerfed.data.tables.dates.timing import Timing
 from ledgerfed.data.tables.member import read_member
 from ledgerfed.data.tables.profile import survey
 from ledgerfed.data.tables.public_holidays import CALENDAR, PUBLIC_HOLIDAY
 from ledgerfed.data.tables.source import Source
-from ledgerfed.data.tables.timing import Timing
 from ledgerfed.errors import InvalidValueError, NotFoundError
 
 DAYS = pd.date_range("2025-01-06", periods=42)

@@ -9,11 +9,11 @@ import pytest
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.series.frequency import DAY
 from ledgerfed.data.tables.dataframe import read_series
+from ledgerfed.data.tables.dates.timing import AGGREGATES, OVER_TIME, Timing
 from ledgerfed.data.tables.frame_columns import Columns
 from ledgerfed.data.tables.joining import joined
 from ledgerfed.data.tables.member import read_member
 from ledgerfed.data.tables.source import Source
-from ledgerfed.data.tables.timing import AGGREGATES, OVER_TIME, Timing
 from ledgerfed.errors import InvalidValueError
 
 

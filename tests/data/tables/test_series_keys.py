@@ -8,10 +8,10 @@ import numpy as np
 import pytest
 from support.forecast.written_tables import DAYS, daily_rows, written
 
+from ledgerfed.data.tables.dates.timing import Timing
+from ledgerfed.data.tables.formats.simulation_files import read_files
+from ledgerfed.data.tables.layout.schema import lay_out, long_rows
 from ledgerfed.data.tables.read import read_dated
-from ledgerfed.data.tables.schema import lay_out, long_rows
-from ledgerfed.data.tables.simulation_files import read_files
-from ledgerfed.data.tables.timing import Timing
 from ledgerfed.errors import InvalidValueError, NotFoundError
 
 

@@ -6,8 +6,8 @@ import pytest
 from support.forecast.daily_series import daily
 from support.forecast.written_tables import DAYS, VALUES, daily_rows, written
 
+from ledgerfed.data.tables.formats.simulation_files import read_files
 from ledgerfed.data.tables.read import read_table
-from ledgerfed.data.tables.simulation_files import read_files
 from ledgerfed.data.tables.table import Kind
 from ledgerfed.errors import InvalidValueError, NotFoundError
 

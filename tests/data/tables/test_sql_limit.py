@@ -3,7 +3,7 @@
 import pytest
 
 from ledgerfed import limits
-from ledgerfed.data.tables.sql import run_query
+from ledgerfed.data.tables.formats.sql import run_query
 from ledgerfed.errors import InvalidValueError
 
 pytestmark = pytest.mark.integration

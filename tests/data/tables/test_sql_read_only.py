@@ -8,9 +8,9 @@ import pytest
 from sqlalchemy import create_engine
 from support.harness.waiting import PATIENCE
 
-from ledgerfed.data.tables import sql_limits
-from ledgerfed.data.tables.sql import run_query
-from ledgerfed.data.tables.sql_limits import VARIABLE
+from ledgerfed.data.tables.formats import sql_limits
+from ledgerfed.data.tables.formats.sql import run_query
+from ledgerfed.data.tables.formats.sql_limits import VARIABLE
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.store.site_setup import DataSet

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ledgerfed.data.tables.sql import run_query
+from ledgerfed.data.tables.formats.sql import run_query
 
 CODES = "SELECT code FROM (SELECT 'ICD:I21.0' AS code UNION SELECT 'ICD:I50' UNION SELECT '5%') AS codes"
 FOUND = {

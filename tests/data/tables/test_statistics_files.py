@@ -7,13 +7,13 @@ import pandas as pd
 import pyreadstat
 import pytest
 
+from ledgerfed.data.modalities.cases.outcomes import read_outcomes
 from ledgerfed.data.modalities.encode import encode, settle
 from ledgerfed.data.modalities.encoder import Cases, Clock
-from ledgerfed.data.modalities.outcomes import read_outcomes
-from ledgerfed.data.modalities.read import read_modality
-from ledgerfed.data.tables import statistics_files
+from ledgerfed.data.modalities.reading.read import read_modality
+from ledgerfed.data.tables.formats import statistics_files
+from ledgerfed.data.tables.formats.statistics_times import SAS, SPSS, STATA, time_reading
 from ledgerfed.data.tables.read import read_dated, read_table
-from ledgerfed.data.tables.statistics_times import SAS, SPSS, STATA, time_reading
 from ledgerfed.errors import InvalidValueError
 
 IDS = np.arange(132501.0, 132513.0)

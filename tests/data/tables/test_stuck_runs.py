@@ -9,9 +9,9 @@ from ledgerfed.data.datasets.health import load_health_patients
 from ledgerfed.data.datasets.industry import load_industry
 from ledgerfed.data.datasets.transit import load_transit
 from ledgerfed.data.series.frequency import DAY, HOUR, Frequency
-from ledgerfed.data.tables.series_rows import SeriesRows
-from ledgerfed.data.tables.simulation_files import read_files
-from ledgerfed.data.tables.stuck_runs import stuck_runs
+from ledgerfed.data.tables.formats.simulation_files import read_files
+from ledgerfed.data.tables.grid.series_rows import SeriesRows
+from ledgerfed.data.tables.values.stuck_runs import stuck_runs
 from ledgerfed.errors import InvalidValueError
 
 RNG = np.random.default_rng(0)

@@ -6,10 +6,10 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from ledgerfed.data.tables.month_names import month_named
-from ledgerfed.data.tables.spellings import Spelling
-from ledgerfed.data.tables.time_columns import left_out, times_of
-from ledgerfed.data.tables.time_names import Role, role_of
+from ledgerfed.data.tables.dates.month_names import month_named
+from ledgerfed.data.tables.dates.spellings import Spelling
+from ledgerfed.data.tables.dates.time_columns import left_out, times_of
+from ledgerfed.data.tables.dates.time_names import Role, role_of
 
 MONTHS = pd.date_range("2019-11-01", periods=30, freq="MS")
 QUARTERS = pd.date_range("2019-07-01", periods=12, freq="QS")

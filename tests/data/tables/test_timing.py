@@ -3,7 +3,7 @@
 import pandas as pd
 import pytest
 
-from ledgerfed.data.tables.timing import Timing
+from ledgerfed.data.tables.dates.timing import Timing
 from ledgerfed.errors import InvalidValueError
 
 SPELLINGS = {

@@ -17,10 +17,10 @@ from support.forecast.written_tables import written
 
 from ledgerfed.data.series.frequency import Rule
 from ledgerfed.data.series.zones import Zone
-from ledgerfed.data.tables.dialect import PLAIN, Writing
+from ledgerfed.data.tables.dates.spellings import Spelling
+from ledgerfed.data.tables.formats.dialect import PLAIN, Writing
+from ledgerfed.data.tables.formats.write import encode_table, plain, write_table
 from ledgerfed.data.tables.read import read_table, written_like
-from ledgerfed.data.tables.spellings import Spelling
-from ledgerfed.data.tables.write import encode_table, plain, write_table
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.forecast.model.frame import forecast_columns
 from ledgerfed.tasks.forecast.model.result import Forecast, Forecasts

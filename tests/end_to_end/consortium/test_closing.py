@@ -24,11 +24,11 @@ from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_
 from ledgerfed.membership.studies.record import Stage
 from ledgerfed.node.runtime.storage import audit_export
 from ledgerfed.node.runtime.storage.directory import JOINED, require_founded
-from ledgerfed.node.runtime.studies import closing, erasing
-from ledgerfed.node.runtime.studies.answering import answer_study
-from ledgerfed.node.runtime.studies.closing import close_study
 from ledgerfed.node.runtime.studies.condition import StudyCondition, StudyState
-from ledgerfed.node.runtime.studies.final_bundle import FINAL
+from ledgerfed.node.runtime.studies.ending import closing, erasing
+from ledgerfed.node.runtime.studies.ending.closing import close_study
+from ledgerfed.node.runtime.studies.ending.final_bundle import FINAL
+from ledgerfed.node.runtime.studies.proposals.answering import answer_study
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.store.study_folders import study_held
 

@@ -11,7 +11,7 @@ from support.histories.second_verifier import verify_bundle
 from support.statistics import generated_studies as studies
 
 from ledgerfed.node.runtime.storage.directory import founded
-from ledgerfed.node.runtime.studies.final_bundle import FINAL
+from ledgerfed.node.runtime.studies.ending.final_bundle import FINAL
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow]
 ALL = "north", "south", "west"

@@ -17,7 +17,7 @@ from support.statistics import generated_studies as studies
 import ledgerfed as lf
 from ledgerfed.membership.ballot_box import BallotBox
 from ledgerfed.membership.motions import Removal
-from ledgerfed.node.runtime.studies.final_bundle import FINAL, read_final_note
+from ledgerfed.node.runtime.studies.ending.final_bundle import FINAL, read_final_note
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(900)]
 ALL = consortium.NAMES

@@ -12,7 +12,7 @@ from support.risk.trial_tables import BASELINE, trial
 
 import ledgerfed as lf
 from ledgerfed.errors import InvalidValueError, VerificationError
-from ledgerfed.node.runtime.studies.model_origin import require_certified
+from ledgerfed.node.runtime.studies.proposals.model_origin import require_certified
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.results.statistics.validation.headline import headline

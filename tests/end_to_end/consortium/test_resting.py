@@ -17,10 +17,10 @@ from ledgerfed.node.runtime.control import Control
 from ledgerfed.node.runtime.health.standing import LedgerSummary, RosterSummary, read_sight
 from ledgerfed.node.runtime.health.state_reporter import StateReporter
 from ledgerfed.node.runtime.storage.directory import own_signer, require_founded
-from ledgerfed.node.runtime.studies import runner, study_node
-from ledgerfed.node.runtime.studies.erasing import erase_study
-from ledgerfed.node.runtime.studies.runner import CHECK_SECONDS, LONGEST_CHECK_SECONDS, StudyRunner
-from ledgerfed.node.runtime.studies.study_node import StudyNode
+from ledgerfed.node.runtime.studies.ending.erasing import erase_study
+from ledgerfed.node.runtime.studies.running import runner, study_node
+from ledgerfed.node.runtime.studies.running.runner import CHECK_SECONDS, LONGEST_CHECK_SECONDS, StudyRunner
+from ledgerfed.node.runtime.studies.running.study_node import StudyNode
 from ledgerfed.store.study_folders import study_held
 from ledgerfed.transport.peers_note import FILE as NOTE
 

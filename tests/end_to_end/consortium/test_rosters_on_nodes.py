@@ -6,9 +6,9 @@ from support.harness.node_processes import called
 from support.harness.waiting import until
 from support.statistics import generated_studies as studies
 
-from ledgerfed.node.runtime.studies import rosters
-from ledgerfed.node.runtime.studies.exposure import Exposures
 from ledgerfed.node.runtime.studies.overview import summary_named
+from ledgerfed.node.runtime.studies.review.exposure import Exposures
+from ledgerfed.node.runtime.studies.running import rosters
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(1200)]
 FOUR = consortium.NAMES

@@ -19,7 +19,7 @@ from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import write_federation_file
 from ledgerfed.node.runtime.health.standing import read_sight
 from ledgerfed.node.runtime.storage.directory import founded, remember, remembered
-from ledgerfed.node.runtime.studies.answering import answer_study
+from ledgerfed.node.runtime.studies.proposals.answering import answer_study
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.store.chain_place import remembered_chain
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ledgerfed.node.runtime.studies.turns import AT_ONCE, LEASE_SECONDS, Round, Turns
+from ledgerfed.node.runtime.studies.running.turns import AT_ONCE, LEASE_SECONDS, Round, Turns
 from ledgerfed.protocol.transcript import Phase
 
 

@@ -15,10 +15,10 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk import due as risk_rounds
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.learner import NodeRisk
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 
 OWNER, JOINER = demo_key(11, 5), demo_key(11, 4)
 WINDOWS = Windows(commit=12, force=3, score=12, certify=12, challenge=0)

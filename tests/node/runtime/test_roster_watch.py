@@ -4,8 +4,8 @@ from support.federations import consortium
 from support.statistics import generated_studies as studies
 
 from ledgerfed.node.runtime.control import Control, Stopped
-from ledgerfed.node.runtime.studies import roster_watch
-from ledgerfed.node.runtime.studies.roster_watch import RosterWatch
+from ledgerfed.node.runtime.studies.running import roster_watch
+from ledgerfed.node.runtime.studies.running.roster_watch import RosterWatch
 
 
 def test_a_first_round_that_passes_between_two_looks_is_read_once(tmp_path, monkeypatch):

@@ -13,7 +13,12 @@ from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.chain.embedded import EMBEDDED_ID
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.storage.directory import own_signer
-from ledgerfed.node.runtime.studies.answering import Contribution, Offer, approve_study, propose_study
+from ledgerfed.node.runtime.studies.proposals.answering import (
+    Contribution,
+    Offer,
+    approve_study,
+    propose_study,
+)
 from ledgerfed.protocol.charter import SignedStart, Start, study_digest
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.sdk.functions import init

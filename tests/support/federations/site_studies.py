@@ -8,8 +8,8 @@ from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.studies.genesis import configuration_of
 from ledgerfed.node.runtime.storage.directory import remembered, require_founded
-from ledgerfed.node.runtime.studies.answering import Contribution
-from ledgerfed.node.runtime.studies.site_view import site_view
+from ledgerfed.node.runtime.studies.proposals.answering import Contribution
+from ledgerfed.node.runtime.studies.review.site_view import site_view
 from ledgerfed.node.runtime.task import task_for
 from support.federations.consortium import QUIET
 

@@ -28,12 +28,12 @@ from ledgerfed.membership.studies.waiting import (
 from ledgerfed.node.runtime.health.standing import LedgerSummary, RosterSummary
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.storage.directory import founded, own_signer, remembered
-from ledgerfed.node.runtime.studies import closing
-from ledgerfed.node.runtime.studies.answering import hurry_study, invite_to_study
-from ledgerfed.node.runtime.studies.limits import SiteLimits
+from ledgerfed.node.runtime.studies.ending import closing
 from ledgerfed.node.runtime.studies.overview import Part, summary_named
-from ledgerfed.node.runtime.studies.rosters import Rosters, read_rosters, write_rosters
-from ledgerfed.node.runtime.studies.shrinking import Shrinking
+from ledgerfed.node.runtime.studies.proposals.answering import hurry_study, invite_to_study
+from ledgerfed.node.runtime.studies.running.limits import SiteLimits
+from ledgerfed.node.runtime.studies.running.rosters import Rosters, read_rosters, write_rosters
+from ledgerfed.node.runtime.studies.running.shrinking import Shrinking
 from ledgerfed.protocol.charter import SignedStart, Start, study_digest
 from ledgerfed.protocol.quorum import quorum
 from ledgerfed.transport import Peer

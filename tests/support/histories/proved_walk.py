@@ -19,7 +19,7 @@ from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.risk.descent import Stage
 from ledgerfed.protocol.score import ONE
-from ledgerfed.tasks.risk.model.descent_task import agreement_level
+from ledgerfed.tasks.risk.model.secure.descent_task import agreement_level
 from support.histories.sum_walk import CASES, SumWalk, of_risks
 
 TWO_STEPS = SecureSum(batches=1, rows=1, steps=2)

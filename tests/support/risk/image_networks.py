@@ -7,7 +7,7 @@ from pathlib import Path
 
 import numpy as np
 
-from ledgerfed.data.modalities.resnet import BLOCKS
+from ledgerfed.data.modalities.imaging.resnet import BLOCKS
 
 CHANNELS = (4, 4, 6, 8)
 IMAGE = np.sin(np.arange(45 * 45 * 3) ** 1.3).reshape(45, 45, 3).astype(np.float32)

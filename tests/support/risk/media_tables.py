@@ -9,7 +9,7 @@ import pandas as pd
 
 from ledgerfed.data.modalities.encode import encode, settle
 from ledgerfed.data.modalities.encoder import Cases, Clock, Encoded, ModalityTable, Work
-from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.modalities.reading.read import read_modality
 from ledgerfed.protocol.encoding import Encoding
 
 

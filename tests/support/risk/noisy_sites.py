@@ -10,8 +10,8 @@ from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.training.spent import Spent
 from ledgerfed.node.training.sum_task import SumStart
 from ledgerfed.tasks.risk.defaults import risk_configuration
-from ledgerfed.tasks.risk.model.noise import noise_terms
-from ledgerfed.tasks.risk.model.noise_task import NoisySums
+from ledgerfed.tasks.risk.model.secure.noise import noise_terms
+from ledgerfed.tasks.risk.model.secure.noise_task import NoisySums
 from ledgerfed.tasks.risk.noise_defaults import with_noise
 from support.risk.risk_sites import cohorts, sites
 

@@ -8,10 +8,10 @@ import pandas as pd
 import ledgerfed as lf
 from ledgerfed.data.metrics import expit
 from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.tasks.risk.model.cohort import cohort_of
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import basis_of, survey
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.cases.cohort import cohort_of
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.features.founding import basis_of, survey
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 
 
 def sites(members=6, each=120, seed=0, shifts=None):

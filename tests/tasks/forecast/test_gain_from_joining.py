@@ -8,8 +8,8 @@ import numpy as np
 from support.forecast.daily_series import daily
 
 from ledgerfed.data.tables.dataframe import read_series
+from ledgerfed.data.tables.grid.series_rows import SeriesRows
 from ledgerfed.data.tables.member import MemberRows
-from ledgerfed.data.tables.series_rows import SeriesRows
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.tasks.forecast.model.accuracy import gain_from_joining, keep

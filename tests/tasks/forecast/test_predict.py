@@ -11,9 +11,9 @@ from ledgerfed.data.regression.basis import ANY, ChannelTerm
 from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.series.frequency import DAY
 from ledgerfed.data.tables.dataframe import read_series
+from ledgerfed.data.tables.grid.series_rows import SeriesRows
 from ledgerfed.data.tables.member import MemberRows, read_member
 from ledgerfed.data.tables.panels import KNOWN
-from ledgerfed.data.tables.series_rows import SeriesRows
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.federation import Federation

@@ -14,9 +14,9 @@ from ledgerfed.errors import ConflictError
 from ledgerfed.membership.studies.outline import Outline
 from ledgerfed.node.runtime.storage.directory import remembered, require_founded
 from ledgerfed.node.runtime.storage.patient_record import read_patients, record_path
-from ledgerfed.node.runtime.studies.declining import Declining
-from ledgerfed.node.runtime.studies.limits import SiteLimits
-from ledgerfed.node.runtime.studies.policy_check import check_policy
+from ledgerfed.node.runtime.studies.review.declining import Declining
+from ledgerfed.node.runtime.studies.review.policy_check import check_policy
+from ledgerfed.node.runtime.studies.running.limits import SiteLimits
 from ledgerfed.protocol.document import without_unset
 
 TOO_MUCH = r"total epsilon of {}, and this site allows 4 \(max_epsilon\)\. Nothing was signed"

@@ -13,7 +13,7 @@ from ledgerfed.membership.terms import MemberTerms, weakened
 from ledgerfed.node.runtime.privacy_line import tell_privacy
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.storage.directory import require_founded
-from ledgerfed.node.runtime.studies.disclosing import disclosure_of
+from ledgerfed.node.runtime.studies.review.disclosing import disclosure_of
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.tasks.linked.task import LinkedOutcomes
 

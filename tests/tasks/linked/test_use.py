@@ -33,8 +33,8 @@ from ledgerfed.results.csv_tables import OwnId, csv_of
 from ledgerfed.results.value import Table
 from ledgerfed.tasks.linked.folder import HospitalReport, LinkedFolder, ServiceReport
 from ledgerfed.tasks.linked.model.linked_model import LinkedModel
-from ledgerfed.tasks.risk.model.data import encode_asked
-from ledgerfed.tasks.risk.model.predict import asked_cases
+from ledgerfed.tasks.risk.model.cases.data import encode_asked
+from ledgerfed.tasks.risk.model.predictions.predict import asked_cases
 
 GUIDE = Path(__file__).parents[3] / "docs" / "how-to" / "linked.md"
 ROUTE = f"/studies/{STUDY}/v1/linked-risks"

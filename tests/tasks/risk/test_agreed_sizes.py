@@ -9,7 +9,7 @@ from support.risk.risk_sites import cohorts, sites
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.versions import RULES
-from ledgerfed.tasks.risk.model.noise import noise_terms
+from ledgerfed.tasks.risk.model.secure.noise import noise_terms
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 from ledgerfed.tasks.risk.simulation.sums import Hidden
 from ledgerfed.tasks.risk.sizes import size_for

@@ -12,9 +12,9 @@ from ledgerfed.data.metrics import expit
 from ledgerfed.results.risk.newton_steps import Step, along
 from ledgerfed.tasks.risk.model import ridge
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
-from ledgerfed.tasks.risk.model.local import _Folds
-from ledgerfed.tasks.risk.model.minimum import Minimum
-from ledgerfed.tasks.risk.model.validation import design_effect_in
+from ledgerfed.tasks.risk.model.measures.validation import design_effect_in
+from ledgerfed.tasks.risk.model.personalisation.local import _Folds
+from ledgerfed.tasks.risk.model.privacy.minimum import Minimum
 
 
 @pytest.mark.parametrize("is_lazy", [False, True])

@@ -7,16 +7,16 @@ import pytest
 from support.statistics.visit_tables import AGE, GROUP, WEIGHT, N, export, with_labels
 
 import ledgerfed as lf
+from ledgerfed.data.modalities.cases.outcomes import read_cases, read_outcomes
 from ledgerfed.data.modalities.encode import encode
-from ledgerfed.data.modalities.outcomes import read_cases, read_outcomes
-from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.modalities.reading.read import read_modality
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.one_table import attributes_settings
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.one_table import attributes_settings
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 
 FLAT = pd.DataFrame({"age": AGE, "smoker": np.arange(N) % 2, "died": np.arange(N) % 3 // 2})
 

@@ -9,8 +9,8 @@ from ledgerfed.data.modalities.encoder import Work
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.tasks.risk.cohort_files import SETTLED_SECONDS, CohortFiles, risk_data
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 
 
 def test_files_are_read_again_once_they_have_changed_and_settled(tmp_path) -> None:

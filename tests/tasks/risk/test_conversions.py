@@ -7,10 +7,10 @@ import pytest
 import ledgerfed as lf
 from ledgerfed.data.metrics import auroc
 from ledgerfed.protocol.versions import RULES_8, RULES_9
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 
 USUAL = {"vibration": (0.3, 0.04), "flow": (120, 2), "heat": (37, 0.6), "age": (60, 12), "weight": (80, 12)}
 MOVED = {"flow": "flow - 90"}

@@ -9,13 +9,13 @@ from support.risk.image_networks import generated_weights, write_network
 
 from ledgerfed.data.modalities.encode import encode, settle
 from ledgerfed.data.modalities.registry import encoder_names
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.predict import asked_cases
-from ledgerfed.tasks.risk.model.short_history import with_short_histories
-from ledgerfed.tasks.risk.model.since_entry import with_entry
-from ledgerfed.tasks.risk.model.units import design_of
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.units import design_of
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
+from ledgerfed.tasks.risk.model.predictions.predict import asked_cases
+from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
+from ledgerfed.tasks.risk.model.predictions.since_entry import with_entry
 
 KEYS = ["unique_id", "ds"]
 OF_HISTORIES = ("autoregression", "events", "window")

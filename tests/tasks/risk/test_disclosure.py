@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 from support.risk.risk_sites import cohorts, sites
 
-from ledgerfed.tasks.risk.model.disclosure import Behind, sendable, shortage
-from ledgerfed.tasks.risk.model.masking import masked
+from ledgerfed.tasks.risk.model.privacy.disclosure import Behind, sendable, shortage
+from ledgerfed.tasks.risk.model.privacy.masking import masked
 
 
 @pytest.fixture(scope="module")

@@ -9,8 +9,8 @@ import ledgerfed as lf
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Scale
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
-from ledgerfed.tasks.risk.model.doubtful_values import checked_values
-from ledgerfed.tasks.risk.model.units import design_of
+from ledgerfed.tasks.risk.model.cases.units import design_of
+from ledgerfed.tasks.risk.model.predictions.doubtful_values import checked_values
 
 
 def said(value, *units, limit=4, left_out=(), kind=Scale.MEASUREMENT, coarse=False, of="doubts") -> str:

@@ -15,8 +15,8 @@ from ledgerfed.tasks.risk.drift.arrivals import Arrivals
 from ledgerfed.tasks.risk.drift.evidence import Change
 from ledgerfed.tasks.risk.drift.measurement import Drift
 from ledgerfed.tasks.risk.drift.watch import DriftWatch
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.units import Design
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.cases.units import Design
 
 
 def cohort_of(units, y=None):

@@ -12,8 +12,8 @@ from ledgerfed.node.training.spent import Span, Spent
 from ledgerfed.node.training.sum_task import SumStart, in_doubt
 from ledgerfed.protocol.risk.descent import Descent, Stage
 from ledgerfed.protocol.sums import Sums
-from ledgerfed.tasks.risk.model.descent_task import DescentSums
-from ledgerfed.tasks.risk.model.fit_patients import MOST_FITS, FitPatients
+from ledgerfed.tasks.risk.model.secure.descent_task import DescentSums
+from ledgerfed.tasks.risk.model.secure.fit_patients import MOST_FITS, FitPatients
 from ledgerfed.tasks.risk.simulation.sums import Hidden
 
 

@@ -5,10 +5,10 @@ from support.risk.risk_sites import sites
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk.basis import RiskBasis
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.offers import MOST_COLUMNS
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.offers import MOST_COLUMNS
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 
 
 def linear(basis):

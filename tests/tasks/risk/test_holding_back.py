@@ -9,10 +9,10 @@ import pytest
 from support.risk.risk_sites import cohorts, sites
 
 from ledgerfed.data.modalities.encoder import Cases, Clock
-from ledgerfed.tasks.risk.model.case_hashes import Behind, PresentCases
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.disclosure import sendable
-from ledgerfed.tasks.risk.model.units import Design
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.cases.units import Design
+from ledgerfed.tasks.risk.model.privacy.case_hashes import Behind, PresentCases
+from ledgerfed.tasks.risk.model.privacy.disclosure import sendable
 
 SECRET = b"the member's secret"
 

@@ -11,12 +11,12 @@ import ledgerfed as lf
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.risk.rule import Condition, Rule, union
-from ledgerfed.tasks.risk.model.boosted_rules import propose_rules
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.export import export_model
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.features.boosted_rules import propose_rules
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
+from ledgerfed.tasks.risk.model.predictions.export import export_model
 
 from .test_export import by_script
 

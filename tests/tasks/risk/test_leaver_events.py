@@ -6,7 +6,7 @@ from support.risk.risk_sites import sites, trained
 
 from ledgerfed.data.metrics import expit
 from ledgerfed.protocol.score import ONE
-from ledgerfed.tasks.risk.model.gradients import direction_of, event_count
+from ledgerfed.tasks.risk.model.secure.gradients import direction_of, event_count
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 SEEDS = [bytes([k]) for k in range(100)]

@@ -15,10 +15,10 @@ import ledgerfed as lf
 from ledgerfed.data.metrics import auroc
 from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.results.statistics.validation.headline import headline
-from ledgerfed.tasks.risk.model.cohort import encode_cases, read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.export import export_model
-from ledgerfed.tasks.risk.model.predict import Predictor
+from ledgerfed.tasks.risk.model.cases.cohort import encode_cases, read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.predictions.export import export_model
+from ledgerfed.tasks.risk.model.predictions.predict import Predictor
 from ledgerfed.tasks.risk.scoring.exported import read_exported
 from ledgerfed.tasks.risk.scoring.further_columns import further_columns
 from ledgerfed.tasks.statistics.model_rows import rows_of_cases

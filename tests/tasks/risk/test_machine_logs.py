@@ -10,17 +10,17 @@ from scipy.special import expit
 import ledgerfed as lf
 from benchmarks.controls.logs import machine_log
 from ledgerfed.cli.app import run
-from ledgerfed.data.modalities.patient_table import Roles, open_patients
+from ledgerfed.data.modalities.patients.patient_table import Roles, open_patients
 from ledgerfed.display.notes import Weight, weight_of
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tasks.risk.model.cohort import encode_cases, read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.local import own_model
-from ledgerfed.tasks.risk.model.one_table import attributes_settings
-from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.personal import own_comparison
-from ledgerfed.tasks.risk.model.validation import validation
+from ledgerfed.tasks.risk.model.cases.cohort import encode_cases, read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.one_table import attributes_settings
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
+from ledgerfed.tasks.risk.model.measures.validation import validation
+from ledgerfed.tasks.risk.model.personalisation.local import own_model
+from ledgerfed.tasks.risk.model.personalisation.personal import own_comparison
 from ledgerfed.tasks.risk.scoring.cases import scored_cases
 from ledgerfed.tasks.risk.simulation.log_events import as_events
 

@@ -6,9 +6,9 @@ import pytest
 
 import ledgerfed as lf
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 RNG = np.random.default_rng(0)

@@ -6,8 +6,8 @@ import pytest
 
 import ledgerfed as lf
 from ledgerfed.data.metrics import calibration
-from ledgerfed.tasks.risk.model.own_weight import own_weight
-from ledgerfed.tasks.risk.model.personal import own_comparison
+from ledgerfed.tasks.risk.model.personalisation.own_weight import own_weight
+from ledgerfed.tasks.risk.model.personalisation.personal import own_comparison
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 

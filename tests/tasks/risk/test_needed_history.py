@@ -9,15 +9,15 @@ import pytest
 
 import ledgerfed as lf
 from ledgerfed.data.modalities.encode import has_codes_outside
-from ledgerfed.data.modalities.read import read_modality
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.export import export_model
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.needed_history import history_in_words
-from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.predict import asked_cases
-from ledgerfed.tasks.risk.model.short_history import with_short_histories
-from ledgerfed.tasks.risk.model.since_entry import with_entry
+from ledgerfed.data.modalities.reading.read import read_modality
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
+from ledgerfed.tasks.risk.model.predictions.export import export_model
+from ledgerfed.tasks.risk.model.predictions.needed_history import history_in_words
+from ledgerfed.tasks.risk.model.predictions.predict import asked_cases
+from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
+from ledgerfed.tasks.risk.model.predictions.since_entry import with_entry
 from ledgerfed.tasks.risk.successor import basis_in_words
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")

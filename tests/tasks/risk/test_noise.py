@@ -18,8 +18,8 @@ from support.risk.noisy_sites import terms
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.protocol.noise import CLIP, SENSITIVITY, Noise
 from ledgerfed.protocol.privacy import SecureSum
-from ledgerfed.tasks.risk.model import noise as mechanism
-from ledgerfed.tasks.risk.model.noise import (
+from ledgerfed.tasks.risk.model.secure import noise as mechanism
+from ledgerfed.tasks.risk.model.secure.noise import (
     clipped,
     epsilon_of,
     member_noise,

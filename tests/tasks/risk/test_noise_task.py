@@ -26,11 +26,11 @@ from ledgerfed.protocol.noise import CLIP, SENSITIVITY
 from ledgerfed.protocol.noise_budget import budget_of
 from ledgerfed.protocol.sums import Sums
 from ledgerfed.tasks.risk.defaults import risk_configuration
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 from ledgerfed.tasks.risk.model.likelihood import risk_of
-from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.shared_model import in_floats
 from ledgerfed.tasks.risk.noise_defaults import with_noise
 

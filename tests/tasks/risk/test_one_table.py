@@ -11,14 +11,14 @@ from support.risk.trial_tables import BASELINE, FOLLOW_UP, trial
 
 import ledgerfed as lf
 from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.data.modalities.patient_table import Roles, open_patients
+from ledgerfed.data.modalities.patients.patient_table import Roles, open_patients
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.membership.settings_file import read_founder
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.one_table import attributes_settings
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.one_table import attributes_settings
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 TRIAL = trial()

@@ -9,13 +9,17 @@ from support.risk.risk_sites import sites, trained
 
 from ledgerfed.data.metrics import auroc, expit, log_loss
 from ledgerfed.results.risk.odds_ratios import odds_ratios
-from ledgerfed.tasks.risk.model.gradients import direction_of
+from ledgerfed.tasks.risk.model.cases.units import Design, modality_of_columns
 from ledgerfed.tasks.risk.model.imputation import impute_locally
-from ledgerfed.tasks.risk.model.own_information import FEWEST_CASES, own_covariance, with_estimated_precision
-from ledgerfed.tasks.risk.model.own_weight import own_weight
-from ledgerfed.tasks.risk.model.personal import own_comparison
-from ledgerfed.tasks.risk.model.predict import NO_RISK_INTERVALS, Predictor
-from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
+from ledgerfed.tasks.risk.model.personalisation.own_information import (
+    FEWEST_CASES,
+    own_covariance,
+    with_estimated_precision,
+)
+from ledgerfed.tasks.risk.model.personalisation.own_weight import own_weight
+from ledgerfed.tasks.risk.model.personalisation.personal import own_comparison
+from ledgerfed.tasks.risk.model.predictions.predict import NO_RISK_INTERVALS, Predictor
+from ledgerfed.tasks.risk.model.secure.gradients import direction_of
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning", "error::RuntimeWarning")
 OPTIONS = {"privacy": "secure-sum", "nonlinear": False}

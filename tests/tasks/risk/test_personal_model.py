@@ -10,7 +10,7 @@ from scipy.special import logit
 import ledgerfed as lf
 from ledgerfed.data.metrics import auroc
 from ledgerfed.protocol.versions import RULES_7
-from ledgerfed.tasks.risk.model.predict import Predictor
+from ledgerfed.tasks.risk.model.predictions.predict import Predictor
 
 pytestmark = pytest.mark.filterwarnings("ignore")
 ODD = "plant 3"

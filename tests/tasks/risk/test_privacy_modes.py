@@ -14,12 +14,12 @@ from benchmarks.risk.conformance.record import Record
 from ledgerfed.consensus.newton.gradient_steps import BITS, Allowance
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.versions import RULES_9, RULES_10
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.gradients import gradient_of
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 from ledgerfed.tasks.risk.model.newton import open_gap, site_intercept
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.secure.gradients import gradient_of
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 

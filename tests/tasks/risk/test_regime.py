@@ -16,11 +16,11 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.founding import ranges_in_words
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import basis_of, propose_basis, survey
-from ledgerfed.tasks.risk.model.masking import masked
-from ledgerfed.tasks.risk.model.options import RiskOptions, regime_setting
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.features.founding import basis_of, propose_basis, survey
+from ledgerfed.tasks.risk.model.features.options import RiskOptions, regime_setting
+from ledgerfed.tasks.risk.model.privacy.masking import masked
 from ledgerfed.tasks.risk.successor import basis_in_words
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")

@@ -5,17 +5,17 @@ import pandas as pd
 import pytest
 
 import ledgerfed as lf
-from ledgerfed.data.modalities.later_columns import find_later_columns
-from ledgerfed.data.modalities.patient_table import Roles, open_patients
-from ledgerfed.data.modalities.repeated_patients import find_repeated_patients
+from ledgerfed.data.modalities.cases.later_columns import find_later_columns
+from ledgerfed.data.modalities.patients.patient_table import Roles, open_patients
+from ledgerfed.data.modalities.patients.repeated_patients import find_repeated_patients
 from ledgerfed.display.notes import Weight, weight_of
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.one_table import attributes_settings
-from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.own_settings import OwnSettings
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.one_table import attributes_settings
+from ledgerfed.tasks.risk.model.cases.own_settings import OwnSettings
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 RNG, N = np.random.default_rng(0), 200

@@ -11,14 +11,14 @@ from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.training.spent import Span, Spent
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.disclosure import Behind, sendable
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.one_table import attributes_settings
-from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.row_identity import with_corrections
-from ledgerfed.tasks.risk.model.sum_task import RiskSums
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.one_table import attributes_settings
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
+from ledgerfed.tasks.risk.model.privacy.disclosure import Behind, sendable
+from ledgerfed.tasks.risk.model.privacy.row_identity import with_corrections
+from ledgerfed.tasks.risk.model.secure.sum_task import RiskSums
 
 TABLE, LATER = trial(150, "A"), trial(120, "A", seed=1)
 BASIS, _ = propose_basis(

@@ -22,11 +22,11 @@ from ledgerfed.node.training.sum_task import checked
 from ledgerfed.protocol.noise import SENSITIVITY
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.tasks.risk.defaults import risk_configuration
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.disclosure import Behind, sendable, shortage
-from ledgerfed.tasks.risk.model.sum_task import RiskSums
-from ledgerfed.tasks.risk.model.totals import totals_lacks, totals_summand
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.privacy.disclosure import Behind, sendable, shortage
+from ledgerfed.tasks.risk.model.secure.sum_task import RiskSums
+from ledgerfed.tasks.risk.model.secure.totals import totals_lacks, totals_summand
 
 SECRET = bytes(32)
 

@@ -10,7 +10,7 @@ from ledgerfed.consensus.aggregation.cholesky import exact
 from ledgerfed.consensus.newton.whitening import BITS, WHOLE, Whitening, whitened
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.risk.descent import Descent
-from ledgerfed.tasks.risk.model.sketch import in_whitened, is_correlated, sketch_of, sketched_columns
+from ledgerfed.tasks.risk.model.secure.sketch import in_whitened, is_correlated, sketch_of, sketched_columns
 
 FIRST = of_risks().risk
 BASIS = replace(FIRST, columns=tuple(replace(FIRST.columns[0], feature=f"x{k}") for k in range(24)))

@@ -18,9 +18,9 @@ from ledgerfed.protocol.hashing import MAX_NUMBER
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.sums import Sums
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
+from ledgerfed.tasks.risk.model.cases.units import Design
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
-from ledgerfed.tasks.risk.model.sum_task import RiskSums
-from ledgerfed.tasks.risk.model.units import Design
+from ledgerfed.tasks.risk.model.secure.sum_task import RiskSums
 
 BASIS, COHORTS = cohorts(*sites(members=5))
 

@@ -13,11 +13,11 @@ from ledgerfed.data.modalities.encoder import Work
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.baseline import masked_terms
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 from ledgerfed.tasks.risk.model.newton import newton_step
-from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.task import RiskTask
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")

@@ -19,13 +19,13 @@ from ledgerfed.protocol.risk.basis import Column, RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.sums import Sums
 from ledgerfed.tasks.risk.defaults import risk_configuration
-from ledgerfed.tasks.risk.model.checks import off_by_a_factor
-from ledgerfed.tasks.risk.model.cohort import cohort_of
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import basis_of, propose_basis, survey
-from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.totals import in_units, totals_lacks, totals_summand
-from ledgerfed.tasks.risk.model.units import as_range, design_of
+from ledgerfed.tasks.risk.model.cases.cohort import cohort_of
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.units import as_range, design_of
+from ledgerfed.tasks.risk.model.data_checks.checks import off_by_a_factor
+from ledgerfed.tasks.risk.model.features.founding import basis_of, propose_basis, survey
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
+from ledgerfed.tasks.risk.model.secure.totals import in_units, totals_lacks, totals_summand
 
 MEMBERS, EACH = 20, 30
 

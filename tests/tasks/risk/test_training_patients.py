@@ -11,9 +11,9 @@ from support.risk.trial_tables import BASELINE, trial
 
 import ledgerfed as lf
 from ledgerfed.membership.data_use import KnownBy
-from ledgerfed.tasks.risk.model.certified_risks import certified_log_odds
-from ledgerfed.tasks.risk.model.cohort import read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
+from ledgerfed.tasks.risk.model.cases.cohort import read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.measures.certified_risks import certified_log_odds
 from ledgerfed.tasks.risk.scoring.sent_patients import SentPatients, patient_hash
 from ledgerfed.tasks.risk.scoring.training import risk_kinds
 

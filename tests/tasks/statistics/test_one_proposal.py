@@ -9,11 +9,11 @@ import pytest
 from support.harness.node_processes import called
 
 import ledgerfed as lf
-from ledgerfed.data.modalities.cells import read_cells
-from ledgerfed.data.modalities.column_proposal import Holds, propose_column
+from ledgerfed.data.modalities.cases.outcomes import read_cases
 from ledgerfed.data.modalities.encode import encode, settle
-from ledgerfed.data.modalities.outcomes import read_cases
-from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.modalities.reading.column_proposal import Holds, propose_column
+from ledgerfed.data.modalities.reading.read import read_modality
+from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.tables.read import read_table
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import Weight, weight_of

@@ -8,7 +8,7 @@ import pyreadstat
 import pytest
 from support.statistics.visit_tables import AGE, DIED, WEIGHT, N, export, with_labels
 
-from ledgerfed.data.modalities.withdrawn import Withdrawn
+from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.protocol.statistics.analysis_plan import MILLION

@@ -13,11 +13,11 @@ from ledgerfed.data.modalities.encoder import Cases, Clock, Work
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.risk.basis import Column, RiskBasis
-from ledgerfed.tasks.risk.model.cohort import Cohort, read_cohort
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import propose_basis
-from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.units import Design
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort, read_cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.units import Design
+from ledgerfed.tasks.risk.model.features.founding import propose_basis
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 from ledgerfed.tasks.transformer.model.risk_ensemble import Ensemble
 from ledgerfed.tasks.transformer.model.risk_inputs import Examples, RiskNetwork, with_waveforms
 from ledgerfed.tasks.transformer.model.risk_split import held_out, is_by_unit

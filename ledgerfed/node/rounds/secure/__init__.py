@@ -6,7 +6,7 @@ With `privacy = "secure-sum"`, a round keeps its phases, and opens only the sum 
 (docs/reference/privacy.md)).
 
 1. Patients, or a span of time, that have been in no sum become a bounded vector of integers
-   (`tasks/risk/model/sum_task.py`, `tasks/forecast/model/training/batches.py`,
+   (`tasks/risk/model/secure/sum_task.py`, `tasks/forecast/model/training/batches.py`,
    `tasks/forecast/model/training/sums.py`, `node/training/bounded_update.py`).
 2. The member shares it and proves its bound. Its leaf binds commitments and proof (`dealer.py`,
    `consensus/secagg/`).
@@ -19,17 +19,17 @@ With `privacy = "secure-sum"`, a round keeps its phases, and opens only the sum 
    (`consensus/newton/totals.py`, `consensus/newton/sums.py`, `consensus/information/sums.py`,
    `consensus/aggregation/bounded_step.py`).
 
-Under differential privacy, `tasks/risk/model/noise_task.py` and `consensus/newton/noisy_sums.py` take the
-place of steps 1 and 6. Only `tasks/risk/model/noise.py` imports OpenDP.
+Under differential privacy, `tasks/risk/model/secure/noise_task.py` and `consensus/newton/noisy_sums.py` take
+the place of steps 1 and 6. Only `tasks/risk/model/secure/noise.py` imports OpenDP.
 
 A risk model takes that one pass only with `batches` or `epsilon`. Otherwise it is fitted by descent on the
 same patients in every sum (ADR 74), and these take the place of steps 1 and 6:
 
 - New outcomes at enough members, or one member's call, start a refit (`tasks/risk/fits.py`,
   `tasks/risk/fit_calls.py`).
-- The member chooses the patients of a fit, and counts their uses (`tasks/risk/model/fit_patients.py`,
-  `tasks/risk/model/descent_task.py`).
-- They become a direction, and later clipped gradients, with noise (`tasks/risk/model/gradients.py`).
+- The member chooses the patients of a fit, and counts their uses (`tasks/risk/model/secure/fit_patients.py`,
+  `tasks/risk/model/secure/descent_task.py`).
+- They become a direction, and later clipped gradients, with noise (`tasks/risk/model/secure/gradients.py`).
 - The member proves how far its direction agrees with the others', and the test rejects reversed ones
   (`consensus/secagg/nearness.py`, `consensus/newton/agreement.py`).
 - Each total gives a step. The manifest holds the fit's state, and the last step gives the model
@@ -37,5 +37,5 @@ same patients in every sum (ADR 74), and these take the place of steps 1 and 6:
 - Commands, REST and audit read where the fit stands, and whom its test left out
   (`results/risk/descent_progress.py`).
 - A member rebuilds intervals and missing modalities from its own cases
-  (`tasks/risk/model/own_information.py`, `tasks/risk/model/imputation.py`).
+  (`tasks/risk/model/personalisation/own_information.py`, `tasks/risk/model/imputation.py`).
 """

@@ -10,7 +10,7 @@ from ledgerfed.membership.federation_file import name_of
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.chain.embedded import known_place
 from ledgerfed.node.runtime.storage.directory import require_founded
-from ledgerfed.node.runtime.studies.roles import own_address
+from ledgerfed.node.runtime.studies.proposals.roles import own_address
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.chain_place import CHAIN_COPY
 from ledgerfed.store.final_rounds import Certificate, InvalidBlock

@@ -44,7 +44,6 @@ from ledgerfed.node.runtime.health.turnout import are_too_many_held, failed_roun
 from ledgerfed.node.runtime.refusal import refusal_to_train
 from ledgerfed.node.runtime.studies.choosing import is_bare
 from ledgerfed.node.runtime.studies.condition import StudyState, study_condition
-from ledgerfed.node.runtime.studies.lost_contract import is_contract_lost, remedy_for_lost_contract
 from ledgerfed.node.runtime.studies.overview import (
     DAMAGED,
     Part,
@@ -54,7 +53,8 @@ from ledgerfed.node.runtime.studies.overview import (
     summary_named,
     way_out_in_words,
 )
-from ledgerfed.node.runtime.studies.start_failure import start_failure
+from ledgerfed.node.runtime.studies.running.lost_contract import is_contract_lost, remedy_for_lost_contract
+from ledgerfed.node.runtime.studies.running.start_failure import start_failure
 from ledgerfed.protocol.quorum import at_least, quorum
 from ledgerfed.protocol.replay.words import Names, namer
 from ledgerfed.store.chain_place import read_host_wait

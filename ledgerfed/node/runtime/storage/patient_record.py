@@ -3,8 +3,8 @@
 Rules:
 - a study has one file in the consortium's directory, so erasing the study leaves it, and backups have it;
 - it has keyed hashes of the ids, and a key of its own. So two files cannot be joined without the ids;
-- an id is found by its plain or its compact spelling (`modalities.same_ids`). Taking two patients for one
-  only overstates a budget;
+- an id is found by its plain or its compact spelling (`modalities.patients.same_ids`). Taking two patients
+  for one only overstates a budget;
 - once a study may have sent something, patients are only added;
 - a file that cannot be read is an error, and never counts as empty.
 """
@@ -68,7 +68,7 @@ class PatientRecord:
 
     def among(self, names: Iterable[str], *, is_compact: bool = False) -> set[str]:
         """Return those of the ids, series or rows that the study has had, if `is_compact` in any grouping."""
-        from ledgerfed.data.modalities.withdrawn import Withdrawn
+        from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
 
         marks, asked = self.marks | self.compact_marks if is_compact else self.marks, [*names]
         return {*compress(asked, Withdrawn(self.about.salt, marks, is_compact).among(asked))}
@@ -79,8 +79,8 @@ class PatientRecord:
 
     def extended(self, patients: Patients, source: Source) -> PatientRecord:
         """Return the record with the patients of this table too."""
-        from ledgerfed.data.modalities.same_ids import compact, plain
-        from ledgerfed.data.modalities.withdrawn import Withdrawn
+        from ledgerfed.data.modalities.patients.same_ids import compact, plain
+        from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
 
         about = replace(
             self.about,

@@ -19,8 +19,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
 
-from ledgerfed.data.modalities.same_ids import is_distinctive
-from ledgerfed.data.modalities.withdrawn import Withdrawn, short_hash
+from ledgerfed.data.modalities.patients.same_ids import is_distinctive
+from ledgerfed.data.modalities.patients.withdrawn import Withdrawn, short_hash
 from ledgerfed.errors import ConfigurationError, NewerVersionError
 from ledgerfed.files import write_whole
 from ledgerfed.store.lock import locked

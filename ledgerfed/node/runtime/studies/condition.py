@@ -14,7 +14,7 @@ from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.node.runtime.health.standing import NodeSight, read_sight
 from ledgerfed.node.runtime.refusal import refusal_to_train
 from ledgerfed.node.runtime.storage.directory import JOINED
-from ledgerfed.node.runtime.studies import lost_contract
+from ledgerfed.node.runtime.studies.running import lost_contract
 from ledgerfed.store.study_folders import consortium_home, is_study
 
 

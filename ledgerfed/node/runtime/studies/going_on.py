@@ -23,9 +23,9 @@ from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.membership.studies.waiting import Awaits
 from ledgerfed.node.runtime.members.governance import remove_member
 from ledgerfed.node.runtime.storage.directory import require_founded
-from ledgerfed.node.runtime.studies.disclosing import may_load
-from ledgerfed.node.runtime.studies.exposure import Exposure, Exposures
 from ledgerfed.node.runtime.studies.overview import StudySummary
+from ledgerfed.node.runtime.studies.review.disclosing import may_load
+from ledgerfed.node.runtime.studies.review.exposure import Exposure, Exposures
 from ledgerfed.store.site_record import note
 from ledgerfed.store.study_folders import consortium_home
 

@@ -4,8 +4,8 @@ Rules:
 - a proposal starts without the site, and a study that has sealed no round removes it, if enough members can
   sign that. Any other study needs a successor, which takes its plan and each site's files;
 - the first command of the steps is this site's next one. While it is the others' turn, they have none;
-- no command skips a question, and none accepts an exposure: `runtime.studies.exposure` pauses the successor
-  until each member has done that by name;
+- no command skips a question, and none accepts an exposure: `runtime.studies.review.exposure` pauses the
+  successor until each member has done that by name;
 - the study is closed last, so that it can still go on if the site returns. Once its successor has certified
   a round, each site can close it alone.
 """

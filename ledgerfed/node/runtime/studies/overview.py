@@ -28,12 +28,12 @@ from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.member_record import remembered
 from ledgerfed.node.runtime.storage.showcase import is_simulated
 from ledgerfed.node.runtime.studies.condition import StudyState, study_condition
-from ledgerfed.node.runtime.studies.final_bundle import FINAL
+from ledgerfed.node.runtime.studies.ending.final_bundle import FINAL
 from ledgerfed.node.runtime.studies.lacking import lack_of
 from ledgerfed.node.runtime.studies.lost_site import with_steps_to_go_on, with_steps_to_start
 from ledgerfed.node.runtime.studies.member_names import member_names
 from ledgerfed.node.runtime.studies.member_versions import member_versions, upgrades_in_words
-from ledgerfed.node.runtime.studies.roles import own_address
+from ledgerfed.node.runtime.studies.proposals.roles import own_address
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM

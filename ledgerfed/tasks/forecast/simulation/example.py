@@ -5,8 +5,8 @@ from __future__ import annotations
 import pandas as pd
 
 from ledgerfed.data.datasets.transit import load_transit
+from ledgerfed.data.tables.formats.simulation_files import Found
 from ledgerfed.data.tables.frame_columns import Columns
-from ledgerfed.data.tables.simulation_files import Found
 
 
 def example(stations: int = 8, days: int = 90) -> Found:

@@ -3,7 +3,7 @@
 Rules:
 - a frame is of pandas, polars or pyarrow. In pandas the times may be the index, and a Series is the target;
 - a frame without the column `unique_id` is one series, named as its target;
-- several key columns name a series together (`tables.keys`), and come back as they were;
+- several key columns name a series together (`tables.layout.keys`), and come back as they were;
 - a key keeps its value and its type, be it a category of numbers or a UUID;
 - rows without values, such as those of `X_df`, apply to all series that agree in the key columns they have;
 - `tasks.forecast.simulation.time_style` has the rules for times.
@@ -19,12 +19,12 @@ import narwhals as nw
 import numpy as np
 
 from ledgerfed.data.tables.dataframe import require_size
+from ledgerfed.data.tables.dates.frame_times import with_named_times
+from ledgerfed.data.tables.dates.timing import Timing
 from ledgerfed.data.tables.frame_columns import Columns, holds_numbers, names_in, opened, require_columns
-from ledgerfed.data.tables.frame_times import with_named_times
 from ledgerfed.data.tables.joining import joined
-from ledgerfed.data.tables.keys import distinct, key_parts, named_like
+from ledgerfed.data.tables.layout.keys import distinct, key_parts, named_like
 from ledgerfed.data.tables.table import JOIN
-from ledgerfed.data.tables.timing import Timing
 from ledgerfed.limits import MOST_ROWS, require_at_most
 from ledgerfed.tasks.forecast.simulation.time_style import TimeStyle
 

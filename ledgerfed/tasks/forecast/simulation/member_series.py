@@ -7,8 +7,8 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ledgerfed.data.tables.dataframe import SeriesTable, read_series
-from ledgerfed.data.tables.new_study import new_study
-from ledgerfed.data.tables.regular import COUNTER_AS_LEVEL, CounterWarning
+from ledgerfed.data.tables.grid.regular import COUNTER_AS_LEVEL, CounterWarning
+from ledgerfed.data.tables.layout.new_study import new_study
 from ledgerfed.display.notes import kind_of, routine
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.limits import checked_horizon, some_of

@@ -29,7 +29,7 @@ from ledgerfed.limits import (
 )
 
 if TYPE_CHECKING:
-    from ledgerfed.data.tables.timing import Timing
+    from ledgerfed.data.tables.dates.timing import Timing
     from ledgerfed.tasks.forecast.simulation.frames import Frames
 
 DEALT: Final = "member"

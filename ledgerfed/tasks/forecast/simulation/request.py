@@ -8,7 +8,7 @@ from numbers import Integral
 from pathlib import Path
 from typing import Any, Final
 
-from ledgerfed.data.tables.timing import Timing
+from ledgerfed.data.tables.dates.timing import Timing
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import checked_horizon
 from ledgerfed.membership.secure_settings import require_mode

@@ -20,10 +20,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ledgerfed.data.series.zones import Zone
-from ledgerfed.data.tables.frame_times import FrameTimes, period_frequency, read_frame_times
-from ledgerfed.data.tables.keys import distinct
-from ledgerfed.data.tables.numbers import cells_of
-from ledgerfed.data.tables.time_formats import formatted, is_day
+from ledgerfed.data.tables.dates.frame_times import FrameTimes, period_frequency, read_frame_times
+from ledgerfed.data.tables.dates.time_formats import formatted, is_day
+from ledgerfed.data.tables.layout.keys import distinct
+from ledgerfed.data.tables.values.numbers import cells_of
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -17,7 +17,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.messages import MessagePlan
 from ledgerfed.protocol.noise import CLIP
 from ledgerfed.tasks.linked.model.totals import NoiseLevels
-from ledgerfed.tasks.risk.model.noise import gaussian, noise_terms
+from ledgerfed.tasks.risk.model.secure.noise import gaussian, noise_terms
 
 SHARES: Final = {"with_event": 0.75, "without_event": 0.15, "events": 0.10, "patients": 0.15}
 """Events are the rarer outcome, so the noise on their total costs the most accuracy."""

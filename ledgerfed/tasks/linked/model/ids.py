@@ -16,13 +16,13 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ledgerfed.consensus.intersection.layout import MOST_USERS
+from ledgerfed.data.modalities.cases.named_events import UNKNOWN
 from ledgerfed.data.modalities.durations import DAY
 from ledgerfed.data.modalities.encoder import Cases, Clock, Texts
-from ledgerfed.data.modalities.labels import labels
-from ledgerfed.data.modalities.named_events import UNKNOWN
-from ledgerfed.data.modalities.same_ids import compact
-from ledgerfed.data.modalities.source import Source as OpenTable
-from ledgerfed.data.tables.numbers import NOT_AVAILABLE
+from ledgerfed.data.modalities.patients.same_ids import compact
+from ledgerfed.data.modalities.reading.labels import labels
+from ledgerfed.data.modalities.reading.source import Source as OpenTable
+from ledgerfed.data.tables.values.numbers import NOT_AVAILABLE
 from ledgerfed.display.text import is_formula
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.linked.model.tables import ID, TIME

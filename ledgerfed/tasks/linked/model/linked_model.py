@@ -12,8 +12,8 @@ import numpy as np
 
 from ledgerfed.data.metrics import expit
 from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.data.modalities.labels import counted, listed
-from ledgerfed.data.modalities.source import Data
+from ledgerfed.data.modalities.reading.labels import counted, listed
+from ledgerfed.data.modalities.reading.source import Data
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import Weight, decisive, distinct, kind_of, weight_of
@@ -22,12 +22,12 @@ from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.linked.model.directions import Directions
 from ledgerfed.tasks.linked.model.signals import has_signal, notes_on_absence
 from ledgerfed.tasks.linked.model.tables import ID, TIME, Headings, open_table
-from ledgerfed.tasks.risk.model.data import encode_asked, require_known
-from ledgerfed.tasks.risk.model.doubtful_values import checked_values
-from ledgerfed.tasks.risk.model.one_table import attributes_encoding, has_predictors
-from ledgerfed.tasks.risk.model.predict import Predictions, asked_cases, doubts
-from ledgerfed.tasks.risk.model.units import design_of, modality_of_columns
-from ledgerfed.tasks.risk.model.withdrawn_cases import for_prediction
+from ledgerfed.tasks.risk.model.cases.data import encode_asked, require_known
+from ledgerfed.tasks.risk.model.cases.one_table import attributes_encoding, has_predictors
+from ledgerfed.tasks.risk.model.cases.units import design_of, modality_of_columns
+from ledgerfed.tasks.risk.model.cases.withdrawn_cases import for_prediction
+from ledgerfed.tasks.risk.model.predictions.doubtful_values import checked_values
+from ledgerfed.tasks.risk.model.predictions.predict import Predictions, asked_cases, doubts
 
 if TYPE_CHECKING:
     import pandas as pd

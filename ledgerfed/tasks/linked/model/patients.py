@@ -5,23 +5,23 @@ from __future__ import annotations
 from dataclasses import dataclass
 from itertools import compress
 
+from ledgerfed.data.modalities.cases.outcome_checks import NO_EVENT, is_measurement
+from ledgerfed.data.modalities.cases.outcomes import read_outcomes
 from ledgerfed.data.modalities.durations import DAY
 from ledgerfed.data.modalities.encoder import Cases, Flags
-from ledgerfed.data.modalities.labels import counted, listed
-from ledgerfed.data.modalities.outcome_checks import NO_EVENT, is_measurement
-from ledgerfed.data.modalities.outcomes import read_outcomes
-from ledgerfed.data.modalities.source import Data
-from ledgerfed.data.modalities.source import Source as OpenTable
-from ledgerfed.data.modalities.standard_headings import MEDS_LABEL
-from ledgerfed.data.modalities.withdrawn import NOBODY, Withdrawn
-from ledgerfed.data.tables.headings import is_called, plain
+from ledgerfed.data.modalities.patients.withdrawn import NOBODY, Withdrawn
+from ledgerfed.data.modalities.reading.labels import counted, listed
+from ledgerfed.data.modalities.reading.source import Data
+from ledgerfed.data.modalities.reading.source import Source as OpenTable
+from ledgerfed.data.modalities.reading.standard_headings import MEDS_LABEL
+from ledgerfed.data.tables.layout.headings import is_called, plain
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import Note, alarm, decisive, distinct
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.tasks.linked.model.ids import names_of, read_linkable_cases, time_kind_of
 from ledgerfed.tasks.linked.model.tables import TIME, Headings, column_settings_of, open_table, without_column
 from ledgerfed.tasks.linked.model.time_kinds import DATES, DAYS, NO_TIMES, TIME_KINDS
-from ledgerfed.tasks.risk.model.own_settings import OUTCOMES, OwnSettings
+from ledgerfed.tasks.risk.model.cases.own_settings import OUTCOMES, OwnSettings
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)

@@ -9,8 +9,8 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.clocks import time_column
 from ledgerfed.data.modalities.encoder import Clock
+from ledgerfed.data.modalities.reading.clocks import time_column
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.tasks.linked.model.patients import HospitalTable
 from ledgerfed.tasks.linked.model.tables import ID, TIME

@@ -8,25 +8,25 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.columns import OwnColumns
 from ledgerfed.data.modalities.encode import has_codes_outside, settle
 from ledgerfed.data.modalities.encoder import Cases, Encoded, Flags, Work
-from ledgerfed.data.modalities.labels import listed
+from ledgerfed.data.modalities.reading.labels import listed
+from ledgerfed.data.modalities.table_encoders.columns import OwnColumns
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.notes import Note, decisive, weight_of_loss
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.linked.model.tables import OUTCOME
-from ledgerfed.tasks.risk.model.code_bounds import with_bounds
-from ledgerfed.tasks.risk.model.data import Tables, encode_all, notes_of
-from ledgerfed.tasks.risk.model.default_indicators import with_indicators
-from ledgerfed.tasks.risk.model.default_window import with_steady_statistics
-from ledgerfed.tasks.risk.model.founding import offer_columns
-from ledgerfed.tasks.risk.model.offers import Offer, within_width
-from ledgerfed.tasks.risk.model.one_table import Encoders
-from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, Design, design_of
+from ledgerfed.tasks.risk.model.cases.data import Tables, encode_all, notes_of
+from ledgerfed.tasks.risk.model.cases.one_table import Encoders
+from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES, Design, design_of
+from ledgerfed.tasks.risk.model.features.code_bounds import with_bounds
+from ledgerfed.tasks.risk.model.features.default_indicators import with_indicators
+from ledgerfed.tasks.risk.model.features.default_window import with_steady_statistics
+from ledgerfed.tasks.risk.model.features.founding import offer_columns
+from ledgerfed.tasks.risk.model.features.offers import Offer, within_width
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 
 _USUAL: Final = RiskOptions()
 

@@ -6,16 +6,16 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.data.modalities.labels import listed
-from ledgerfed.data.modalities.source import Changed, Data, open_with_ids
-from ledgerfed.data.modalities.source import Source as OpenTable
-from ledgerfed.data.modalities.source_tables import main_table
-from ledgerfed.data.tables.first_lines import read_beginning
+from ledgerfed.data.modalities.reading.labels import listed
+from ledgerfed.data.modalities.reading.source import Changed, Data, open_with_ids
+from ledgerfed.data.modalities.reading.source import Source as OpenTable
+from ledgerfed.data.modalities.reading.source_tables import main_table
+from ledgerfed.data.tables.formats.first_lines import read_beginning
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import NotFoundError
 from ledgerfed.files import read_toml
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.own_settings import OUTCOMES, OwnSettings
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.own_settings import OUTCOMES, OwnSettings
 
 ID: Final = "unique_id"
 TIME: Final = "ds"

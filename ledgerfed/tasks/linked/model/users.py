@@ -11,15 +11,15 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.column_settings import ColumnSetting
-from ledgerfed.data.modalities.columns import OwnColumns
 from ledgerfed.data.modalities.encode import settle
 from ledgerfed.data.modalities.encoder import Flags, ModalityTable, Work
-from ledgerfed.data.modalities.labels import counted
-from ledgerfed.data.modalities.read import read_modality
-from ledgerfed.data.modalities.source import Data
-from ledgerfed.data.modalities.source import Source as OpenTable
-from ledgerfed.data.modalities.source_tables import further_tables
+from ledgerfed.data.modalities.reading.column_settings import ColumnSetting
+from ledgerfed.data.modalities.reading.labels import counted
+from ledgerfed.data.modalities.reading.read import read_modality
+from ledgerfed.data.modalities.reading.source import Data
+from ledgerfed.data.modalities.reading.source import Source as OpenTable
+from ledgerfed.data.modalities.reading.source_tables import further_tables
+from ledgerfed.data.modalities.table_encoders.columns import OwnColumns
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import Note, Weight, decisive, distinct, kind_of, weight_of, weight_of_loss
@@ -36,8 +36,8 @@ from ledgerfed.tasks.linked.model.tables import (
     open_table,
     without_column,
 )
-from ledgerfed.tasks.risk.model.data import read_tables, require_known
-from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, Encoders, predictors_of
+from ledgerfed.tasks.risk.model.cases.data import read_tables, require_known
+from ledgerfed.tasks.risk.model.cases.one_table import ATTRIBUTES, Encoders, predictors_of
 
 USERS: Final = "users"
 _FORMAT: Final = "ledgerfed linked users 1"

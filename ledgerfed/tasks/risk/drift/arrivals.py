@@ -19,15 +19,15 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from ledgerfed.data.modalities.labels import Codes
-from ledgerfed.data.modalities.same_ids import plain
-from ledgerfed.data.modalities.withdrawn import Withdrawn, short_hash
+from ledgerfed.data.modalities.patients.same_ids import plain
+from ledgerfed.data.modalities.patients.withdrawn import Withdrawn, short_hash
+from ledgerfed.data.modalities.reading.labels import Codes
 from ledgerfed.errors import NewerVersionError, StoreError
 from ledgerfed.files import write_whole
 from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 from ledgerfed.store.lock import locked
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.row_identity import without_outcome
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.privacy.row_identity import without_outcome
 
 FILE, LOCK = "arrivals.json", "arrivals.lock"
 VERSION: Final = 1

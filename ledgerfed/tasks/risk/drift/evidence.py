@@ -20,9 +20,9 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.labels import Codes
+from ledgerfed.data.modalities.reading.labels import Codes
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 
 ODDS_FACTOR: Final = 1.7

@@ -17,13 +17,13 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags
-from ledgerfed.data.modalities.labels import Codes, counted
+from ledgerfed.data.modalities.reading.labels import Codes, counted
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.tasks.risk.drift.evidence import Change, log_evidence
-from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
 from ledgerfed.tasks.risk.model.likelihood import risk_of
-from ledgerfed.tasks.risk.model.measuring import MeasuredCases, ends_early
-from ledgerfed.tasks.risk.model.model_kinds import CERTIFIED, KIND
+from ledgerfed.tasks.risk.model.measures.measuring import MeasuredCases, ends_early
+from ledgerfed.tasks.risk.model.personalisation.model_kinds import CERTIFIED, KIND
 
 WARNING: Final = 20.0
 CLEARED: Final = 1.0

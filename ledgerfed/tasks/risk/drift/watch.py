@@ -21,10 +21,10 @@ from ledgerfed.store.lock import locked
 from ledgerfed.tasks.risk.certified import Certified
 from ledgerfed.tasks.risk.drift.arrivals import FILE, LOCK, Arrivals, read_arrivals, write_arrivals
 from ledgerfed.tasks.risk.drift.measurement import Drift
-from ledgerfed.tasks.risk.model.certified_risks import certified_log_odds
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.measuring import measured_cases
-from ledgerfed.tasks.risk.model.totals import in_units
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.measures.certified_risks import certified_log_odds
+from ledgerfed.tasks.risk.model.measures.measuring import measured_cases
+from ledgerfed.tasks.risk.model.secure.totals import in_units
 
 RETRY_SECONDS: Final = 60.0
 

@@ -16,11 +16,11 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.metrics import expit
-from ledgerfed.data.modalities.labels import Codes
+from ledgerfed.data.modalities.reading.labels import Codes
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk.basis import KNOTS_A_HORIZON, RiskBasis
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
-from ledgerfed.tasks.risk.model.minimum import Minimum, least_subjects
+from ledgerfed.tasks.risk.model.privacy.minimum import Minimum, least_subjects
 
 KNOTS: Final = (1, 3, 5, 7, 9, 16, 32, 64, 128, 256, 1024)
 """Those of a new federation, in eighths of the horizon. They do not depend on the founder's data."""

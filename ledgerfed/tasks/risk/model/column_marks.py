@@ -13,9 +13,9 @@ from ledgerfed.data.series.arrays import Floats, quantiles
 from ledgerfed.protocol.risk.basis import RiskBasis, Shape
 from ledgerfed.protocol.risk.column_mark import BOTH, EVENTS, NON_EVENTS, Values, mark_of
 from ledgerfed.results.risk.estimable import Counts, levels_of
+from ledgerfed.tasks.risk.model.cases.units import Design, modality_of_columns, standardised
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
-from ledgerfed.tasks.risk.model.minimum import Minimum, Subjects
-from ledgerfed.tasks.risk.model.units import Design, modality_of_columns, standardised
+from ledgerfed.tasks.risk.model.privacy.minimum import Minimum, Subjects
 
 FEWEST_RECORDED: Final = 10
 """A column with gaps is judged by its recorded values only if so many of each outcome have one."""

@@ -20,7 +20,7 @@ from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.results.risk.newton_steps import JITTER
-from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
+from ledgerfed.tasks.risk.model.cases.units import Design, modality_of_columns
 
 PRIOR_CASES: Final = 10
 """A member's own means and regressions are shrunk as if so many more cases were at the centre."""

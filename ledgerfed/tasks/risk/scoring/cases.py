@@ -12,9 +12,9 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.membership.scored_cases import ScoredCases
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.statistics.certified_model import RiskKind
-from ledgerfed.tasks.risk.model.cohort import Cohort, EncodedCases
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort, EncodedCases
 from ledgerfed.tasks.risk.model.likelihood import risk_of
-from ledgerfed.tasks.risk.model.measuring import measured_cases, time_since_first_case
+from ledgerfed.tasks.risk.model.measures.measuring import measured_cases, time_since_first_case
 from ledgerfed.tasks.risk.scoring.further_columns import further_columns
 from ledgerfed.tasks.risk.scoring.predictors import check_predictors
 

@@ -16,7 +16,7 @@ from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.member_record import remembered
 from ledgerfed.node.runtime.storage.patient_record import read_patients
-from ledgerfed.node.runtime.studies.model_origin import model_origin
+from ledgerfed.node.runtime.studies.proposals.model_origin import model_origin
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import adopt_model
@@ -25,9 +25,9 @@ from ledgerfed.protocol.versions import rules_of
 from ledgerfed.store.study_folders import is_study
 from ledgerfed.tasks.risk.cohort_files import own_cases, own_cohort
 from ledgerfed.tasks.risk.founding import outcomes_source
-from ledgerfed.tasks.risk.model.certified_risks import certified_log_odds
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.totals import in_units
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.measures.certified_risks import certified_log_odds
+from ledgerfed.tasks.risk.model.secure.totals import in_units
 from ledgerfed.tasks.risk.scoring.cases import scored_cases
 from ledgerfed.tasks.risk.scoring.sent_patients import patient_hash, read_sent
 from ledgerfed.tasks.risk.scoring.training import risk_kinds

@@ -1,4 +1,4 @@
-"""Reads a model that `risk.model.export` has written, in any version, and computes its risks on a table."""
+"""Reads a model of `risk.model.predictions.export`, in any version, and computes its risks on a table."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ from ledgerfed.protocol.risk.basis import KNOTS_A_HORIZON, PARTS, Column, Point,
 from ledgerfed.protocol.risk.rule import Condition, Rule
 from ledgerfed.protocol.statistics.certified_model import RiskKind
 from ledgerfed.tasks.risk.model.baseline import interval_midpoints
-from ledgerfed.tasks.risk.model.cohort import Cohort, EncodedCases
-from ledgerfed.tasks.risk.model.export import FORMAT, VERSION
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort, EncodedCases
 from ledgerfed.tasks.risk.model.imputation import completed
-from ledgerfed.tasks.risk.model.overlap import Overlap
+from ledgerfed.tasks.risk.model.predictions.export import FORMAT, VERSION
+from ledgerfed.tasks.risk.model.predictions.overlap import Overlap
 from ledgerfed.tasks.risk.scoring.cases import scored_cases
 
 _REMEDY: Final = "write one with `ledgerfed models --export model.json`"

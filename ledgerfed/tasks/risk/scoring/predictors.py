@@ -9,16 +9,16 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Encoded, Flags
-from ledgerfed.data.modalities.labels import counted
-from ledgerfed.data.modalities.static import Indicator, recoded_flags
+from ledgerfed.data.modalities.reading.labels import counted
+from ledgerfed.data.modalities.table_encoders.static import Indicator, recoded_flags
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.scored_cases import CHECK_INPUTS
 from ledgerfed.protocol.risk.basis import RiskBasis, Shape
 from ledgerfed.protocol.statistics.certified_model import PredictorsRead
-from ledgerfed.tasks.risk.model.checks import without
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.doubtful_values import checked_values, unread_predictors
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.data_checks.checks import without
+from ledgerfed.tasks.risk.model.predictions.doubtful_values import checked_values, unread_predictors
 
 _ORDINARY_GAPS: Final = 0.2
 """A predictor may be unknown in this share of a site's cases, beyond the share that the model expects."""

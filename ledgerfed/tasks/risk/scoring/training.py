@@ -1,8 +1,8 @@
 """Recognises the patients of a validation who were in the model's training at this site.
 
 Rules:
-1. a patient is known by its id, or else by its predictors and outcome (`risk.model.row_identity`). So the
-   file's name, the order of its rows, and further rows or columns do not matter;
+1. a patient is known by its id, or else by its predictors and outcome (`risk.model.privacy.row_identity`). So
+   the file's name, the order of its rows, and further rows or columns do not matter;
 2. without a complete journal, whoever the site has ever given to the study may have been in the training;
 3. in a table without ids that has lost a few training rows, a row may be the correction of one;
 4. a patient with the predictors of an absent training patient may be that one under another name. That is
@@ -22,13 +22,13 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags
-from ledgerfed.data.modalities.withdrawn import short_hash
+from ledgerfed.data.modalities.patients.withdrawn import short_hash
 from ledgerfed.membership.data_use import KnownBy
 from ledgerfed.node.runtime.storage.patient_record import PatientRecord
 from ledgerfed.node.training.spent import Span
 from ledgerfed.protocol.statistics.certified_model import RiskKind
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.row_identity import carried_uses, is_row_name
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.privacy.row_identity import carried_uses, is_row_name
 from ledgerfed.tasks.risk.scoring.sent_patients import SentPatients, patient_hash
 
 CHANCE_ERRORS: Final = 3.0

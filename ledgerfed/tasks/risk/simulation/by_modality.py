@@ -17,9 +17,9 @@ from ledgerfed.data.gain import Gain, gain_over_units
 from ledgerfed.data.metrics import calibration, expit, logit
 from ledgerfed.errors import FitError
 from ledgerfed.protocol.risk.basis import Column, RiskBasis
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.totals import in_units
-from ledgerfed.tasks.risk.model.units import Design
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.cases.units import Design
+from ledgerfed.tasks.risk.model.secure.totals import in_units
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.tasks.risk.simulation.federation import FEDERATED, MODELS, Attack, RiskFederation
 from ledgerfed.tasks.risk.simulation.splits import Splits

@@ -20,16 +20,16 @@ from ledgerfed.results.risk.defences import Defences
 from ledgerfed.results.risk.estimable import CASES_PER_COLUMN, ColumnFacts, centred
 from ledgerfed.results.risk.newton_steps import Step
 from ledgerfed.tasks.risk.defaults import risk_configuration
-from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.cases.units import Design, modality_of_columns
 from ledgerfed.tasks.risk.model.column_marks import at_limit, column_marks
-from ledgerfed.tasks.risk.model.disclosure import shortage
 from ledgerfed.tasks.risk.model.imputation import completed
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
-from ledgerfed.tasks.risk.model.masking import masked_design
-from ledgerfed.tasks.risk.model.measuring import measured_cases
+from ledgerfed.tasks.risk.model.measures.measuring import measured_cases
 from ledgerfed.tasks.risk.model.newton import newton_step, open_gap
+from ledgerfed.tasks.risk.model.privacy.disclosure import shortage
+from ledgerfed.tasks.risk.model.privacy.masking import masked_design
 from ledgerfed.tasks.risk.model.shared_model import in_floats
-from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 from ledgerfed.tasks.risk.simulation.rounds import Given
 

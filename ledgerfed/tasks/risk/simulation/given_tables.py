@@ -8,17 +8,17 @@ from functools import partial
 
 import numpy as np
 
-from ledgerfed.data.modalities.id_columns import ID_HEADINGS
-from ledgerfed.data.modalities.labels import counted, label, labels, listed
-from ledgerfed.data.modalities.named_events import NamedEvents
-from ledgerfed.data.modalities.outcome_checks import require_alike_outcomes
-from ledgerfed.data.modalities.site_tables import stack_sites, tables_by_site
-from ledgerfed.data.modalities.source import Changed, Data, Source, open_source
-from ledgerfed.data.tables.headings import plain
+from ledgerfed.data.modalities.cases.named_events import NamedEvents
+from ledgerfed.data.modalities.cases.outcome_checks import require_alike_outcomes
+from ledgerfed.data.modalities.patients.id_columns import ID_HEADINGS
+from ledgerfed.data.modalities.patients.site_tables import stack_sites, tables_by_site
+from ledgerfed.data.modalities.reading.labels import counted, label, labels, listed
+from ledgerfed.data.modalities.reading.source import Changed, Data, Source, open_source
+from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.display.notes import Note
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.own_settings import OUTCOMES, OwnSettings
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.own_settings import OUTCOMES, OwnSettings
 
 
 def read_as_given(

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pandas as pd
 
-from ledgerfed.data.modalities.labels import coded
-from ledgerfed.data.modalities.source import Source, find_name
-from ledgerfed.data.tables.answers import answers_of
+from ledgerfed.data.modalities.reading.labels import coded
+from ledgerfed.data.modalities.reading.source import Source, find_name
+from ledgerfed.data.tables.values.answers import answers_of
 from ledgerfed.display.notes import kind_of
 from ledgerfed.results.risk.heading import risk_heading
-from ledgerfed.tasks.risk.model.measuring import measured_cases
+from ledgerfed.tasks.risk.model.measures.measuring import measured_cases
 from ledgerfed.tasks.risk.simulation.log_events import AS_EVENTS
 from ledgerfed.tasks.risk.simulation.sites import Sites
 

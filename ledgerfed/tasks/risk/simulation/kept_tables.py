@@ -9,10 +9,10 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.data.modalities.encoder import ModalityTable
-from ledgerfed.data.modalities.source import Data
-from ledgerfed.data.tables.parquet import PARQUET
+from ledgerfed.data.modalities.reading.source import Data
+from ledgerfed.data.tables.formats.parquet import PARQUET
 from ledgerfed.node.runtime.storage.inputs import file_stamp
-from ledgerfed.tasks.risk.model.data import Tables
+from ledgerfed.tasks.risk.model.cases.data import Tables
 
 Stamps = Mapping[str, object]
 _SUFFIXES: Final = (*PARQUET, ".csv", ".tsv")

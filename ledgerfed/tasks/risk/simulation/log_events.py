@@ -15,14 +15,14 @@ from typing import Any, Final
 import numpy as np
 import pandas as pd
 
-from ledgerfed.data.modalities.labels import counted, label
-from ledgerfed.data.modalities.later_columns import events_in
+from ledgerfed.data.modalities.cases.later_columns import events_in
 from ledgerfed.data.modalities.named import names_of
-from ledgerfed.data.modalities.patient_table import Roles, open_patients
+from ledgerfed.data.modalities.patients.patient_table import Roles, open_patients
+from ledgerfed.data.modalities.reading.labels import counted, label
 from ledgerfed.data.tables.table import names_among
 from ledgerfed.display.notes import decisive
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.role_checks import RoleChecks
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.data_checks.role_checks import RoleChecks
 
 SENSORS: Final = "sensors"
 AS_EVENTS: Final = "log as events"

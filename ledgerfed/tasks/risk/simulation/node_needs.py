@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from ledgerfed.data.modalities.encoder import Encoded, Flags, Scale
-from ledgerfed.data.modalities.labels import listed
+from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.display.notes import routine
 from ledgerfed.protocol.risk.basis import RiskBasis
-from ledgerfed.tasks.risk.model.founding import Survey
-from ledgerfed.tasks.risk.model.units import column_of
+from ledgerfed.tasks.risk.model.cases.units import column_of
+from ledgerfed.tasks.risk.model.features.founding import Survey
 
 
 def node_needs(basis: RiskBasis, found: Survey, members: Mapping[str, Flags]) -> Iterator[str]:

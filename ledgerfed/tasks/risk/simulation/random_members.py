@@ -15,16 +15,16 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from ledgerfed.data.modalities.cases.outcomes import Outcomes
 from ledgerfed.data.modalities.encoder import Texts
-from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.notes import routine
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import checked_count
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_MEMBERS
 from ledgerfed.protocol.risk.basis import RiskBasis
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.units import design_in
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.cases.units import design_in
 
 ASSIGNED: Final = "ledgerfed-member"
 """The column by which further cases may name such a member."""

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Any
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 from ledgerfed.tasks.risk.simulation.federation import Attack
 from ledgerfed.tasks.risk.simulation.sums import Hidden
 

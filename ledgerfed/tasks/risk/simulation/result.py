@@ -9,7 +9,7 @@ from functools import cached_property
 import numpy as np
 import pandas as pd
 
-from ledgerfed.data.modalities.source import Data
+from ledgerfed.data.modalities.reading.source import Data
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.verdicts import round_table, verdict_table
@@ -20,12 +20,12 @@ from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.results.risk.defences import Defences
 from ledgerfed.results.risk.descent_progress import FitProgress, agreement_of
 from ledgerfed.results.risk.odds_ratios import normal_quantile
-from ledgerfed.tasks.risk.model.case_table import member_table
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.needed_history import history_in_words
-from ledgerfed.tasks.risk.model.predict import doubts, with_round_and_model
-from ledgerfed.tasks.risk.model.short_history import with_short_histories
-from ledgerfed.tasks.risk.model.units import design_of
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.cases.units import design_of
+from ledgerfed.tasks.risk.model.measures.case_table import member_table
+from ledgerfed.tasks.risk.model.predictions.needed_history import history_in_words
+from ledgerfed.tasks.risk.model.predictions.predict import doubts, with_round_and_model
+from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
 from ledgerfed.tasks.risk.risk_frame import with_risks_printed
 from ledgerfed.tasks.risk.simulation.by_modality import ByModality, SingleModalities
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases

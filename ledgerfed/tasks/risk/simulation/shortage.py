@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from ledgerfed.data.modalities.labels import listed
+from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.defaults import MAX_COMMITTEE, updates_among
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.defaults import fewest_steps
-from ledgerfed.tasks.risk.model.cohort import FOLDS, Cohort
-from ledgerfed.tasks.risk.model.disclosure import shortage
-from ledgerfed.tasks.risk.model.minimum import least_subjects
+from ledgerfed.tasks.risk.model.cases.cohort import FOLDS, Cohort
+from ledgerfed.tasks.risk.model.privacy.disclosure import shortage
+from ledgerfed.tasks.risk.model.privacy.minimum import least_subjects
 
 
 def require_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> None:

@@ -11,9 +11,9 @@ import numpy as np
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk.basis import RiskBasis, Shape
 from ledgerfed.results.risk.feature_words import parts_of
-from ledgerfed.tasks.risk.model.checks import MOST_CHECKED, separation
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.measuring import MeasuredCases, measured_cases
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.data_checks.checks import MOST_CHECKED, separation
+from ledgerfed.tasks.risk.model.measures.measuring import MeasuredCases, measured_cases
 
 NAMED: Final = 3
 

@@ -11,11 +11,11 @@ import numpy as np
 import pandas as pd
 from threadpoolctl import threadpool_limits
 
+from ledgerfed.data.modalities.cases.outcomes import Outcomes, latest_cases, read_cases
 from ledgerfed.data.modalities.encoder import Cases, Encoded, Flags, Texts, Work
-from ledgerfed.data.modalities.events import is_list
-from ledgerfed.data.modalities.labels import counted
-from ledgerfed.data.modalities.outcomes import Outcomes, latest_cases, read_cases
-from ledgerfed.data.modalities.source import Data, open_source
+from ledgerfed.data.modalities.reading.labels import counted
+from ledgerfed.data.modalities.reading.source import Data, open_source
+from ledgerfed.data.modalities.table_encoders.events import is_list
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import require_few_sites
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_MEMBERS
@@ -23,9 +23,8 @@ from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.progress import progress_bar
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.versions import NEWEST_RULES, CohortRules
-from ledgerfed.tasks.risk.model.cohort import Cohort, cohort_of
-from ledgerfed.tasks.risk.model.confirmed_units import Confirmed
-from ledgerfed.tasks.risk.model.data import (
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort, cohort_of
+from ledgerfed.tasks.risk.model.cases.data import (
     RiskData,
     Tables,
     encode_asked,
@@ -34,12 +33,13 @@ from ledgerfed.tasks.risk.model.data import (
     settings_of,
     with_rows,
 )
-from ledgerfed.tasks.risk.model.event_tables import blank_lacking_lists
-from ledgerfed.tasks.risk.model.founding import Survey
-from ledgerfed.tasks.risk.model.one_table import for_test, prediction_tables, roles_of
-from ledgerfed.tasks.risk.model.own_settings import OUTCOMES, OwnSettings
-from ledgerfed.tasks.risk.model.predict import doubts
-from ledgerfed.tasks.risk.model.since_entry import TrainingEntries, with_entry
+from ledgerfed.tasks.risk.model.cases.event_tables import blank_lacking_lists
+from ledgerfed.tasks.risk.model.cases.one_table import for_test, prediction_tables, roles_of
+from ledgerfed.tasks.risk.model.cases.own_settings import OUTCOMES, OwnSettings
+from ledgerfed.tasks.risk.model.data_checks.confirmed_units import Confirmed
+from ledgerfed.tasks.risk.model.features.founding import Survey
+from ledgerfed.tasks.risk.model.predictions.predict import doubts
+from ledgerfed.tasks.risk.model.predictions.since_entry import TrainingEntries, with_entry
 from ledgerfed.tasks.risk.simulation.kept_tables import KeptTables
 
 

@@ -25,7 +25,7 @@ from ledgerfed.data.gain import Gain, Losses, gain_over_splits
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.simulation.notes import warn
-from ledgerfed.tasks.risk.model.time_alone import TIME_ALONE
+from ledgerfed.tasks.risk.model.measures.time_alone import TIME_ALONE
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, begin_cross_validation
 from ledgerfed.tasks.risk.simulation.federation import FEDERATED, LOCAL, Attack, RiskFederation
 from ledgerfed.tasks.risk.simulation.fold_workers import has_workers

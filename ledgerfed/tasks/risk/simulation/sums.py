@@ -24,8 +24,8 @@ from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.noise import noise_terms
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.secure.noise import noise_terms
 from ledgerfed.tasks.risk.noise_defaults import with_noise
 from ledgerfed.tasks.risk.options import ONE_PASS, require_fit
 from ledgerfed.tasks.risk.simulation.rounds import Given, RiskRounds, last_fit, uncertified

@@ -3,7 +3,8 @@
 Rules:
 - an id must be in one of the member's files, in its journal, or withdrawn already. Else nobody is withdrawn;
 - the member's files are only read, and one that cannot be read stops no withdrawal of a known id;
-- the record is written first: from then on, nothing reads the unit's rows (`risk.model.withdrawn_cases`).
+- the record is written first: from then on, nothing reads the unit's rows
+  (`risk.model.cases.withdrawn_cases`).
 """
 
 from __future__ import annotations
@@ -18,11 +19,11 @@ from typing import Final
 
 from ledgerfed.data.modalities.cache import erase_all_but
 from ledgerfed.data.modalities.encoder import ModalityTable, Texts
-from ledgerfed.data.modalities.labels import counted, labels, listed
-from ledgerfed.data.modalities.read import read_modality
-from ledgerfed.data.modalities.same_ids import plain, spellings
-from ledgerfed.data.modalities.source import open_with_ids
-from ledgerfed.data.modalities.withdrawn import Withdrawn
+from ledgerfed.data.modalities.patients.same_ids import plain, spellings
+from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
+from ledgerfed.data.modalities.reading.labels import counted, labels, listed
+from ledgerfed.data.modalities.reading.read import read_modality
+from ledgerfed.data.modalities.reading.source import open_with_ids
 from ledgerfed.display.notes import Note
 from ledgerfed.display.wording import Wording
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, without_secrets
@@ -33,8 +34,8 @@ from ledgerfed.node.runtime.storage.directory import ENCODINGS
 from ledgerfed.node.runtime.storage.withdrawal_record import Entry, add_to_record, read_record
 from ledgerfed.tasks.risk.cohort_files import risk_data
 from ledgerfed.tasks.risk.drift.arrivals import erase_withdrawn, has_arrived
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.one_table import split_off_attributes_by_basis
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.one_table import split_off_attributes_by_basis
 from ledgerfed.tasks.risk.withdrawal.history import History, RiskNode
 from ledgerfed.tasks.withdrawal import ERASED, OBSTACLE, State, Withdrawal, units_of
 

@@ -13,7 +13,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.patient_counts import count_patients
+from ledgerfed.data.modalities.patients.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import (

@@ -31,7 +31,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.labels import label, listed
+from ledgerfed.data.modalities.reading.labels import label, listed
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.display.text import visible, without_middle
 from ledgerfed.errors import InvalidValueError

@@ -7,7 +7,7 @@ from dataclasses import replace
 from decimal import Context
 from typing import Any, Final
 
-from ledgerfed.data.modalities.labels import listed
+from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import (
     BINOMIAL,

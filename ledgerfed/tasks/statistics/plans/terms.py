@@ -18,7 +18,7 @@ from itertools import product
 from math import ceil, floor, nan, prod
 from typing import Final
 
-from ledgerfed.data.modalities.labels import listed
+from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import INTERCEPT, LARGEST, MAX_TERMS, MILLION, Term
 from ledgerfed.results.statistics.splines import piece_of

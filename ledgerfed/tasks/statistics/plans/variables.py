@@ -11,8 +11,8 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.labels import label, listed
-from ledgerfed.data.modalities.other_names import similar_name, toml_key
+from ledgerfed.data.modalities.reading.labels import label, listed
+from ledgerfed.data.modalities.reading.other_names import similar_name, toml_key
 from ledgerfed.display.text import visible
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import LARGEST, MILLION, Variable

@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ledgerfed.consensus.totals.statistics.cross_counts import numeric_columns
-from ledgerfed.data.modalities.patient_counts import count_patients
+from ledgerfed.data.modalities.patients.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.protocol.totals import Quantity
 from ledgerfed.tasks.statistics.commonest_values import off_commonest

@@ -16,7 +16,7 @@ import numpy as np
 from ledgerfed.consensus.totals.statistics.cross_counts import numeric_columns
 from ledgerfed.consensus.totals.statistics.linear import triangle_size
 from ledgerfed.consensus.totals.statistics.named_sites import LARGEST_FIGURE
-from ledgerfed.data.modalities.patient_counts import count_patients
+from ledgerfed.data.modalities.patients.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.statistics.analysis_plan import COX, GAUSSIAN, AnalysisPlan
 from ledgerfed.protocol.totals import COUNT, Quantity

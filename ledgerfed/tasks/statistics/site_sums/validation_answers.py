@@ -16,7 +16,7 @@ from ledgerfed.consensus.totals.statistics.validation.heterogeneity import MOMEN
 from ledgerfed.consensus.totals.statistics.validation.questions import Step, unpack
 from ledgerfed.consensus.totals.statistics.validation.ranks import POSITIONS
 from ledgerfed.consensus.totals.statistics.validation.strata import COUNTS, is_robust, strata_of
-from ledgerfed.data.modalities.patient_counts import count_patients
+from ledgerfed.data.modalities.patients.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan
 from ledgerfed.protocol.statistics.validation import Validation

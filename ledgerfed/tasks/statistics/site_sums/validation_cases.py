@@ -20,7 +20,7 @@ from numpy.typing import NDArray
 from ledgerfed.consensus.totals.statistics.validation.ranks import POSITIONS
 from ledgerfed.consensus.totals.statistics.validation.strata import LOGIT_BOUND, Stratum
 from ledgerfed.data.metrics import expit
-from ledgerfed.data.modalities.patient_counts import count_patients
+from ledgerfed.data.modalities.patients.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Variable
 from ledgerfed.protocol.statistics.validation import Validation

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.raw_windows import Samples
+from ledgerfed.data.modalities.signals.raw_windows import Samples
 from ledgerfed.errors import FitError
 from ledgerfed.tasks.network.clients.schedule import Schedule
 from ledgerfed.tasks.network.clients.scoring_metrics import masked_agreement_metric, spread_rows

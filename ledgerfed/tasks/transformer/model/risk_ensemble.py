@@ -13,26 +13,26 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.labels import counted
+from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.tasks.network.clients.learner import Vector
-from ledgerfed.tasks.risk.model.checks import Variable
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.confirmed_units import Confirmed
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.cases.units import Design
+from ledgerfed.tasks.risk.model.data_checks.checks import Variable
+from ledgerfed.tasks.risk.model.data_checks.confirmed_units import Confirmed
 from ledgerfed.tasks.risk.model.likelihood import RiskRows, intercepts, risk_of
-from ledgerfed.tasks.risk.model.local import fit_alone
-from ledgerfed.tasks.risk.model.measuring import (
+from ledgerfed.tasks.risk.model.measures.measuring import (
     AUROC_OF_TIME,
     MeasuredCases,
     measured_cases,
     time_since_first_case,
 )
-from ledgerfed.tasks.risk.model.model_kinds import CERTIFIED, KIND, LOCAL, PERSONAL
-from ledgerfed.tasks.risk.model.personal import SHARES, own_offset
-from ledgerfed.tasks.risk.model.time_alone import has_recurring_cases
-from ledgerfed.tasks.risk.model.units import Design
+from ledgerfed.tasks.risk.model.measures.time_alone import has_recurring_cases
+from ledgerfed.tasks.risk.model.personalisation.local import fit_alone
+from ledgerfed.tasks.risk.model.personalisation.model_kinds import CERTIFIED, KIND, LOCAL, PERSONAL
+from ledgerfed.tasks.risk.model.personalisation.personal import SHARES, own_offset
 from ledgerfed.tasks.transformer.model.risk_inputs import Examples, Inputs, RiskNetwork
 from ledgerfed.tasks.transformer.model.risk_split import held_out, is_by_unit
 

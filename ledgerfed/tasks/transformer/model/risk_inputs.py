@@ -1,7 +1,7 @@
 """What the built-in Transformer for risks reads: its description in the basis, and a member's cases.
 
 Every modality is a branch with the columns of the linear risk task, in the same shared units. A modality of
-recordings has a second branch with its raw samples (`modalities.raw_windows`).
+recordings has a second branch with its raw samples (`modalities.signals.raw_windows`).
 """
 
 from __future__ import annotations
@@ -13,19 +13,19 @@ from typing import ClassVar, Final, Self
 
 import numpy as np
 
-from ledgerfed.data.modalities.bands import BandEnergies
 from ledgerfed.data.modalities.cache import Numbers
 from ledgerfed.data.modalities.encoder import Cases, Flags, Work
-from ledgerfed.data.modalities.raw_windows import PATCHES, Samples, Window, raw_windows, window_of
+from ledgerfed.data.modalities.signals.bands import BandEnergies
+from ledgerfed.data.modalities.signals.raw_windows import PATCHES, Samples, Window, raw_windows, window_of
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.versions import CohortRules
 from ledgerfed.tasks.network.clients.learner import Vector
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.data import RiskData, Tables, read_tables, theirs
-from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData, Tables, read_tables, theirs
+from ledgerfed.tasks.risk.model.cases.units import Design, modality_of_columns
 from ledgerfed.tasks.transformer.model.architecture import Architecture, Branch
 from ledgerfed.tasks.transformer.model.inference import outputs
 

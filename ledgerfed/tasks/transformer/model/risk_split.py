@@ -16,7 +16,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.modalities.file_table import by_unit
-from ledgerfed.tasks.risk.model.cohort import FOLDS, Cohort
+from ledgerfed.tasks.risk.model.cases.cohort import FOLDS, Cohort
 
 FEWEST_UNITS: Final = 2 * FOLDS
 

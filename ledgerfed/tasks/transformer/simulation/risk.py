@@ -12,8 +12,8 @@ import numpy as np
 import pandas as pd
 
 from ledgerfed.consensus.finish import Finish
-from ledgerfed.data.modalities.source import Data
-from ledgerfed.data.tables.new_study import new_study
+from ledgerfed.data.modalities.reading.source import Data
+from ledgerfed.data.tables.layout.new_study import new_study
 from ledgerfed.display.notes import alarm
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import checked_count
@@ -41,16 +41,16 @@ from ledgerfed.tasks.network.simulation.attacks import with_attacks
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
 from ledgerfed.tasks.network.simulation.sizes import with_agreed_sizes
-from ledgerfed.tasks.risk.model.checks import leaks, without
-from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.data import RiskData, notes_of
-from ledgerfed.tasks.risk.model.doubtful_values import checked_values
-from ledgerfed.tasks.risk.model.founding import basis_of, encode_as_pinned, survey
-from ledgerfed.tasks.risk.model.options import NONE, RiskOptions
-from ledgerfed.tasks.risk.model.own_settings import OwnSettings
-from ledgerfed.tasks.risk.model.predict import doubts, require_round, with_round_and_model
-from ledgerfed.tasks.risk.model.short_history import with_short_histories
-from ledgerfed.tasks.risk.model.units import design_of
+from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.cases.data import RiskData, notes_of
+from ledgerfed.tasks.risk.model.cases.own_settings import OwnSettings
+from ledgerfed.tasks.risk.model.cases.units import design_of
+from ledgerfed.tasks.risk.model.data_checks.checks import leaks, without
+from ledgerfed.tasks.risk.model.features.founding import basis_of, encode_as_pinned, survey
+from ledgerfed.tasks.risk.model.features.options import NONE, RiskOptions
+from ledgerfed.tasks.risk.model.predictions.doubtful_values import checked_values
+from ledgerfed.tasks.risk.model.predictions.predict import doubts, require_round, with_round_and_model
+from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
 from ledgerfed.tasks.risk.risk_frame import with_risks_printed
 from ledgerfed.tasks.risk.simulation.copies import describe_copies, find_copies
 from ledgerfed.tasks.risk.simulation.node_needs import node_needs

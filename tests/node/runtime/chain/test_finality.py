@@ -22,7 +22,7 @@ from ledgerfed.node.runtime.chain.round_check import has_round, renewed
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.storage.directory import PASSWORD
 from ledgerfed.node.runtime.storage.workspace import chain_of, connect
-from ledgerfed.node.runtime.studies.lost_contract import MARK, is_contract_lost, note_contract
+from ledgerfed.node.runtime.studies.running.lost_contract import MARK, is_contract_lost, note_contract
 from ledgerfed.protocol.charter import Start
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.replay import FederationState

@@ -11,7 +11,7 @@ import pytest
 from support.forecast.daily_series import NAMES, daily
 
 import ledgerfed as lf
-from ledgerfed.data.tables.timing import Timing
+from ledgerfed.data.tables.dates.timing import Timing
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.tasks.forecast.model.tried import COLUMNS
 from ledgerfed.tasks.forecast.simulation import rounds

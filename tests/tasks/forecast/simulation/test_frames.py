@@ -14,7 +14,7 @@ from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
 import ledgerfed as lf
-from ledgerfed.data.tables.keys import key_name, key_parts
+from ledgerfed.data.tables.layout.keys import key_name, key_parts
 from ledgerfed.errors import InvalidValueError
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")

@@ -5,7 +5,7 @@ import pandas as pd
 import pytest
 
 from ledgerfed.consensus.intersection.layout import MOST_USERS
-from ledgerfed.data.modalities.withdrawn import Withdrawn
+from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import Weight, weight_of
 from ledgerfed.errors import InvalidValueError, NotFoundError

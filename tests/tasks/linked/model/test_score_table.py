@@ -4,9 +4,9 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from ledgerfed.data.modalities.cases.outcomes import read_outcomes
 from ledgerfed.data.modalities.encode import encode, settle
-from ledgerfed.data.modalities.outcomes import read_outcomes
-from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.modalities.reading.read import read_modality
 from ledgerfed.tasks.linked.model.patients import read_patients
 from ledgerfed.tasks.linked.model.scores import score_table
 from ledgerfed.tasks.linked.model.time_kinds import DATES, NO_TIMES, NUMBERS, ZONED_DATES

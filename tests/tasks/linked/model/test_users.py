@@ -7,16 +7,16 @@ from support.linked import HOUR, linked_data
 
 from ledgerfed.consensus.intersection.layout import DIRECTIONS, RADIUS
 from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.data.modalities.withdrawn import Withdrawn
+from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import kind_of
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.tasks.linked.model.directions import Directions
 from ledgerfed.tasks.linked.model.users import Users, read_users
-from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import basis_of, survey
-from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.units import design_of
+from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.units import design_of
+from ledgerfed.tasks.risk.model.features.founding import basis_of, survey
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 
 DATA = linked_data(users=60, new=0)
 

@@ -11,9 +11,9 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk.newton import Summary, Validation
 from ledgerfed.report.risk_sections import risk_sections
 from ledgerfed.results.risk.figures import RiskFigures, RiskRound
-from ledgerfed.tasks.risk.model.local import fit_alone
-from ledgerfed.tasks.risk.model.personal import own_comparison
-from ledgerfed.tasks.risk.model.validation import validation
+from ledgerfed.tasks.risk.model.measures.validation import validation
+from ledgerfed.tasks.risk.model.personalisation.local import fit_alone
+from ledgerfed.tasks.risk.model.personalisation.personal import own_comparison
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 SHORT = {"watched": (1, 160), "count": 2400}

@@ -13,7 +13,7 @@ from ledgerfed.consensus.newton.totals import totals_are_due
 from ledgerfed.data.metrics import auroc
 from ledgerfed.protocol.risk.descent import Stage
 from ledgerfed.results.risk.defence_notes import notes_on
-from ledgerfed.tasks.risk.model.export import export_model
+from ledgerfed.tasks.risk.model.predictions.export import export_model
 from ledgerfed.tasks.risk.simulation.defences import defences_of
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 

@@ -23,9 +23,9 @@ from ledgerfed.results.risk.defences import Defences
 from ledgerfed.results.risk.odds_ratios import NO_INTERVALS, OWN_INTERVALS
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.model.column_marks import column_marks
-from ledgerfed.tasks.risk.model.masking import masked
-from ledgerfed.tasks.risk.model.own_defences import notes_on_own
-from ledgerfed.tasks.risk.model.rare_cases import without_rare
+from ledgerfed.tasks.risk.model.measures.own_defences import notes_on_own
+from ledgerfed.tasks.risk.model.privacy.masking import masked
+from ledgerfed.tasks.risk.model.privacy.rare_cases import without_rare
 from ledgerfed.tasks.risk.simulation import rounds as risk_rounds
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")

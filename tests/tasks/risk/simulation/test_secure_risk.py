@@ -10,8 +10,8 @@ from support.risk.risk_sites import sites, trained
 from benchmarks.privacy.secure_attacks import AdaptivePoisoner, Poisoner
 from ledgerfed.data.metrics import auroc, expit, log_loss
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.tasks.risk.model.own_weight import own_weight
-from ledgerfed.tasks.risk.model.personal import own_comparison
+from ledgerfed.tasks.risk.model.personalisation.own_weight import own_weight
+from ledgerfed.tasks.risk.model.personalisation.personal import own_comparison
 
 TEST, TEST_TABLES = sites(seed=1, each=300)
 SECURE = {"privacy": "secure-sum"}

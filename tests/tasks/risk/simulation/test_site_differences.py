@@ -11,9 +11,9 @@ from scipy.special import expit
 import ledgerfed as lf
 from ledgerfed.cli.app import run
 from ledgerfed.data.gain import gain_over_units
-from ledgerfed.tasks.risk.model.checks import separation
-from ledgerfed.tasks.risk.model.personal import own_comparison
-from ledgerfed.tasks.risk.model.time_alone import TIME_ALONE
+from ledgerfed.tasks.risk.model.data_checks.checks import separation
+from ledgerfed.tasks.risk.model.measures.time_alone import TIME_ALONE
+from ledgerfed.tasks.risk.model.personalisation.personal import own_comparison
 from ledgerfed.tasks.transformer.model.risk_ensemble import LINEAR, comparison
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")

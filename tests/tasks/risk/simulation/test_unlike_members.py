@@ -16,8 +16,8 @@ from ledgerfed.data.metrics import auroc, log_loss
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk.newton import OFFSETS, Calibration, Summary
 from ledgerfed.protocol.score import ONE
+from ledgerfed.tasks.risk.model.cases.units import modality_of_columns
 from ledgerfed.tasks.risk.model.shared_model import in_floats
-from ledgerfed.tasks.risk.model.units import modality_of_columns
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")

@@ -14,7 +14,7 @@ from ledgerfed.data.metrics import expit
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.versions import RULES_9
 from ledgerfed.results.risk.heading import certified_heading
-from ledgerfed.tasks.risk.model.local import GRID, own_model
+from ledgerfed.tasks.risk.model.personalisation.local import GRID, own_model
 from ledgerfed.tasks.risk.simulation import splits
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut
 from ledgerfed.tasks.risk.simulation.defences import defences_of

@@ -27,14 +27,14 @@ import numpy as np
 
 from ledgerfed.data.modalities.durations import parse_duration
 from ledgerfed.data.modalities.encoder import Clock
-from ledgerfed.data.modalities.same_ids import count_different
+from ledgerfed.data.modalities.patients.same_ids import count_different
 from ledgerfed.data.regression import Basis, Design
 from ledgerfed.data.series import Panel, Window, align, standardisation
 from ledgerfed.data.series.arrays import Floats, Integers
 from ledgerfed.data.series.frequency import DAY, HOUR, Frequency, Rule
 from ledgerfed.data.series.panel import Modality
 from ledgerfed.data.series.standardise import TARGET
-from ledgerfed.data.tables.period_bounds import Periods
+from ledgerfed.data.tables.grid.period_bounds import Periods
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.training.spent import EARLIEST, Span, Spent
 from ledgerfed.protocol.encoding import Encoding

@@ -23,15 +23,15 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.data.modalities.source_tables import further_tables
-from ledgerfed.data.modalities.withdrawn import Withdrawn
+from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
+from ledgerfed.data.modalities.reading.source_tables import further_tables
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.observed import observed_in
 from ledgerfed.data.series import Panel
 from ledgerfed.data.tables.frame_columns import Columns
+from ledgerfed.data.tables.layout.schema import Layout
 from ledgerfed.data.tables.member import MemberRows, read_member, values_to_train
 from ledgerfed.data.tables.profile import Survey, survey
-from ledgerfed.data.tables.schema import Layout
 from ledgerfed.data.tables.source import Source
 from ledgerfed.data.tables.table import JOIN
 from ledgerfed.display.notes import decisive, routine

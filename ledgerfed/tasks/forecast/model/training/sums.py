@@ -21,7 +21,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.consensus.information.sums import INFORMATION, Plan, plan_of
-from ledgerfed.data.modalities.same_ids import count_different
+from ledgerfed.data.modalities.patients.same_ids import count_different
 from ledgerfed.data.regression import Basis, model_to_theta
 from ledgerfed.data.regression.information import RIDGE, noise_about
 from ledgerfed.data.series import Panel

@@ -1,0 +1,66 @@
+"""When a patient or machine entered: the time from which its baseline hazard counts.
+
+Rules:
+- a unit's entry is the time in the column `entry` of the event log, or of the cases that are asked for;
+- without one, it is the unit's first observation in any modality, or 0 if no modality has times and the
+  times are numbers;
+- a case without a time is at its unit's newest observation, or at entry if there is none.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.modalities.cases.outcomes import observed
+from ledgerfed.data.modalities.encoder import Cases, Clock, ModalityTable
+from ledgerfed.data.modalities.reading.clocks import Timed, require_same_clock, time_text
+from ledgerfed.data.modalities.reading.labels import labels
+from ledgerfed.data.modalities.reading.source import Data, open_with_ids
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.errors import InvalidValueError
+
+ENTRY: Final = "entry"
+Entries = Mapping[str, float]
+"""The entries that a table states, by unit."""
+
+
+def read_entries(name: str, data: Data, id_col: str, time_col: str, timed: Timed | None = None) -> Entries:
+    """Return the entries in a table whose other times are `timed`; `name` is as in `open_source`.
+
+    Raises:
+        InvalidValueError: a cell is no time of that kind, or a unit has two entries.
+    """
+    source = open_with_ids(name, data, (id_col,), ENTRY)
+    if source.find(ENTRY) in (None, source.find(id_col), source.find(time_col)):
+        return {}
+    times, found = source.times(ENTRY, np.nan), dict[str, float]()
+    require_same_clock(
+        times, f"{ENTRY!r} in {source.origin}", times if timed is None else timed, "the other times"
+    )
+    units = labels(source.frame[source.require(id_col, "the id of the subject")])
+    known = ~np.isnan(times.values)
+    for unit, time in zip(units[known], times.values[known].tolist(), strict=True):
+        if found.setdefault(unit, time) != time:
+            raise InvalidValueError(
+                f"{source.origin}: {unit!r} has the {ENTRY!r} {time_text(found[unit], times)} and "
+                f"{time_text(time, times)}; a subject enters once, so keep one"
+            )
+    return found
+
+
+def time_since_entry(cases: Cases, tables: Iterable[ModalityTable], entries: Entries) -> Floats:
+    """Return each case's time since its unit's entry on the clock, [n]; NaN where nothing tells the entry."""
+    import pandas as pd
+
+    tables, units = list(tables), pd.Index(cases.units, dtype=object)
+    first, newest = observed(tables).reindex(units)[["min", "max"]].to_numpy(np.float64).T
+    if cases.clock is Clock.NUMBERS and all(table.clock is Clock.NONE for table in tables):
+        first = np.zeros(len(cases))
+    stated = np.array([entries.get(unit, np.nan) for unit in cases.units], np.float64)
+    entered = np.where(np.isnan(stated), first, stated)
+    if cases.clock is Clock.NONE:
+        return np.asarray(np.nan_to_num(newest - entered))
+    return np.asarray(cases.times - entered)

@@ -1,0 +1,1 @@
+"""The encoder of images, its pretrained networks, and the readers of image files."""

@@ -1,0 +1,162 @@
+"""Finds the rows of a table that belong to one patient or machine, though each is a case of its own.
+
+If such rows fall into different folds, a model is tested on patients whose outcome it has learnt. Rows
+belong together by the first of these rules that applies:
+1. they share a value of a column whose heading names patients or machines;
+2. they share a value of the first column, which comes once for each value of the second, as an id does for
+   each visit;
+3. they share a value of a column that, like an id, is never empty, has many values, and has one outcome for
+   each. The ids of recordings, such as `S01_1` and `S01_2`, count without their last number;
+4. they are identical, and more pairs are so than differ in just one column. By chance, the second are more.
+
+A false finding costs little: it changes who is held out together, and no row is changed or left out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ledgerfed.data.modalities.patients.id_columns import (
+    combined,
+    names_patients,
+    patient_codes,
+    value_codes,
+    visit_keys,
+)
+from ledgerfed.data.modalities.reading.labels import Codes
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+_FEWEST_PATIENTS: Final = 20
+"""With fewer values, a column that tells the outcome is rather a category than an id."""
+_LARGEST_SHARE: Final = 0.1
+"""No patient has more of a table's rows."""
+_FEWEST_REPEATS: Final = 0.02
+"""A smaller share of repeated rows hardly moves a held-out measure."""
+_CHANCE: Final = 1e-6
+_MOST_THRESHOLDS: Final = 2
+_FEWEST_COPIES: Final = 10
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class RepeatedPatients:
+    """The number of each row's `patient` [rows], and the `column` that tells it; None for identical rows.
+
+    Unless that column `is_id` by its heading or its place, the rows only look like one patient's.
+    """
+
+    patient: Codes
+    column: str | None
+    is_id: bool = False
+
+    @property
+    def in_words(self) -> str:
+        """What was found, and what follows from it."""
+        rows, count = len(self.patient), int(self.patient.max()) + 1
+        if self.column is None:
+            return (
+                f"{rows - count:,} of its {rows:,} rows are copies of others. Copies are held out together; "
+                "remove them unless they are different subjects"
+            )
+        if not self.is_id:
+            return (
+                f"rows with the same {self.column!r} always have the same outcome, as if its {rows:,} rows "
+                f"came from only {count:,} subjects. Such rows are held out together"
+            )
+        return (
+            f"by {self.column!r}, its {rows:,} rows belong to {count:,} subjects. Each row is a "
+            "case, and the rows of one are held out together"
+        )
+
+
+def find_repeated_patients(
+    frame: pd.DataFrame, outcome: str, member: str | None = None, no_ids: Collection[str] = ()
+) -> RepeatedPatients | None:
+    """Return the rows' patients; None if each row is one. The columns `no_ids` tell none."""
+    names = [name for name in frame.columns if name not in (outcome, member, *no_ids)]
+    for name in names:
+        if names_patients(name, frame[name]) and _repeats(patient := patient_codes(frame, name, member)):
+            return RepeatedPatients(patient, name, is_id=True)
+
+    if keys := visit_keys(frame, member):
+        return RepeatedPatients(patient_codes(frame, keys[0], member), keys[0], is_id=True)
+
+    columns = {name: value_codes(frame[name]) for name in frame.columns}
+    sites = np.zeros(len(frame), np.intp) if member is None else columns[member] + 1
+    for name, patient in _possible_ids(frame, names, member):
+        is_like_ids = _is_constant_within(patient, columns[outcome], sites)
+        if is_like_ids and not _is_threshold(frame[name], patient, columns[outcome]):
+            return RepeatedPatients(patient, name)
+
+    copies = identical_rows(columns)
+    return None if copies is None else RepeatedPatients(copies, None)
+
+
+def _repeats(patient: Codes, share: float = 0.0) -> bool:
+    """Return whether more than this share of the rows have the number of an earlier one."""
+    return len(patient) - (int(patient.max()) + 1) > share * len(patient)
+
+
+def _possible_ids(
+    frame: pd.DataFrame, names: Collection[str], member: str | None
+) -> Iterator[tuple[str, Codes]]:
+    for name in names:
+        if (value_codes(frame[name]) < 0).any():
+            continue
+        patient = patient_codes(frame, name, member)
+        if not _repeats(patient) and frame[name].dtype.kind == "O":
+            stems = frame[name].astype(str).str.replace(r"[\W_]+\d+$", "", regex=True)
+            patient = patient_codes(frame.assign(**{name: stems}), name, member)
+        sizes = np.bincount(patient)
+        are_many = len(sizes) >= _FEWEST_PATIENTS and sizes.max() <= _LARGEST_SHARE * len(patient)
+        if are_many and _repeats(patient, _FEWEST_REPEATS):
+            yield name, patient
+
+
+def _is_threshold(cells: pd.Series, patient: Codes, outcome: Codes) -> bool:
+    """Return whether the outcome follows from the size of a number, unless equal numbers are neighbours.
+
+    That is a measurement which gives the outcome away. Ids may be so too, if they were given class by class.
+    """
+    if cells.dtype.kind not in "iuf" or (np.diff(patient) >= 0).all():
+        return False
+    by_size = outcome[np.argsort(cells.to_numpy(), kind="stable")]
+    return int(np.count_nonzero(np.diff(by_size[by_size >= 0]))) <= _MOST_THRESHOLDS
+
+
+def _is_constant_within(patient: Codes, codes: Codes, strata: Codes) -> bool:
+    """Return whether each patient has one value, which a shuffle within the strata would hardly ever give."""
+    patient, strata, codes = patient[codes >= 0], strata[codes >= 0], codes[codes >= 0]
+    first = np.unique(patient, return_index=True)[1]
+    if not len(first) or int(combined([patient, codes]).max()) + 1 > len(first):
+        return False
+    cells = combined([strata, codes])
+    shares = np.bincount(cells)[cells] / np.bincount(strata)[strata]
+    return bool(np.log(np.delete(shares, first)).sum() < np.log(_CHANCE))
+
+
+def identical_rows(columns: Mapping[str, Codes]) -> Codes | None:
+    """Return a number for each row that identical rows share; columns that number the rows do not count."""
+    varying = [codes for codes in columns.values() if int(codes.max()) + 1 < len(codes)]
+    if not varying or not _repeats(same := combined(varying), _FEWEST_REPEATS):
+        return None
+    sizes = np.bincount(same)
+    if len(same) - len(sizes) < _FEWEST_COPIES or sizes.max() > _LARGEST_SHARE * len(same):
+        return None
+    factors = np.random.default_rng(0).integers(2**63, size=len(varying), dtype=np.uint64)
+    parts = [factor * (codes + 1).astype(np.uint64) for factor, codes in zip(factors, varying, strict=True)]
+    hashes = np.sum(parts, axis=0)
+    identical = _equal_pairs(hashes)
+    nearly_identical = sum(_equal_pairs(hashes - part) - identical for part in parts)
+    return same if nearly_identical < identical else None
+
+
+def _equal_pairs(values: NDArray[np.uint64]) -> int:
+    sizes = np.unique(values, return_counts=True)[1]
+    return int(np.sum(sizes * (sizes - 1) // 2))

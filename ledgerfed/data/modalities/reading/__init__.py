@@ -1,0 +1,1 @@
+"""Opens a modality's table, and reads its ids, times and columns as the member's settings say."""

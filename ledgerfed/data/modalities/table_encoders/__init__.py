@@ -1,0 +1,1 @@
+"""The encoders of tables: attributes, windows of measurements, autoregressions and events."""

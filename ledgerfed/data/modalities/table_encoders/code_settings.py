@@ -1,0 +1,112 @@
+"""The setting `missing`: which numbers stand for a missing value in which variable, such as 999 for an age.
+
+Whether 999 is a code follows from a variable's other values (`tables.values.missing_codes`). So that is
+decided once, on the founder's table, and pinned. From then on a cell is read by itself: the same for a single
+case as in training, and whatever other units or later rows hold.
+
+A member may use a code that the founder does not. So a risk federation also pins `codes_outside`: for each
+variable, the bounds beyond which any usual code is one. A code that neither setting covers is only named.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+import numpy as np
+
+from ledgerfed.data.modalities.options import Options
+from ledgerfed.data.modalities.reading.column_proposal import FEWEST_BESIDE_CODE
+from ledgerfed.data.modalities.reading.labels import counted, label
+from ledgerfed.data.modalities.table_encoders.variables import Variable, Variables
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.missing_codes import CODES, codes_among, is_code
+from ledgerfed.display.notes import Note, decisive, weight_of_loss
+from ledgerfed.protocol.encoding import BOUNDS
+
+
+def pin_codes(found: Variables, numbers: Sequence[str], options: Options) -> dict[str, dict[str, list[str]]]:
+    """Return the setting for the variables `numbers`; nothing if there is no code, as in earlier releases.
+
+    Raises:
+        InvalidValueError: the chosen setting is malformed, or names another variable.
+    """
+    chosen = chosen_codes(options)
+    if strangers := [name for name in chosen if name not in numbers]:
+        options.refuse("missing", "codes for variables that hold numbers", strangers[0])
+    pinned = dict(chosen)
+    for name in numbers:
+        variable = None if name in chosen else found.find(name)
+        if variable is not None and (codes := [*variable.proposal().codes]):
+            pinned[name] = codes
+    return {"missing": {name: [*map(label, codes)] for name, codes in pinned.items()}} if pinned else {}
+
+
+def chosen_codes(options: Options) -> dict[str, list[float]]:
+    """Return the codes of each variable that the setting names; InvalidValueError: it is malformed."""
+    return _numbers(options, "missing", "a table of numbers such as {age = [999]}")
+
+
+def chosen_bounds(options: Options) -> dict[str, list[float]]:
+    """Return the bounds outside which each variable's usual codes are missing values."""
+    expected = "a table of bounds such as {age = [0, 250]}"
+    bounds = _numbers(options, BOUNDS, expected)
+    if any(len(pair) != 2 for pair in bounds.values()):
+        options.refuse(BOUNDS, expected, options.given[BOUNDS])
+    return bounds
+
+
+def _numbers(options: Options, key: str, expected: str) -> dict[str, list[float]]:
+    given = options.given.get(key, {})
+    if not isinstance(given, Mapping):
+        options.refuse(key, expected, given)
+    try:
+        codes = {name: np.array(some, dtype=np.float64, ndmin=1) for name, some in given.items()}
+    except (TypeError, ValueError):
+        options.refuse(key, expected, given)
+    if not all(some.ndim == 1 and np.isfinite(some).all() for some in codes.values()):
+        options.refuse(key, expected, given)
+    return {name: some.tolist() for name, some in codes.items()}
+
+
+def codes_outside(values: Floats, bounds: Sequence[float]) -> list[float]:
+    """Return the usual codes among the values that lie outside the bounds, ascending."""
+    outside = values[(values < bounds[0]) | (values > bounds[1])]
+    return [code for code in CODES.tolist() if is_code(outside, code).any()] if len(outside) else []
+
+
+def without_codes(
+    variable: Variable, codes: Sequence[float] | None, bounds: Sequence[float] | None = None
+) -> tuple[Floats, list[str]]:
+    """Return a variable's numbers, NaN for its `codes` and for usual ones outside `bounds`; and notes."""
+    values, notes, place = variable.numbers(), list[str](), f"{variable.table.origin}, {variable.name!r}"
+    for code in codes or ():
+        if (same := is_code(values, code)).any():
+            values = np.where(same, np.nan, values)
+            notes.append(
+                Note(
+                    f"{place}: {label(code)} stands for a missing value, and is left out in "
+                    f"{counted(int(same.sum()), 'row')}; the setting 'missing' lists such codes",
+                    "missing values",
+                )
+            )
+    for code in codes_outside(values, bounds) if bounds else ():
+        same = is_code(values, code)
+        values = np.where(same, np.nan, values)
+        notes.append(
+            Note(
+                f"{place}: {label(code)} is a usual code for a missing value and far from the usual "
+                f"values, so it is left out in {counted(int(same.sum()), 'row')}",
+                "codes left out",
+                weight_of_loss(int(same.sum()), len(values)),
+            )
+        )
+    declared_free = codes is not None and not codes
+    return values, notes + [
+        decisive(
+            f"{place}: {label(code)} in {counted(int(is_code(values, code).sum()), 'row')} seems to stand "
+            "for a missing value, but is used as a measurement, since the model's setting 'missing' "
+            "does not list it; leave these cells empty, or list it as `missing` in your column settings",
+            "codes used as values",
+        )
+        for code in (() if declared_free else codes_among(values, FEWEST_BESIDE_CODE))
+    ]

@@ -1,0 +1,1 @@
+"""Reads and writes the cells of each kind of file or database."""

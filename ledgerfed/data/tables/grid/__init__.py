@@ -1,0 +1,1 @@
+"""Splits rows into series, and puts each on a regular grid of times."""

@@ -1,0 +1,1 @@
+"""Proposes and answers studies, exchanges their signed documents, and deploys their contracts."""

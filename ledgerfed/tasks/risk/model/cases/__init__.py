@@ -1,0 +1,1 @@
+"""From a member's files to its cases, in shared units."""

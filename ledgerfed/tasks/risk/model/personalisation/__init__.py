@@ -1,0 +1,1 @@
+"""A member's local model, and the personal one that it blends with the global model."""

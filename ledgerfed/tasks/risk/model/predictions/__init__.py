@@ -1,0 +1,1 @@
+"""Predicts risks with their reasons and doubts, and exports the model."""

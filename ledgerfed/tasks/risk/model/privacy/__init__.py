@@ -1,0 +1,1 @@
+"""Decides which cases and values may stand behind an open update."""
