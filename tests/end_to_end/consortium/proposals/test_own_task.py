@@ -1,5 +1,6 @@
 """When a failing task is replaced by its stand-in, told, and tried again."""
 
+from contextlib import nullcontext
 from types import SimpleNamespace
 
 import pytest
@@ -23,12 +24,16 @@ class Site:
         self.openings += 1
         if self.fault is not None:
             raise self.fault
-        return SimpleNamespace(file=SimpleNamespace(config=None), site=None, task=lambda _: "own")
+        return SimpleNamespace(
+            file=SimpleNamespace(config=None), site="files", signer=SimpleNamespace(address=b"")
+        )
 
 
 @pytest.fixture(autouse=True)
 def no_real_tasks(monkeypatch):
     monkeypatch.setattr(own_task, "task_for", lambda _: None)
+    monkeypatch.setattr(own_task, "SiteLimits", lambda *_: None)
+    monkeypatch.setattr(own_task, "_node_task", lambda *_: nullcontext(lambda _: "own"))
     monkeypatch.setattr(own_task, "stand_in", lambda _, why: f"stand-in: {why}")
 
 
