@@ -33,21 +33,13 @@ from ledgerfed.ledger.artifact import round_ledger
 for load in (load_health_patients, load_industry, load_transit, round_ledger):
     assert load()
 from ledgerfed.tasks.forecast.families import load_family
-from ledgerfed.store import open_store
+from ledgerfed.store.workspace import open_store
 assert load_family("arma").name == "arma"
 with open_store(Path(directory)):
     print(len(ledgerfed_api.create_app(ledgerfed_api.Settings(workspace=directory)).openapi()["paths"]))
 print(ledgerfed.__file__)
 """
 """A program that reads every file that the wheel carries beside the code."""
-STUDY = """
-import runpy, sys
-wheel, *packages = sys.argv[1:]
-sys.path[:] = [wheel, *sys.path, *packages]
-sys.argv[1:] = ["--help"]
-runpy.run_module("ledgerfed.evaluation.quantisation_study", run_name="__main__")
-"""
-"""What `python -m` does with the name that a study had at 80fc69b."""
 
 
 def run(*command: str | Path, cwd: Path) -> str:
@@ -141,13 +133,6 @@ def test_the_unpacked_wheel_finds_its_data_contract_migrations_and_families(
     routes, found = said.splitlines()
     assert int(routes) > 0
     assert Path(found).is_relative_to(unpacked)
-
-
-@pytest.mark.slow
-def test_the_unpacked_wheel_runs_a_study_under_its_released_name(wheel: Path, tmp_path: Path) -> None:
-    zipfile.ZipFile(wheel).extractall(tmp_path)
-    packages = [path for path in sys.path if Path(path).name in ("site-packages", "dist-packages")]
-    assert "--days" in run(sys.executable, "-IS", "-c", STUDY, tmp_path, *packages, cwd=tmp_path)
 
 
 @pytest.mark.slow

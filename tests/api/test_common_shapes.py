@@ -73,7 +73,7 @@ def test_scores_of_two_rounds_are_not_put_together(serve) -> None:
     assert served.client.get(following).json()["code"] == "cursor-stale"
 
 
-def test_rejected_updates_are_found_by_the_new_and_the_released_word(served) -> None:
+def test_rejected_updates_are_found_by_their_verdict(served) -> None:
     def found(number: object, query: str = "") -> list[dict]:
         return served.get(f"/rounds/{number}/updates{query}").json()["items"]
 

@@ -158,9 +158,9 @@ def test_a_pause_is_no_round_given_up_and_a_crash_no_refusal(serve) -> None:
     served.observer.advance()
     assert [found["idle"] for found in served.get("/rounds").json()["items"]] == [False, False, True, False]
     assert re.search(r"rounds_given_up_in_a_row\S* 1.0", served.client.get("/metrics").text)
-    for verdict, node in (("missing", 0), ("refused", 1)):
+    for verdict, node, standing in (("missing", 0, "missing"), ("rejected", 1, "refused")):
         (found,) = served.get(f"/rounds/1/updates?verdict={verdict}").json()["items"]
-        assert (found["node"], found["standing"]) == (node, verdict)
+        assert (found["node"], found["standing"]) == (node, standing)
 
 
 def test_an_index_that_keeps_failing_and_a_full_disk_fail_health(

@@ -24,7 +24,7 @@ from generated.models import ListUpdatesVerdictType1Item as Verdict
 
 client = Client(base_url=sys.argv[1])
 federation = list_federations.sync(client=client).items[0].id
-for update in list_updates.sync(federation, "latest", client=client, verdict="refused").items:
+for update in list_updates.sync(federation, "latest", client=client, verdict="rejected").items:
     print(get_node.sync(federation, str(update.node), client=client).node.name, update.reason)
 both = [Verdict.REJECTED, Verdict.MISSING]
 print(len(list_updates.sync(federation, "latest", client=client, verdict=both).items))

@@ -34,8 +34,8 @@ READ = {
 """Parameters of type Path that name what a command reads, or the directory that it keeps its own files in."""
 WRITTEN = {
     ("simulate", "output"): "simulate t.csv -o t.csv",
-    ("simulate", "picture"): "simulate t.csv --plot t.csv",
-    ("compare", "picture"): "compare t.csv --plot t.csv",
+    ("simulate", "plot"): "simulate t.csv --plot t.csv",
+    ("compare", "plot"): "compare t.csv --plot t.csv",
     ("forecast", "output"): "forecast -o t.csv",
     ("predict", "output"): "predict -o t.csv",
     ("init", "file"): "init t.csv --file t.csv",

@@ -165,7 +165,7 @@ def test_the_founders_size_is_published_only_to_a_power_of_two() -> None:
     assert (sized.cases, sized.patients, sized.batches, of_few_events.batches) == (256, 32, 3, 1)
 
 
-def test_status_backup_and_restore_say_what_the_mode_means_and_the_released_node_refuses() -> None:
+def test_status_backup_and_restore_say_what_the_mode_means() -> None:
     secure = file_of(decisions := decided())
     own_signer(HOME)
     write_federation_file(HOME / FOUNDED, secure)

@@ -17,7 +17,7 @@ PROGRAM = textwrap.dedent("""
     from pathlib import Path
     from ledgerfed.ledger.gateway import LedgerGateway
     from ledgerfed.ledger.keys import demo_key
-    from ledgerfed.store import open_store
+    from ledgerfed.store.workspace import open_store
 
     url, contract, directory, index, state = sys.argv[1:]
     outbox = open_store(Path(directory)).outbox

@@ -25,7 +25,7 @@ from ledgerfed.tasks.statistics.site_file import read_rows
 
 pytestmark = pytest.mark.integration
 
-WITH_FLAGS, OF_RULES_8, OF_RULES_9, OF_RULES_10, _ = CONSORTIA
+WITH_FLAGS, OF_RULES_8, OF_RULES_9, OF_RULES_10, *_ = CONSORTIA
 RETIRED_CONSORTIA = [WITH_FLAGS, pytest.param(OF_RULES_8, marks=pytest.mark.slow), OF_RULES_9]
 
 

@@ -9,7 +9,7 @@ import pytest
 from released.agreement import require_same, require_same_audit, run, without_words
 from released.plans import FOUNDER
 from released.stored_clinics import MIDWAY, answers, relocate, signed, unpack
-from released.stored_midway import ACCENTED_PASSPHRASE, MEMBERS, STUDIES, midway_questions
+from released.stored_midway import ACCENTED_PASSPHRASE, MEMBERS, STOPPED_AFTER, STUDIES, midway_questions
 from support.harness.node_processes import called
 from support.histories.second_verifier import refusal
 
@@ -45,7 +45,7 @@ def test_a_member_has_its_unfinished_studies_and_their_terms(tmp_path, stored):
     require_answers(tmp_path, stored)
     studies = run("study", "list", "--dir", tmp_path / "south")["studies"]
     found = {study["name"]: (study["state"], study["last_round"]) for study in studies}
-    assert found == dict.fromkeys(STUDIES[stored], ("stopped", 1))
+    assert found == {study: ("stopped", STOPPED_AFTER.get(study, 1)) for study in STUDIES[stored]}
 
 
 @pytest.mark.parametrize("stored", STUDIES, ids=str)

@@ -229,7 +229,7 @@ def test_without_scripts_the_reference_shows_every_resource_with_what_it_may_be_
         if tag != "dashboard":
             of_others = ("risk", "linked", "sums", "networks", "studies", "site")
             assert (path in text) == (tag not in of_others), path
-    assert re.search(r"verdict : \w[^(]+\(admitted, rejected, missing, not-drawn, absent, refused\)", text)
+    assert re.search(r"verdict : \w[^(]+\(admitted, rejected, missing, not-drawn, absent\)", text)
 
 
 def test_little_is_sent_for_the_pages_and_nothing_twice(served):

@@ -18,6 +18,7 @@ from ledgerfed.data.modalities.encode import settle
 from ledgerfed.data.modalities.hub import download
 from ledgerfed.data.modalities.imaging import image_network
 from ledgerfed.data.modalities.imaging.network_folders import DEFAULT_NETWORK
+from ledgerfed.data.modalities.imaging.network_folders import VARIABLE as NETWORKS_VARIABLE
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 
 pytestmark = pytest.mark.integration
@@ -42,7 +43,7 @@ def machine(tmp_path, monkeypatch):
     """Changes to the machine of a member, and returns its folder of networks."""
 
     def change(member: str) -> Path:
-        monkeypatch.setenv(image_network.VARIABLE, str(tmp_path / member))
+        monkeypatch.setenv(NETWORKS_VARIABLE, str(tmp_path / member))
         return tmp_path / member
 
     return change
@@ -109,7 +110,7 @@ def test_a_later_member_gets_the_founders_weights_after_main_has_moved(
     assert features(table, by) == first
 
 
-def test_the_default_network_has_a_fixed_revision_that_earlier_releases_need_not_know(
+def test_the_default_network_has_a_fixed_revision_that_its_settings_leave_out(
     hub, table, versions, machine
 ) -> None:
     hub.publish(DEFAULT_NETWORK, versions[0], "491b427b45c94c7fb0e78b5474cc919aff584bbf")
@@ -237,7 +238,7 @@ def test_a_mirror_on_loopback_takes_no_proxy_and_the_programs_client_stays(hub, 
     assert type(huggingface_hub.get_session()._transport) is before
 
 
-def test_the_released_download_leaves_the_file_at_its_path(hub, versions, tmp_path) -> None:
+def test_a_download_leaves_the_file_at_its_path(hub, versions, tmp_path) -> None:
     download(NAME, "main", WEIGHTS, tmp_path / "new/file.part", lambda _: None, "Try again")
     assert (tmp_path / "new/file.part").read_bytes() == versions[0][WEIGHTS]
 

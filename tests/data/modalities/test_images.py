@@ -18,6 +18,7 @@ from ledgerfed.data.modalities.encode import settle
 from ledgerfed.data.modalities.encoder import Scale, Work
 from ledgerfed.data.modalities.imaging import image_network, images
 from ledgerfed.data.modalities.imaging.image_files import read_image
+from ledgerfed.data.modalities.imaging.network_folders import VARIABLE as NETWORKS_VARIABLE
 from ledgerfed.data.modalities.reading.read import read_modality
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 
@@ -27,7 +28,7 @@ GREY = (np.add.outer(np.arange(32) * 5, np.arange(32) * 2) + 20).astype(np.uint8
 @pytest.fixture(autouse=True)
 def network(tmp_path, monkeypatch) -> Path:
     """The folder of the default network, which holds a generated one."""
-    monkeypatch.setenv(image_network.VARIABLE, str(tmp_path / "networks"))
+    monkeypatch.setenv(NETWORKS_VARIABLE, str(tmp_path / "networks"))
     monkeypatch.setenv("HF_ENDPOINT", "none")
     return write_network(
         tmp_path / "networks" / images.DEFAULT_NETWORK, "resnet18", generated_weights("resnet18")

@@ -22,6 +22,7 @@ from ledgerfed.node.runtime.studies.running import runner, study_node
 from ledgerfed.node.runtime.studies.running.runner import CHECK_SECONDS, LONGEST_CHECK_SECONDS, StudyRunner
 from ledgerfed.node.runtime.studies.running.study_node import StudyNode
 from ledgerfed.store.study_folders import study_held
+from ledgerfed.transport import Links
 from ledgerfed.transport.peers_note import FILE as NOTE
 
 TABLES = Path(__file__).parents[3] / "docs" / "tutorial"
@@ -52,7 +53,7 @@ def begun(founded_on_paper, tmp_path_factory):
 def north(begun, tmp_path, monkeypatch):
     """North's runner after its first look; `started` are the studies whose threads it has started."""
     home = copied(begun, tmp_path).home("north")
-    setup = SimpleNamespace(signer=own_signer(home), file=require_founded(home), rpc="", links=None)
+    setup = SimpleNamespace(signer=own_signer(home), file=require_founded(home), rpc="", links=Links())
     control = Control(QUIET, threading.Event())
     note = StateReporter(home, setup, control)
     shared = MagicMock(consortium=SimpleNamespace(setup=setup, control=control), note=note, members=frozenset)

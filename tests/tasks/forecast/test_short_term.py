@@ -80,7 +80,7 @@ def test_only_new_federations_get_last_week(tmp_path):
     assert tomllib.loads(series_text(decisions, ""))["last_week"] is True
     stored = {key: value for key, value in decisions.document().items() if key != "last_week"}
     earlier = Decisions.from_document(stored)
-    assert earlier.document() == stored
+    assert earlier.document() == stored | {"last_week": False}
     assert earlier.basis() == replace(decisions.basis(), last_week=False)
     assert _as_founded(decisions, earlier.basis(), print) == earlier  # a line that is added afterwards
 

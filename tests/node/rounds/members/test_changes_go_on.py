@@ -6,6 +6,7 @@ from dataclasses import replace
 from random import Random
 
 import pytest
+from node.rounds.conftest import FUNDED, MOST_NODES, OWNER, key
 from support.federations.handover_world import Stage
 from support.federations.secure_world import Numbers, secure
 
@@ -18,8 +19,6 @@ from ledgerfed.protocol.quorum import quorum_among
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.tasks.consortium.task import ConsortiumSettings, Idle
 from ledgerfed.transport import Peer
-
-from .conftest import FUNDED, MOST_NODES, OWNER, key
 
 OPEN, SECURE, NO_ROUNDS = "open", "secure", "no rounds"
 SIGNED, HANDED_OVER, OPENED, ANNOUNCED = LOSSES = ("signed", "handed over", "opened", "announced")

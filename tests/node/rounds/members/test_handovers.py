@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from node.rounds.conftest import OWNER, key
 from support.federations.handover_world import Stage
 
 from ledgerfed.membership.announcements import Handover, handover_digest
@@ -14,8 +15,6 @@ from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.transition import Certify
 from ledgerfed.protocol.typed_data import certificate_digest
 from ledgerfed.transport import Peer
-
-from .conftest import OWNER, key
 
 pytestmark = pytest.mark.threat("C9")
 WITH_4 = (0, 1, 2, 4)

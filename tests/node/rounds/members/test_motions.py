@@ -10,6 +10,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from node.rounds.conftest import WINDOWS, World, key
 from support.harness.node_processes import called
 
 from ledgerfed.errors import ConfigurationError, ConflictError, NotFoundError, TransactionRevertedError
@@ -42,8 +43,6 @@ from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent
 from ledgerfed.node.runtime.storage.directory import KEY, PASSWORD
 from ledgerfed.protocol.change import Change
 from ledgerfed.transport import Peer
-
-from .conftest import WINDOWS, World, key
 
 pytestmark = pytest.mark.integration
 

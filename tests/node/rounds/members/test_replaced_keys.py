@@ -9,6 +9,7 @@ import os
 from dataclasses import replace
 
 import pytest
+from node.rounds.conftest import OWNER, key
 from support.federations.founding_settings import DECISIONS
 from support.harness.ports import reserved_port
 from support.harness.waiting import until
@@ -26,8 +27,6 @@ from ledgerfed.protocol.hashing import keccak
 from ledgerfed.store.chain_place import ChainPlace
 from ledgerfed.transport import InProcessTransport, Peer
 from ledgerfed.transport.zenoh_transport import ZenohTransport
-
-from .conftest import OWNER, key
 
 SUCCESSOR = key(9)
 FEDERATION = Federation(EMBEDDED_ID, b"\x11" * 20)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
+from node.rounds.conftest import BASIS, NODES, panel, same
 from support.federations.secure_world import Numbers, secure
 
 from ledgerfed.data.series import split
@@ -14,8 +15,6 @@ from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.tasks.forecast.min_cohort import sendable
 from ledgerfed.tasks.forecast.model.training.batches import next_batch
 from ledgerfed.tasks.forecast.model.training.local import Reading, prepare
-
-from .conftest import BASIS, NODES, panel, same
 
 SPELLINGS = ("bed 7", "Bed 07", "BED  7")
 

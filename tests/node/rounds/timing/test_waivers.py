@@ -4,6 +4,9 @@ from contextlib import ExitStack
 from dataclasses import replace
 
 import pytest
+from node.rounds.conftest import WINDOWS
+from node.rounds.test_challenges import second_leaf
+from node.rounds.test_relaying import _censor
 from support.chain.roles import replace_relayer
 
 from ledgerfed.errors import InvalidValueError
@@ -13,10 +16,6 @@ from ledgerfed.node.runtime.chain.waiver import VALID_SECONDS, Waiver
 from ledgerfed.node.runtime.chain.waiver_links import wants_full_windows
 from ledgerfed.node.runtime.chain.waiving import Waiving
 from ledgerfed.protocol.transcript import Phase
-
-from .conftest import WINDOWS
-from .test_challenges import second_leaf
-from .test_relaying import _censor
 
 ALL = range(4)
 

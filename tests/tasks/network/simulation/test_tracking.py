@@ -13,7 +13,7 @@ from support.network.networks import TinyClient, tiny_clients
 import ledgerfed as lf
 from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.node.runtime.storage.directory import JOINED, Startup, remember, remembered
+from ledgerfed.node.runtime.storage.directory import Startup, remember, remembered
 from ledgerfed.tasks.network import tracking
 from ledgerfed.tasks.network.tracking import TrackedRun, Tracker
 from ledgerfed.transport import Links
@@ -45,14 +45,13 @@ def test_without_mlflow_the_extra_is_named_before_any_round(monkeypatch):
         simulated("sqlite:///mlflow.db")
 
 
-def test_a_directory_keeps_the_trackers_absolute_path_and_no_key_without_one(tmp_path):
+def test_a_directory_keeps_the_trackers_absolute_path(tmp_path):
     tracked = OwnClient("c.py:make", mlflow="sqlite:///runs.db").resolved(tmp_path)
     assert tracked.mlflow == f"sqlite:///{tmp_path / 'runs.db'}"
     assert tracked.changed(OwnClient(mlflow="off").resolved(tmp_path)).mlflow == "off"
     for client in (tracked, OwnClient("c.py:make")):
         remember(tmp_path, Startup("http://127.0.0.1:9100", None, Source(""), 1, 1, Links(), client=client))
         assert remembered(tmp_path).client == client
-    assert "mlflow" not in (tmp_path / JOINED).read_text()
 
 
 class TestWithMlflow:
