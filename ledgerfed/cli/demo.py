@@ -105,7 +105,7 @@ def demo(
         has_other_options = rounds or rpc or scenario or seed or fresh or serve or task not in (None, "all")
         if has_other_options:
             raise ConfigurationError("--consortium takes only --dir and --json; leave the other options out")
-        if details or port is not None:  # not refused: release 0.2.0 took them
+        if details or port is not None:
             say("--details and --port have no effect with --consortium; each node's site.toml has its port")
         if directory == options.DEMO:  # the default is the other demo's workspace
             directory = Path("ledgerfed-consortium")
