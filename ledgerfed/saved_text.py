@@ -3,12 +3,15 @@
 Rules:
 - a file with a byte-order mark is in the encoding of that mark: UTF-8, UTF-16 or UTF-32;
 - any other file is UTF-8, or else Windows-1252, which gets a note;
-- a file that does not fit is refused. No letter is replaced, and no other encoding is guessed.
+- a file that does not fit is refused. No letter is replaced, and no other encoding is guessed;
+- so is one that plainly is not in Windows-1252 either. With wrong letters, a withdrawn id would match no
+  row, and one series or patient would become two.
 """
 
 from __future__ import annotations
 
 import logging
+import re
 from dataclasses import dataclass
 from typing import Final
 
@@ -25,6 +28,8 @@ _WITH_MARK: Final = {
     "utf-32be": "utf-32",
 }
 """Python's codecs that read and write a mark, by the library's name for that mark."""
+_NOT_WESTERN: Final = re.compile(rb"[\xc2-\xdf][\x80-\xbf]|[\x80-\xff]{3}")
+"""A letter of UTF-8, or three letters in a row that ASCII lacks, as in Cyrillic or Chinese code pages."""
 
 # The library logs that it has replaced letters, even in an empty file. `decode_text` raises instead.
 logging.getLogger("bs4.dammit").setLevel(logging.ERROR)
@@ -70,6 +75,13 @@ def decode_text(place: object, data: bytes) -> SavedText:
     if mark:
         return SavedText(text, _WITH_MARK[mark])
     if encoding == WINDOWS_1252:
+        if _NOT_WESTERN.search(data):
+            valid_beginning, _, _ = data.decode(UTF_8, "replace").partition("\N{REPLACEMENT CHARACTER}")
+            line = valid_beginning.count("\n") + 1
+            raise InvalidValueError(
+                f"{place} has letters in line {line} that are not in UTF-8, and is not in Windows-1252 "
+                "either; save it as UTF-8, or read it again if it is being written"
+            )
         note = f"{place} was read as Windows-1252; if its letters look wrong, save it as UTF-8"
         return SavedText(text, WINDOWS_1252, (Note(note, "encoding"),))
     return SavedText(text, UTF_8)

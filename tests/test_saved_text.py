@@ -71,6 +71,18 @@ def test_a_file_that_does_not_fit_its_mark_is_refused(data, expected):
         decode_text("a.csv", data)
 
 
+@pytest.mark.parametrize("letter", ["é", "Ü", "€", "Ж", "中"])
+def test_rows_in_windows_1252_after_rows_in_utf_8_are_refused_with_their_line(letter):
+    data = f"id\n{letter}1533\n".encode() + "é9999\n".encode("cp1252")
+    with pytest.raises(InvalidValueError, match="letters in line 3 that are not in UTF-8"):
+        decode_text("a.csv", data)
+
+
+@pytest.mark.parametrize("text", ["Größe", "café…", "Besançon-é€", "SÃO PAULO", "20 °C", "5 µg/m³"])
+def test_western_words_are_not_taken_for_another_encoding(text):
+    assert decode_text("a.csv", text.encode("cp1252")).text == text
+
+
 def test_settings_in_windows_1252_are_read_with_a_note(tmp_path):
     (path := tmp_path / "site.toml").write_text('name = "Zürich"', "cp1252")
     with pytest.warns(UserWarning, match="site.toml was read as Windows-1252"):

@@ -115,12 +115,10 @@ def test_the_encoding_is_read_off_the_file_and_said_where_it_is_a_guess(tmp_path
 
 
 @pytest.mark.parametrize("encoding", ["cp1251", "gbk"])
-def test_another_code_page_is_read_as_windows_1252_and_a_note_says_so(tmp_path, encoding):
+def test_letters_that_would_be_misread_are_refused(tmp_path, encoding):
     rows = [row.replace("riders", "Пассажиры") for row in daily_rows()]
-    table = read_table(str(written(tmp_path / "a.csv", rows, encoding)))
-    assert holds_the_rows(table, target="Пассажиры".encode(encoding).decode("cp1252"))
-    (note,) = table.notes
-    assert "a.csv was read as Windows-1252" in note
+    with pytest.raises(InvalidValueError, match="letters in line 1 that are not in UTF-8"):
+        read_table(str(written(tmp_path / "a.csv", rows, encoding)))
 
 
 @pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be"])
