@@ -4,6 +4,7 @@ import re
 from unittest.mock import ANY
 
 import pytest
+from support.forecast.served_rows import as_rows
 from support.harness.node_processes import called
 
 WORDS = frozenset({"detail", "notes", "sections", "remedy", "leaves", "how_often", "readers", "limits"})
@@ -49,6 +50,15 @@ def require_same(found, said, tolerance=1e-9, where=""):
             found,
             said,
         )
+
+
+def with_earlier_fields(served):
+    """Return today's answers of REST, and the fields that they have lost, made from their successors."""
+    if "forecasts" in served:
+        served["forecasts"]["forecasts"] = as_rows(served["forecasts"])
+    for risk in served.get("risks", {}).get("items", ()):
+        risk["reasons"] = "; ".join(risk["reason_list"])
+    return served
 
 
 def require_same_forecast(found, said):
