@@ -117,7 +117,9 @@ def show(document: Mapping[str, Any], *, as_json: bool) -> None:
     from ledgerfed.cli.evaluation.ratios import tables
 
     rivals = [*tables(document["series"]), ""] if document["series"] else []
-    wrote = f"wrote {' and '.join([document['results'], *document['plots']])}"
+    wrote = f"wrote {document['results']}"
+    if document["picture"] is not None:
+        wrote += f" and {document['picture']}"
     lines = [*document["notes"], *rivals, *table(document["measures"]), "", *LEGEND, "", wrote]
     emit(document, as_json=as_json, lines=lines)
 
