@@ -4844,9 +4844,9 @@ def verify(path, genesis="", block="", code="", transcript="", checkpoint=""):
     home, events, head = words(chain["chain_id"], chain["contract"]), chain["events"], chain["head"]
     same("the federation", words(told["chain_id"], told["contract"]), home)
     rules = config.get("rules", 2)
-    need(rules <= 12, f"this verifier does not know rules {rules}; take a newer one")
+    need(rules <= 13, f"this verifier does not know rules {rules}; take a newer one")
     task = kind_of_rounds(config)
-    need(rules in (*FIRST_RULES[task], 7, 8, 9, 10, 11, 12), f"rules {rules} do not decide {task}")
+    need(rules in (*FIRST_RULES[task], 7, 8, 9, 10, 11, 12, 13), f"rules {rules} do not decide {task}")
     plug_in = plug_in_of(config)
     certified = [event for event in events if event["name"] == "Certified"]
     for event, certificate in zip(certified, chain["certificates"], strict=True):

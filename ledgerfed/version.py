@@ -2,7 +2,7 @@
 
 from typing import Final
 
-VERSION: Final = "0.5.0"
+VERSION: Final = "0.6.0"
 OLDEST_PEER: Final = "0.5.0"
 """The oldest release whose nodes speak the protocol of this one."""
 EARLIER: Final = "0.1.0"

@@ -37,7 +37,7 @@ def test_another_schema_is_another_version_of_the_directory():
 
 def test_the_command_prints_every_version():
     expected = {
-        "rules": 12,
+        "rules": 13,
         "contract": 3,
         "bundle": 5,
         "node_directory": 4,

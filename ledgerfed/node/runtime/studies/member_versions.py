@@ -14,7 +14,7 @@ from ledgerfed.node.runtime.health.standing import NodeSight
 from ledgerfed.protocol.versions import RULES
 from ledgerfed.version import EARLIER, OLDEST_PEER, VERSION, numbers_of
 
-_FIRST_WITH_RULES: Final = {12: "0.5.0"}
+_FIRST_WITH_RULES: Final = {12: "0.5.0", 13: "0.6.0"}
 """The first release that knows each version of the rules; a study under older ones needs OLDEST_PEER."""
 
 
