@@ -160,7 +160,12 @@ def test_the_demonstration_hides_its_workspace_once_and_can_delete_it() -> None:
 @pytest.mark.slow
 def test_a_simulations_workspace_is_hidden() -> None:
     lf.simulate(
-        daily(120, ("north", "south", "east", "west")), h=7, family="ar", rounds=1, workspace="played"
+        daily(120, ("north", "south", "east", "west")),
+        h=7,
+        family="ar",
+        rounds=1,
+        workspace="played",
+        privacy="open",
     )
     assert Path("played/founded.json").exists()
     assert _staged() == {"analysis.py"}

@@ -47,7 +47,12 @@ def test_a_table_is_private_without_a_later_chmod_and_then_keeps_the_mode_that_i
 @pytest.mark.slow
 def test_a_simulations_forecasts_picture_and_tables_are_private() -> None:
     lf.simulate(
-        daily(120, ("north", "south", "east", "west")), h=7, family="ar", rounds=1, workspace="played"
+        daily(120, ("north", "south", "east", "west")),
+        h=7,
+        family="ar",
+        rounds=1,
+        workspace="played",
+        privacy="open",
     )
     for command in (
         "simulate --rounds 1 -o forecasts.csv --plot forecasts.png",

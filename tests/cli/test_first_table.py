@@ -266,7 +266,7 @@ def test_outcome_and_site_are_found_and_a_site_of_zeros_is_named_once():
 def test_the_named_file_with_the_named_line_reads_grades_as_the_flag_does():
     GRADES.to_csv("t.csv", index=False)
     with pytest.raises(lf.LedgerFedError) as refusal:
-        lf.simulate_risk("t.csv", outcome="outcome", member_col="site")
+        lf.simulate_risk("t.csv", outcome="outcome", member_col="site", privacy="open")
     by_flag = simulated(GRADES, "--task risk --event 1,2,3,4 --json").document
     file, text = re.search(r"in (\S+), with the line (.*\}\})", str(refusal.value)).groups()
     Path(file).write_text(text)
@@ -349,7 +349,7 @@ def test_the_verdict_is_followed_by_at_most_15_rows_and_then_the_notes():
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::UserWarning")
 def test_the_readme_shows_risk_and_auroc_in_80_columns():
-    fed = lf.simulate_risk(*lf.load_liver(), member_col="clinic")
+    fed = lf.simulate_risk(*lf.load_liver(), member_col="clinic", privacy="open")
     for method, column in (("predict", "risk"), ("compare", "auroc")):
         shown = eval(re.search(rf"(?m)^fed\.{method}\(.*", README.read_text())[0], {"fed": fed})
         heading = shown.to_string().splitlines()[0]

@@ -52,6 +52,6 @@ def test_a_short_series_is_compared_with_its_last_value_also_when_it_is_refitted
     monkeypatch.setattr("ledgerfed.tasks.forecast.simulation.backtest._Test._fitted_once", lambda *_: None)
     table = generated(pd.date_range("2024-01-01", periods=700, freq="2min"))
     table.loc[table["unique_id"] == "d", "y"] = np.arange(700.0)
-    fed = lf.simulate(table, h=7, family="ar")
+    fed = lf.simulate(table, h=7, family="ar", privacy="open")
     errors = fed.compare().set_index("unique_id")
     assert errors.loc["d", "naive"] == pytest.approx(np.sqrt(np.mean(np.arange(1, 8) ** 2)), rel=0.02)

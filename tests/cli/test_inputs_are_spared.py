@@ -150,7 +150,7 @@ def test_the_files_of_models_are_inputs(here: Path, monkeypatch) -> None:
     _refused("simulate t.csv --plot own", "own.png", LEDGERFED_MODEL="own.py")
     _refused("pretrained --file model.part", LEDGERFED_PRETRAINED="model.safetensors")
     rows = pd.read_csv("t.csv", parse_dates=[0]).iloc[:, :2].set_axis(["ds", "y"], axis=1)
-    simulation = ledgerfed.simulate(rows.assign(unique_id="north").tail(200), h=2)
+    simulation = ledgerfed.simulate(rows.assign(unique_id="north").tail(200), h=2, privacy="open")
     monkeypatch.setenv("LEDGERFED_MODEL", "own.py")
     with pytest.raises(ConfigurationError, match=r"own\.png is the same file as the input own\.py"):
         simulation.plot("own.png")

@@ -88,7 +88,7 @@ def test_frames_of_rows_and_of_future_covariates_take_the_format():
         {"unique_id": "a", "ds": DAYS.strftime(FORMAT), "y": WALK, "price": np.arange(120) % 5}
     )
     future = rows[-3:].drop(columns="y")
-    federation = lf.simulate(rows[:-3], 3, X_df=future, time_format=FORMAT)
+    federation = lf.simulate(rows[:-3], 3, X_df=future, time_format=FORMAT, privacy="open")
     assert federation.forecast(X_df=future)["ds"].tolist() == DAYS[-3:].tolist()
 
 
@@ -105,7 +105,9 @@ def test_risks_and_statistics_are_those_of_typed_dates():
     for time_format in (None, "%m %d %Y"):
         cases = dated(outcomes, time_format)
         signals = {name: dated(table, time_format) for name, table in modalities.items()}
-        federation = lf.simulate_risk(cases, signals, member_col="clinic", time_format=time_format)
+        federation = lf.simulate_risk(
+            cases, signals, member_col="clinic", time_format=time_format, privacy="open"
+        )
         risks.append(federation.predict(cases.head(9))["risk"].tolist())
         patients = cases.groupby("unique_id").last().reset_index()
         late = {"late": "ds > '2029-01-01'"}

@@ -31,7 +31,7 @@ def hospitals(sizes, seed=0, shift=0.0):
     y = random.random(len(member)) < expit(X @ TRUTH - 0.8 + shift * (member == 0))
     table = pd.DataFrame(X, columns=[*"abc"]).rename_axis("unique_id").reset_index()
     outcomes = table[["unique_id"]].assign(y=y.astype(int), member=[f"m{k:02}" for k in member])
-    return [*lf.simulate_risk(outcomes, {"t": table}, nonlinear=False).trained.tasks.values()]
+    return [*lf.simulate_risk(outcomes, {"t": table}, nonlinear=False, privacy="open").trained.tasks.values()]
 
 
 def played(tasks, rounds=4, **changes):

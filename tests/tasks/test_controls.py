@@ -26,7 +26,7 @@ pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 @pytest.fixture(scope="module")
 def survival():
     study = early_deaths(np.random.default_rng(0))
-    return study.outcomes, lf.simulate_risk(study.outcomes, horizon=study.horizon)
+    return study.outcomes, lf.simulate_risk(study.outcomes, horizon=study.horizon, privacy="open")
 
 
 def test_noise_with_early_deaths_is_at_chance_in_every_way(survival, tmp_path):
@@ -55,7 +55,7 @@ def test_a_node_publishes_its_measures_at_entry(survival):
 
 def test_machines_that_wear_out_show_what_elapsed_time_achieves():
     study = machine_runs(np.random.default_rng(0))
-    fed = lf.simulate_risk(study.outcomes, study.modalities, horizon=study.horizon)
+    fed = lf.simulate_risk(study.outcomes, study.modalities, horizon=study.horizon, privacy="open")
     own = own_comparison(fed.trained.cohorts["site-0"], fed.basis, fed.trained.rounds.model, 1.0)
     for compared in (fed.compare(), own):
         assert compared.auroc_time_alone.min() > 0.7
@@ -79,7 +79,7 @@ def test_the_strongest_single_predictors_begin_with_a_planted_leak():
     rng = np.random.default_rng(0)
     table = early_deaths(rng).outcomes
     table = table.assign(c=rng.normal(size=240), stay=(np.log(table.ds) + rng.normal(0, 3, 240)).round(1))
-    strongest = lf.simulate_risk(table, horizon=190).single_predictors
+    strongest = lf.simulate_risk(table, horizon=190, privacy="open").single_predictors
     assert (len(strongest), strongest[0].feature) == (3, "stay")
     assert strongest[0].auroc > 0.75 > 0.62 > strongest[1].auroc
 
@@ -88,7 +88,7 @@ def test_a_leak_in_a_categorys_reference_level_is_among_the_strongest_predictors
     rng = np.random.default_rng(0)
     table = one_row(rng).outcomes
     ward = np.where((table.y == 0) & (rng.random(len(table)) < 0.9), "A", rng.choice([*"BCDE"], len(table)))
-    strongest, *_ = lf.simulate_risk(table.assign(ward=ward)).single_predictors
+    strongest, *_ = lf.simulate_risk(table.assign(ward=ward), privacy="open").single_predictors
     assert (strongest.feature, strongest.auroc > 0.9) == ("ward=A", True)
 
 
@@ -96,7 +96,7 @@ def test_one_long_lived_patients_rare_value_is_masked():
     table = early_deaths(np.random.default_rng(0)).outcomes
     table["rare"] = 1 * ((table.member != "site-0") & (table.index % 3 == 0))
     table.loc[0, ["rare", "ds", "y"]] = 1, 1400, 0
-    fed = lf.simulate_risk(table, horizon=190)
+    fed = lf.simulate_risk(table, horizon=190, privacy="open")
     cohort, column = fed.trained.cohorts["site-0"], [one.feature for one in fed.basis.columns].index("rare")
     assert (cohort.design.X[:, column] == cohort.design.X[:, column].max()).sum() > fed.basis.min_events
     assert np.ptp(masked_design(cohort, fed.basis).X[:, column]) == 0
@@ -136,7 +136,9 @@ def test_among_unlike_sites_inert_predictors_are_at_chance_on_new_cases(privacy,
 
 
 def test_among_unlike_sites_an_inert_predictors_odds_ratio_has_a_note():
-    fits = (lf.simulate_risk(draw_studies("one row", seed)[0].outcomes) for seed in range(2, 7))
+    fits = (
+        lf.simulate_risk(draw_studies("one row", seed)[0].outcomes, privacy="open") for seed in range(2, 7)
+    )
     counts = pd.DataFrame(map(noise.count_claims, fits)).sum()
     assert counts[noise.UNQUALIFIED] == 0 < counts[noise.CLAIMED]
 
@@ -166,7 +168,7 @@ def test_alike_sites_keep_their_weights_and_an_unlike_one_alone_is_called_so():
         pd.DataFrame(rng.normal(size=(1600, 3)).round(2)).add_prefix("x").assign(member=np.arange(1600) % 8)
     )
     slope = np.where(table.member == 5, 0.8, 1.5)
-    cases = lf.simulate_risk(table.assign(y=rng.binomial(1, expit(slope * table.x0)))).cases()
+    cases = lf.simulate_risk(table.assign(y=rng.binomial(1, expit(slope * table.x0))), privacy="open").cases()
     assert cases[cases.why.str.contains("unlike")].member.astype(int).tolist() == [5]
 
 
@@ -178,7 +180,7 @@ def test_the_readmes_clinics_all_count_in_full(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     runpy.run_path(str(Path(__file__).parents[2] / "examples" / "tables.py"))
     table = pd.read_csv("patients.csv").rename(columns={"id": "unique_id", "days": "ds", "event": "y"})
-    cases = lf.simulate_risk(table, member_col="clinic", horizon=1826).cases()
+    cases = lf.simulate_risk(table, member_col="clinic", horizon=1826, privacy="open").cases()
     assert (cases.counted.tolist(), {*cases.why}) == ([39] * 8, {""})
 
 

@@ -42,9 +42,16 @@ def simulate_app(app: str, line: Line) -> None:
     names = dict.fromkeys(name for row in history for name in row)
     notes = printed_notes(federation.notes, details=line.details)
     emit(
-        {"model": federation.model_hash, "history": history, "notes": [*federation.notes]},
+        {
+            "model": federation.model_hash,
+            "history": history,
+            "notes": [*federation.notes],
+            "privacy": federation.privacy,
+            "privacy_heading": federation.privacy_heading,
+        },
         as_json=line.json,
         lines=[
+            federation.privacy_heading,
             *notes.alarms,
             *aligned({name: [row.get(name, "") for row in history] for name in names}),
             *notes.others,

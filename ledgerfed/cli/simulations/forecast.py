@@ -23,7 +23,6 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import require_at_most
 from ledgerfed.membership.modality_tables import named_places
 from ledgerfed.membership.secure_settings import require_mode
-from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.tasks.forecast.simulation.members import grouped
 
@@ -66,7 +65,7 @@ def trained(line: Line, cost: int = 1) -> Iterator[tuple[Found, Simulation]]:
         line.freq, line.agg, line.timezone, countries(line.country), line.season, line.time_format
     )
     byzantine = dict(map(_attack, line.byzantine or ()))
-    privacy = require_mode(OPEN if line.privacy is None else line.privacy)
+    privacy = None if line.privacy is None else require_mode(line.privacy)
     modalities = named_places(line.modality)
     timing.checked()
     default_family, family_by_member = _families(line.family or ())

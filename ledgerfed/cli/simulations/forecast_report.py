@@ -58,6 +58,8 @@ def print_forecasts(line: Line, found: Found, federation: Simulation) -> None:
         "refused": federation.refused.to_dict("list"),
         "gain": gain and gain.document(),
         "summary": federation.summary(),
+        "privacy": federation.privacy,
+        "privacy_heading": federation.privacy_heading,
     }
     tables = []
     if not line.json:
@@ -69,6 +71,7 @@ def print_forecasts(line: Line, found: Found, federation: Simulation) -> None:
         *tables,
         notes=[*federation.summary()[1:], *notes],
         last=written,
+        heading=[federation.privacy_heading],
         details=line.details,
     )
     emit(document, as_json=line.json, lines=lines)
@@ -99,6 +102,7 @@ def print_comparison(line: Line, found: Found, federation: Simulation) -> None:
     printed = printed_notes(notes, details=line.details)
     horizon = span(federation.h, federation.frequency)
     lines = [
+        federation.privacy_heading,
         *printed.alarms,
         f"held-out RMSE up to a horizon of {horizon}, in the target's unit;",
         "best local: the best baseline on the series itself, named under `own`; local: ledgerfed without the",
@@ -113,6 +117,8 @@ def print_comparison(line: Line, found: Found, federation: Simulation) -> None:
         "errors": _keyed(federation, rows),
         "verdict": said[0],
         "gain": {to: gain_of(worths, to=to).document() for to in (OWN, ALONE)},
+        "privacy": federation.privacy,
+        "privacy_heading": federation.privacy_heading,
     }
     emit(document, as_json=line.json, lines=lines)
 
@@ -140,6 +146,8 @@ def _columns(rows: Sequence[Mapping[str, Any]], decimal: str) -> dict[str, list[
 def _verdict(federation: Simulation) -> list[str]:
     if len(federation.members) == 1:
         return [f"{UNKNOWN} from one member; add the series of others."]
+    if not federation.trained_together and federation.played.sat_out:
+        return ["Joining does not pay yet: too few members have the rows for a secure sum."]
     if not federation.trained_together:
         return [f"{UNKNOWN}: too few members can train."]
     if (gain := federation.gain()) is None:

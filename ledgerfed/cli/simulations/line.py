@@ -82,7 +82,8 @@ class Line:
     )
     rounds: int | None = _flag(
         FORECASTS + APPS,
-        "How many rounds; default: an app's own; for forecasts 2, or up to 4 with secure-sum.",
+        "For hidden forecasts, the most sums that a history is divided among (default 4); for open ones, the "
+        "rounds on all rows (default 2); for an app, its rounds.",
         min=1,
     )
     output: Path | None = _flag(
@@ -111,7 +112,7 @@ class Line:
     members: Members = _flag(_ALL)
     jobs: Jobs = _flag(_TABLES)
     family: options.Families = _flag(FORECASTS)
-    privacy: str | None = _flag(_TABLES, f"{options.PRIVACY_HELP} Default: open.")
+    privacy: options.Privacy = _flag(_TABLES)
     epsilon: float | None = None
     delta: float | None = None
     predictors: list[str] | None = None

@@ -47,6 +47,8 @@ def print_report(federation: RiskSimulation, line: Line, notes: Sequence[str]) -
     document: dict[str, object] = {"notes": notes}
     document |= {name: risk_text.json_columns(frame) for name, frame in found.items()}
     document["heading"] = federation.heading
+    document["privacy"] = federation.privacy
+    document["privacy_heading"] = federation.privacy_heading
     document["gain"] = splits.gain().document()
     document["splits"] = len(splits.each)
     document["gains_without_signal"] = splits.gains_without_signal()
@@ -66,7 +68,7 @@ def print_report(federation: RiskSimulation, line: Line, notes: Sequence[str]) -
         else:
             last.append(risk_text.written_risks(risks, output))
     first, notes = [*_verdict(federation)], [*federation.held_out().summary()[1:], *notes]
-    heading = [federation.heading]
+    heading = [federation.heading, federation.privacy_heading]
     lines = report(first, *tables, notes=notes, last=last, heading=heading, details=details)
     emit(document, as_json=line.json, lines=lines)
 

@@ -42,7 +42,7 @@ from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.tables.layout.headings import ROWS, has_word, words_of
 from ledgerfed.data.tables.table import UNNAMED
 from ledgerfed.errors import InvalidValueError, LedgerFedError
-from ledgerfed.protocol.privacy import OPEN
+from ledgerfed.node.simulation.mode import choose_mode
 from ledgerfed.protocol.task import RISK
 
 _VALUE: Final = "VALUE"
@@ -254,7 +254,8 @@ def _with_members(
         return line.changed(members=_MEMBERS if len(source.frame) >= _ROWS_FOR_MEMBERS else 2)
     y = events_in(_with_events(source, outcome, line.event).frame[outcome])
     for site in roles.sites:
-        if line.privacy not in (None, OPEN) or line.epsilon or line.min_events:
+        sites = len({*labels(source.frame[site])} - {""})
+        if choose_mode(line.privacy, sites).is_hidden or line.epsilon or line.min_events:
             return line.changed(member_col=site)
         for least in (_USUAL_EVENTS, _FEW_EVENTS):
             if _have_enough_events(labels(source.frame[site]), y, least):

@@ -77,7 +77,7 @@ def test_one_note_names_the_codes_of_all_series_and_covariates():
 
 def test_codes_move_no_forecast_in_a_simulation_or_on_a_node_unless_they_are_kept(tmp_path):
     df = pd.DataFrame({"ds": dates(120), "y": with_values(sales(), [20, 60, 61, 118], -999)})
-    fed = lf.simulate(df.assign(unique_id="a"), h=7)
+    fed = lf.simulate(df.assign(unique_id="a"), h=7, privacy="open")
     assert sum("-999" in note for note in fed.notes) == 1
     np.testing.assert_allclose(fed.forecasts().found[0].mean, np.roll(WEEK, -1), atol=4)
     df.to_csv(tmp_path / "a.csv", index=False)
@@ -88,7 +88,9 @@ def test_codes_move_no_forecast_in_a_simulation_or_on_a_node_unless_they_are_kep
 
 
 def test_an_incomplete_last_day_is_named_and_the_forecasts_begin_after_it():
-    fed = lf.simulate(pd.DataFrame({"unique_id": "a", "ds": dates(120), "y": [*sales(119), 8]}), h=7)
+    fed = lf.simulate(
+        pd.DataFrame({"unique_id": "a", "ds": dates(120), "y": [*sales(119), 8]}), h=7, privacy="open"
+    )
     assert any(note.startswith("a, 2025-05-05: the last value is 8, where about") for note in fed.notes)
     (found,) = fed.forecasts().found
     assert found.times[0] == np.datetime64("2025-05-06")
@@ -168,4 +170,4 @@ def test_the_first_rows_after_a_weekend_or_an_outage_have_the_right_date():
 def test_the_last_reading_of_a_machine_that_has_just_stopped_is_used():
     power = np.append(np.random.default_rng(0).normal(100, 2, 200), 8.0)
     table = pd.DataFrame({"ds": pd.date_range("2025-01-06", periods=201, freq="min"), "y": power})
-    assert lf.simulate(table, 1).notes[0].startswith("201 values")
+    assert lf.simulate(table, 1, privacy="open").notes[0].startswith("201 values")

@@ -79,16 +79,16 @@ def shops(keys):
 )
 def test_keys_come_back_as_they_were_so_that_frames_can_be_joined(keys):
     rows = shops(keys)
-    found = lf.simulate(rows, h=1).forecast()["unique_id"]
+    found = lf.simulate(rows, h=1, privacy="open").forecast()["unique_id"]
     assert (set(found), found.dtype) == (set(keys), rows["unique_id"].dtype)
 
 
 def test_an_enum_of_polars_stays_one():
     kind = pl.Enum(["a", "b"])
     rows = pl.from_pandas(shops(pd.Index(["a", "b"]))).cast({"unique_id": kind})
-    assert lf.simulate(rows, h=1).forecast()["unique_id"].dtype == kind
+    assert lf.simulate(rows, h=1, privacy="open").forecast()["unique_id"].dtype == kind
 
 
 def test_a_new_series_among_categories_of_numbers_is_a_number_too():
-    federation = lf.simulate(shops(pd.CategoricalIndex([2, 10])), h=1)
+    federation = lf.simulate(shops(pd.CategoricalIndex([2, 10])), h=1, privacy="open")
     assert set(federation.forecast(df=shops(pd.CategoricalIndex([2, 10, 7])))["unique_id"]) == {2, 7, 10}

@@ -147,7 +147,7 @@ def test_a_number_does_not_make_an_unclear_line_the_header_of_a_new_study(tmp_pa
 @pytest.mark.parametrize(
     "begin",
     [
-        lambda path: lf.simulate_risk(path, outcome="3", n_members=4),
+        lambda path: lf.simulate_risk(path, outcome="3", n_members=4, privacy="open"),
         lambda path: lf.simulate_statistics(path, member_col="3"),
         lambda path: lf.init(path, task="risk", target="3", file=f"{path}.toml"),
         lambda path: lf.init(path, target="3", file=f"{path}.toml"),

@@ -60,13 +60,13 @@ def test_nothing_that_ships_with_ledgerfed_looks_like_a_slip():
 @pytest.mark.slow
 def test_a_simulation_names_it_and_forecasts_as_if_it_were_missing():
     df = slipped("2026-12-19")
-    fed = lf.simulate(df, h=7)
+    fed = lf.simulate(df, h=7, privacy="open")
     (said,) = [note for note in fed.notes if note.startswith(SLIP)]
     assert said.endswith(CONFIRM)
     assert fed.forecast()["ledgerfed"].max() < 3000
-    missing = lf.simulate(df.assign(y=df["y"].where(df["y"] < 10_000)), h=7)
+    missing = lf.simulate(df.assign(y=df["y"].where(df["y"] < 10_000)), h=7, privacy="open")
     assert missing.model == fed.model
-    kept = lf.simulate(df, h=7, keep_unusual=True)
+    kept = lf.simulate(df, h=7, keep_unusual=True, privacy="open")
     assert kept.model != fed.model
     assert not any(note.startswith(SLIP) for note in kept.notes)
 
@@ -76,7 +76,7 @@ def test_a_value_in_doubt_among_newer_rows_is_warned_of():
     df = slipped("2026-12-19")
     old, new = df[df["ds"] < "2026-12-15"], df[df["ds"] >= "2026-12-15"]
     with pytest.warns(UserWarning, match=SLIP):
-        assert lf.simulate(old, h=7).forecast(df=new)["ledgerfed"].max() < 3000
+        assert lf.simulate(old, h=7, privacy="open").forecast(df=new)["ledgerfed"].max() < 3000
 
 
 def test_founders_partners_and_running_nodes_hear_of_it_and_can_confirm_it(tmp_path):
@@ -94,7 +94,10 @@ def test_founders_partners_and_running_nodes_hear_of_it_and_can_confirm_it(tmp_p
 
 def test_a_slip_on_the_newest_day_moves_no_forecast(tmp_path):
     df = slipped("2026-12-20").query("unique_id == 'uni'")
-    assert (lf.simulate(df, h=7).forecast()["ds"].min(), places(df)) == (pd.Timestamp("2026-12-21"), [419])
+    assert (lf.simulate(df, h=7, privacy="open").forecast()["ds"].min(), places(df)) == (
+        pd.Timestamp("2026-12-21"),
+        [419],
+    )
     df.drop(columns="unique_id").to_csv(tmp_path / "uni.csv", index=False)
     rows = read_member(Source(str(tmp_path / "uni.csv"), "y"), shared_columns("y", "", DAY, 400))
     assert (str(rows.newest), str(rows.panels[0].times[-1])) == ("2026-12-20T00:00:00", "2026-12-19T00:00:00")

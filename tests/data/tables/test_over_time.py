@@ -115,8 +115,8 @@ def test_the_forecast_from_readings_with_resets_and_gaps_equals_that_from_the_tr
     truth = pd.Series(use, times)[:-1].resample("D").sum()
     truth[np.isin(truth.index.date, gap.date)] = np.nan
 
-    from_readings = lf.simulate(rows, 7, freq="D", agg="increase").forecast()
-    from_truth = lf.simulate(frame(truth.index, truth.to_numpy()), 7).forecast()
+    from_readings = lf.simulate(rows, 7, freq="D", agg="increase", privacy="open").forecast()
+    from_truth = lf.simulate(frame(truth.index, truth.to_numpy()), 7, privacy="open").forecast()
     pd.testing.assert_frame_equal(from_readings, from_truth, rtol=1e-6, check_dtype=False)
 
 
@@ -307,7 +307,7 @@ def test_a_node_takes_the_increase_in_its_federations_periods(tmp_path):
 
 def test_python_warns_of_readings_that_are_forecast_as_levels():
     with pytest.warns(UserWarning, match="agg='increase'"):
-        lf.simulate(hourly_register(), 7, freq="D", agg="last")
+        lf.simulate(hourly_register(), 7, freq="D", agg="last", privacy="open")
 
 
 @pytest.mark.parametrize("seed", range(3))

@@ -77,14 +77,14 @@ def test_the_shipped_series_have_none():
 def test_a_run_is_named_and_left_out_unless_it_is_confirmed():
     times = pd.date_range("2024-01-01", periods=300, freq="h")
     table = pd.DataFrame({"unique_id": "a", "ds": times, "y": with_runs(READINGS[:300], (270, 30, 0))})
-    federation = lf.simulate(table, 2)
+    federation = lf.simulate(table, 2, privacy="open")
     assert "2024-01-12T06:00:00 to 2024-01-13T11:00:00: 30 values in a row are 0" in " ".join(
         federation.notes
     )
     (found,) = federation.forecasts().found
     assert found.times[0] == times[-1] + pd.Timedelta(hours=1)
     assert found.mean == pytest.approx(300, abs=40)
-    assert lf.simulate(table, 2, keep_unusual=True).forecasts().found[0].mean.max() < 100
+    assert lf.simulate(table, 2, keep_unusual=True, privacy="open").forecasts().found[0].mean.max() < 100
 
 
 def test_a_few_words_among_numbers_are_missing_with_a_note(tmp_path):

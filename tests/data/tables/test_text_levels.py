@@ -29,7 +29,7 @@ def sales(ahead=AHEAD):
 def test_forecasts_follow_the_levels_of_the_rows_to_come():
     frame = sales()
     ahead = frame.tail(3).drop(columns="y")
-    fed = lf.simulate(frame.head(120), h=3, X_df=ahead)
+    fed = lf.simulate(frame.head(120), h=3, X_df=ahead, privacy="open")
     assert list(fed.forecast()["ledgerfed"]) == pytest.approx([100, 250, 150], rel=0.1)
     other = ahead.assign(promotion=["TV ", "flyer", "radio"])
     with pytest.warns(UserWarning, match="radio, which no row had in training; counted as 'regular'"):

@@ -62,7 +62,7 @@ def test_statistics_equal_the_pooled_ones(members):
 @few
 def test_a_risk_model_without_a_ridge_is_the_pooled_one(members):
     outcomes, modalities = unequal_sites(members)
-    federation = lf.simulate_risk(outcomes, modalities, "site", ridge=0)
+    federation = lf.simulate_risk(outcomes, modalities, "site", ridge=0, privacy="open")
     cohorts = federation.trained.cohorts.values()
     X = np.concatenate([cohort.design.X for cohort in cohorts])
     X = np.column_stack([X, np.ones(len(X))])
@@ -96,7 +96,7 @@ def test_series_are_forecast_together(members, privacy):
 
 def test_two_of_three_train_beside_one_that_cannot_yet():
     rows = pd.concat([daily(120, NAMES[:2]), daily(120, NAMES[2:]).tail(15)])
-    federation = lf.simulate(rows, h=7, family="ar")
+    federation = lf.simulate(rows, h=7, family="ar", privacy="open")
     assert [str(v.reason) for v in federation.played.decided[-1].verdicts] == [
         "admitted",
         "admitted",
@@ -133,12 +133,14 @@ def verified(workspace):
 
 
 ON_A_LEDGER = {
-    "forecast-2": lambda home: lf.simulate(daily(120, NAMES[:2]), h=7, family="ar", workspace=home),
+    "forecast-2": lambda home: lf.simulate(
+        daily(120, NAMES[:2]), h=7, family="ar", workspace=home, privacy="open"
+    ),
     "forecast-3-hidden": lambda home: lf.simulate(
         daily(120, NAMES), h=7, rounds=1, privacy=HIDDEN, workspace=home
     ),
-    "risk-2": lambda home: lf.simulate_risk(*unequal_sites(2), "site", workspace=home),
-    "risk-3": lambda home: lf.simulate_risk(*unequal_sites(3), "site", workspace=home),
+    "risk-2": lambda home: lf.simulate_risk(*unequal_sites(2), "site", workspace=home, privacy="open"),
+    "risk-3": lambda home: lf.simulate_risk(*unequal_sites(3), "site", workspace=home, privacy="open"),
     "risk-2-descent": lambda home: lf.simulate_risk(
         *unequal_sites(2), "site", privacy=HIDDEN, workspace=home
     ),

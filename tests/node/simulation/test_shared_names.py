@@ -26,11 +26,11 @@ TORCH = [pytest.mark.slow, pytest.mark.torch]
 
 
 def forecast(**options):
-    return lf.simulate(daily(90, NAMES[:4]), 1, family="ar", rounds=1, **options)
+    return lf.simulate(daily(90, NAMES[:4]), 1, family="ar", rounds=1, **{"privacy": "open", **options})
 
 
 def risk(**options):
-    return lf.simulate_risk(*sites(), member_col="site", nonlinear=False, **options)
+    return lf.simulate_risk(*sites(), member_col="site", nonlinear=False, **{"privacy": "open", **options})
 
 
 def statistics(**options):
@@ -117,6 +117,6 @@ def test_forecast_errors_come_in_the_long_form_of_risks_with_the_fields_names():
 
 
 def test_one_member_has_empty_tables_with_the_same_columns():
-    fed = lf.simulate(daily(90, NAMES[:1]), 1, family="ar")
+    fed = lf.simulate(daily(90, NAMES[:1]), 1, family="ar", privacy="open")
     assert fed.verdicts().query("rejected")[["member", "why"]].empty
     assert fed.rounds()[["round", "model"]].empty

@@ -29,7 +29,9 @@ def sites(members=6, each=120, seed=0, shifts=None):
 
 
 def trained(outcomes, modalities, **options):
-    return lf.simulate_risk(outcomes, modalities, "site", **options)
+    """Updates are open, which is quicker, unless the options ask for hidden ones."""
+    mode = {} if "epsilon" in options else {"privacy": "open"}
+    return lf.simulate_risk(outcomes, modalities, "site", **mode | options)
 
 
 def cohorts(outcomes, modalities, **options):

@@ -54,11 +54,11 @@ def hours(_member, rows, rng):
 )
 def test_alone_equals_the_forecast_of_a_simulation_without_partners(freq, lengths, values):
     df = table(freq, lengths, values)
-    federation = lf.simulate(df, h=3)
+    federation = lf.simulate(df, h=3, privacy="open")
     assert federation.trained_together
     together = federation.cross_validation(n_windows=2)
     for member in ("m0", "m3"):
-        solo = lf.simulate(df[df.unique_id == member], h=3).cross_validation(n_windows=2)
+        solo = lf.simulate(df[df.unique_id == member], h=3, privacy="open").cross_validation(n_windows=2)
         own = together[together.unique_id == member]
         np.testing.assert_allclose(own["alone"], solo["ledgerfed"], rtol=1e-9)
         np.testing.assert_array_equal(solo["alone"], solo["ledgerfed"])
@@ -68,5 +68,5 @@ def test_alone_equals_the_forecast_of_a_simulation_without_partners(freq, length
 @pytest.mark.slow
 def test_white_noise_gains_next_to_nothing_from_partners():
     df = table("D", [200] * 8, lambda _member, rows, rng: {"y": 100 + rng.normal(size=rows)})
-    found = lf.simulate(df, h=4).compare()
+    found = lf.simulate(df, h=4, privacy="open").compare()
     assert abs(found["gain"].mean()) < 2

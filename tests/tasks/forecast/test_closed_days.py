@@ -111,7 +111,7 @@ def test_a_holiday_that_a_series_has_never_met_gets_a_note():
 def test_all_forecasts_of_a_table_are_for_the_same_days():
     df = takings(closed={"uni": SUNDAY})
     late = (df["unique_id"] == "market") & (df["ds"] > NEWEST - pd.Timedelta(days=3))
-    fed = lf.simulate(df[~late], h=7)
+    fed = lf.simulate(df[~late], h=7, privacy="open")
     ahead = fed.forecast(level=[80]).groupby("unique_id")["ds"].agg(["min", "max", "size"])
     assert (ahead["min"] == NEWEST + pd.Timedelta(days=1)).all()
     assert (ahead["max"].drop("uni") == NEWEST + pd.Timedelta(days=7)).all()
@@ -146,7 +146,7 @@ def test_a_shop_that_is_closed_on_a_weekday_is_as_honest_as_the_others():
         .rename_axis("ds")
         .melt(var_name="unique_id", value_name="y", ignore_index=False)
     )
-    assert lf.simulate(df.reset_index(), h=7).refused.empty
+    assert lf.simulate(df.reset_index(), h=7, privacy="open").refused.empty
 
 
 def test_a_zero_on_a_closed_day_is_no_value_and_others_are_counted():

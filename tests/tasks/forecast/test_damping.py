@@ -10,7 +10,10 @@ import ledgerfed as lf
 def forecast(values, h, freq="D"):
     times = pd.date_range("2025-01-06", periods=len(values), freq=freq)
     return (
-        lf.simulate(pd.DataFrame({"unique_id": "a", "ds": times, "y": values}), h).forecasts().found[0].mean
+        lf.simulate(pd.DataFrame({"unique_id": "a", "ds": times, "y": values}), h, privacy="open")
+        .forecasts()
+        .found[0]
+        .mean
     )
 
 
@@ -40,6 +43,6 @@ def test_the_fall_of_one_autumn_does_not_run_on_until_summer():
 def test_the_trend_of_a_named_family_fades_too(family):
     values = 500 + np.cumsum(np.random.default_rng(0).normal(1, 0.5, 120))
     df = pd.DataFrame({"ds": pd.date_range("2025-01-06", periods=120), "y": values})
-    found = lf.simulate(df, 200, family=family).forecasts().found[0].mean
+    found = lf.simulate(df, 200, family=family, privacy="open").forecasts().found[0].mean
     assert found[20] - found[0] == pytest.approx(20, rel=0.3)
     assert abs(found[-1] - found[-50]) < 1

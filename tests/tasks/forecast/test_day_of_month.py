@@ -52,13 +52,15 @@ def pattern_of(times, values, covariates=None):
 
 
 def forecast(df, h):
-    return lf.simulate(df, h).forecasts(level=[80]).found[0]
+    return lf.simulate(df, h, privacy="open").forecasts(level=[80]).found[0]
 
 
 def test_sales_that_rise_through_each_month_fall_back_on_the_first():
     times = pd.date_range("2021-01-01", "2023-03-05")
     truth = 100 + rise(times)
-    forecasts = lf.simulate(table(times, truth + noise(times, 1))[:-10], 10).forecasts(level=[80])
+    forecasts = lf.simulate(table(times, truth + noise(times, 1))[:-10], 10, privacy="open").forecasts(
+        level=[80]
+    )
     made = forecasts.found[0]
     lower, upper = made.bands[80]
     assert made.mean == pytest.approx(truth[-10:], abs=4)
@@ -145,7 +147,7 @@ def test_gaps_and_one_wild_value_do_not_hide_the_pattern():
 def test_four_months_give_the_last_business_day_of_a_month_that_ends_on_a_weekend(rows, freq, h):
     times = pd.date_range("2023-08-01", "2023-12-08", freq=rows)
     df = table(times, 100 + last_business_day(times) + noise(times))
-    made = lf.simulate(df, h, freq=freq).forecasts().found[0]
+    made = lf.simulate(df, h, freq=freq, privacy="open").forecasts().found[0]
     coming = pd.DatetimeIndex(made.times)
     assert coming[np.argmax(made.mean)] == pd.Timestamp("2023-12-29")
     assert made.mean == pytest.approx(100 + last_business_day(coming), abs=10)
@@ -181,7 +183,7 @@ def test_only_the_members_with_a_pattern_get_one():
     truths = {"a": 100 + rise(times), "b": 100 + paydays(times), "c": np.full(len(times), 100.0)}
     truths["d"] = 80 + 40.0 * (times.day_of_week < 5)
     tables = [table(times, truths[name] + noise(times, seed), name)[:-10] for seed, name in enumerate(truths)]
-    forecasts = lf.simulate(pd.concat(tables), 10).forecasts()
+    forecasts = lf.simulate(pd.concat(tables), 10, privacy="open").forecasts()
     for made in forecasts.found:
         assert made.mean == pytest.approx(truths[made.series][-10:], abs=6)
         assert (BY_DAY_OF_MONTH in made.notes) == (made.series in "ab")

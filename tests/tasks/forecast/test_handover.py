@@ -22,7 +22,7 @@ def counting(monkeypatch):
 @pytest.mark.slow
 def test_a_forecast_takes_over_the_selection_of_the_update_and_is_the_same_as_without(monkeypatch):
     validated = counting(monkeypatch)
-    federation = lf.simulate(quarters(0), h=8)
+    federation = lf.simulate(quarters(0), h=8, privacy="open")
     taken_over = federation.forecast(level=[80])
     assert len(validated) == 4
     pd.testing.assert_frame_equal(federation.forecast(level=[80]), taken_over, check_exact=True)
@@ -32,7 +32,7 @@ def test_a_forecast_takes_over_the_selection_of_the_update_and_is_the_same_as_wi
 @pytest.mark.slow
 def test_other_rows_or_another_horizon_are_selected_anew(monkeypatch):
     df = quarters(1)
-    federation, validated = lf.simulate(df, h=8), counting(monkeypatch)
+    federation, validated = lf.simulate(df, h=8, privacy="open"), counting(monkeypatch)
     federation.forecast(h=4)
     federation.forecast(df=df.assign(y=df.y + 0.01 * (df.ds == df.ds.max())))
     assert len(validated) == 8

@@ -23,7 +23,7 @@ def forecast(truth, h, freq="D", noise=0.03, columns=None, **options):
     times = pd.date_range("2024-01-01", periods=len(truth), freq=freq)
     table = pd.DataFrame({"unique_id": "a", "ds": times, "y": values, **(columns or {})})
     future = {"X_df": table[-h:].drop(columns="y")} if columns else {}
-    made = lf.simulate(table[:-h], h, **future, **options).forecasts()
+    made = lf.simulate(table[:-h], h, **future, **{"privacy": "open", **options}).forecasts()
     (found,) = made.found
     return np.abs(found.mean - truth[-h:]).mean() / truth[-h:].mean(), found, " ".join(made.notes)
 

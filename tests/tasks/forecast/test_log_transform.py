@@ -103,11 +103,11 @@ def test_a_member_whom_logarithms_do_not_suit_gets_no_forecast_beyond_all_measur
 
 @pytest.mark.ci
 def test_a_simulation_takes_logarithms_by_itself_and_says_so(shops):
-    fed = lf.simulate(takings(), h=7)
+    fed = lf.simulate(takings(), h=7, privacy="open")
     assert any("in logarithms" in note for note in fed.notes)
     later = fed.forecast(level=[80])
     assert later["ledgerfed-lo-80"].min() > 0
-    assert not any("in logarithms" in note for note in lf.simulate(daily(200), h=7).notes)
+    assert not any("in logarithms" in note for note in lf.simulate(daily(200), h=7, privacy="open").notes)
 
 
 @pytest.mark.ci

@@ -22,7 +22,9 @@ def forecast(times, values, h, options=None, **known):
     """Return the forecast of the last `h` rows, and the notes."""
     table = pd.DataFrame({"ds": times, "y": values, **known})
     future = table[-h:].drop(columns="y") if known else None
-    made = lf.simulate(table[:-h].dropna(), h, X_df=future, **options or {}).forecasts(level=[80])
+    made = lf.simulate(table[:-h].dropna(), h, X_df=future, privacy="open", **options or {}).forecasts(
+        level=[80]
+    )
     return made.found[0], " ".join(made.notes)
 
 

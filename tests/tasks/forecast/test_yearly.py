@@ -36,7 +36,7 @@ def decembers(times, seed=0):
 
 
 def forecast(df, h):
-    return lf.simulate(df, h).forecasts(level=[80]).found[0]
+    return lf.simulate(df, h, privacy="open").forecasts(level=[80]).found[0]
 
 
 @pytest.mark.slow_after_first
@@ -90,7 +90,9 @@ def test_a_member_with_six_months_gets_december_from_the_others(freq, rows, half
     times = pd.date_range(end="2024-10-31", periods=rows, freq=freq)
     tables = [table(times, (1 + n) * decembers(times, n), f"m{n}") for n in range(4)]
     tables[0] = tables[0][-half_year:]
-    forecasts = lf.simulate(pd.concat(tables), 8 if freq == "W-MON" else 2).forecasts(level=[80])
+    forecasts = lf.simulate(pd.concat(tables), 8 if freq == "W-MON" else 2, privacy="open").forecasts(
+        level=[80]
+    )
     young = forecasts.found[0]
     lower, upper = young.bands[80]
     assert young.mean[-2:].max() == pytest.approx(300, abs=40)
@@ -160,7 +162,9 @@ def test_the_predictions_of_a_distilled_family_hold_the_yearly_season():
 @pytest.mark.slow
 def test_the_last_month_of_the_horizon_is_forecast_as_well_as_the_others():
     df = pd.concat(monthly(seed).assign(unique_id=seed) for seed in range(4))
-    for found in lf.simulate(df, 1, time_col="month", target_col="sales").forecasts(h=12).found:
+    for found in (
+        lf.simulate(df, 1, time_col="month", target_col="sales", privacy="open").forecasts(h=12).found
+    ):
         assert found.mean == pytest.approx(PATTERN, abs=4)
 
 

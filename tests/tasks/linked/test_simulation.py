@@ -122,6 +122,8 @@ def test_a_reversed_hospital_and_one_without_users_are_warned_of():
 @pytest.mark.slow
 def test_scores_serve_a_risk_study_whose_new_patients_get_the_services_predictions():
     study = simulate(epsilon=8)
-    federation = lf.simulate_risk(DATA.outcomes[:200], {"scores": pd.concat(study.scores.values())})
+    federation = lf.simulate_risk(
+        DATA.outcomes[:200], {"scores": pd.concat(study.scores.values())}, privacy="open"
+    )
     risks = federation.predict(DATA.new, {"scores": study.predict(DATA.new).drop(columns="risk")}).risk
     assert auroc(DATA.new.y.to_numpy(float), risks.to_numpy()) > 0.85

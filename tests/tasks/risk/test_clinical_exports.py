@@ -121,5 +121,5 @@ def test_a_labelled_code_is_missing_unless_the_column_is_a_category(tmp_path):
 @pytest.mark.filterwarnings("ignore::UserWarning")
 def test_a_simulation_takes_the_site_from_a_records_other_rows():
     table = export().assign(site=lambda rows: rows[GROUP].where(rows["age"].notna()))
-    found = lf.simulate_risk(table, outcome="died", member_col="site")
+    found = lf.simulate_risk(table, outcome="died", member_col="site", privacy="open")
     assert ({*found.members}, len(found.predict())) == ({"a", "b"}, N)

@@ -79,7 +79,7 @@ def test_a_variable_that_is_mostly_zero_is_judged_by_its_upper_quartile(factor, 
 def test_a_wrong_unit_does_not_become_the_regime_of_a_member_with_other_effects():
     rows = generated(1200).eval("member = unique_id % 4")
     rows = rows.mask(rows.member == 3, rows.assign(age=rows.age * 12, flow=240 - rows.flow), axis=0)
-    assert any("in months for years" in note for note in lf.simulate_risk(rows).notes)
+    assert any("in months for years" in note for note in lf.simulate_risk(rows, privacy="open").notes)
 
 
 @pytest.mark.slow

@@ -64,7 +64,10 @@ def test_scores_and_public_ranges_get_more_room():
 @pytest.mark.filterwarnings("ignore::UserWarning")
 def test_albumin_in_grams_a_litre_is_named_in_every_case_and_real_values_seldom_are():
     outcomes, tables = lf.load_liver()
-    fed, cases = lf.simulate_risk(outcomes, tables, member_col="clinic"), outcomes[["unique_id", "ds"]]
+    fed, cases = (
+        lf.simulate_risk(outcomes, tables, member_col="clinic", privacy="open"),
+        outcomes[["unique_id", "ds"]],
+    )
     found = fed.predict(cases)
     assert (found["doubts"] != "").mean() < 0.04
     units = fed.basis.columns

@@ -93,6 +93,6 @@ def test_the_documented_script_gets_the_risks_of_a_model_with_rules():
 
 @pytest.mark.slow
 def test_cross_validation_finds_nothing_in_outcomes_that_are_noise():
-    held = lf.simulate_risk(*patients(effect=0), interactions=True).held_out()
+    held = lf.simulate_risk(*patients(effect=0), interactions=True, privacy="open").held_out()
     right = np.hstack([(held.risks[name] > 0.5) == one.y for name, one in held.tests.items()])
     assert right.mean(1).max() < 0.55

@@ -39,7 +39,7 @@ def export(fed, folder):
 
 @pytest.fixture(scope="module")
 def fed():
-    return lf.simulate_risk(trial(), member_col="SITE", outcome="DIED", predictors=BASELINE)
+    return lf.simulate_risk(trial(), member_col="SITE", outcome="DIED", predictors=BASELINE, privacy="open")
 
 
 def test_the_figures_are_those_of_the_global_risks(fed, tmp_path):
@@ -83,7 +83,7 @@ def test_a_damaged_model_is_refused(fed, tmp_path, change, message):
 @pytest.mark.slow
 def test_a_survival_table_counts_each_patient_at_entry(tmp_path):
     settings = {"outcome": "DIED", "predictors": BASELINE, "time_col": "TD", "horizon": 90}
-    fed = lf.simulate_risk(trial(), member_col="SITE", **settings)
+    fed = lf.simulate_risk(trial(), member_col="SITE", privacy="open", **settings)
     result = lf.validate_model(export(fed, tmp_path), NEW, time="TD", by="SEX")
     assert result.nobs == len(NEW)
     assert result.table["observed"][0] == pytest.approx((NEW.TD <= 90).mean())
@@ -97,7 +97,7 @@ def test_a_survival_table_counts_each_patient_at_entry(tmp_path):
 def test_every_version_gives_the_risks_of_the_certified_model(tmp_path, kind, version):
     if version == 3:
         outcomes, modalities = plants(kind, cases=600)
-        fed = lf.simulate_risk(outcomes, modalities)
+        fed = lf.simulate_risk(outcomes, modalities, privacy="open")
     else:
         outcomes, modalities = sites(members=4, each=300)
         if kind == "log":
@@ -132,7 +132,7 @@ def test_a_further_column_is_that_of_the_case_and_of_no_other_visit(fed):
 @pytest.fixture(scope="module")
 def model_with_flag(tmp_path_factory):
     rows = trial().assign(DROWSY=lambda rows: (rows.DROWSY == "Y").astype(int))
-    fed = lf.simulate_risk(rows, member_col="SITE", outcome="DIED", predictors=BASELINE)
+    fed = lf.simulate_risk(rows, member_col="SITE", outcome="DIED", predictors=BASELINE, privacy="open")
     return export(fed, tmp_path_factory.mktemp("flag"))
 
 

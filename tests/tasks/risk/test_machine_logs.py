@@ -97,7 +97,7 @@ def test_the_visits_of_many_patients_are_no_log():
 
 def test_a_simulation_and_a_new_study_refuse_a_log():
     with pytest.raises(InvalidValueError, match=f"{IS_A_LOG}.*--time 'timestamp'.*--horizon '20 hours'"):
-        lf.simulate_risk(LOG, outcome="alarm", n_members=4)
+        lf.simulate_risk(LOG, outcome="alarm", n_members=4, privacy="open")
     with pytest.raises(InvalidValueError, match=IS_A_LOG):
         propose_basis(RiskData(LOG, {}), RiskOptions(outcome="alarm", encoders=attributes_settings({})))
 
@@ -105,7 +105,7 @@ def test_a_simulation_and_a_new_study_refuse_a_log():
 def test_a_log_for_each_site_is_refused_though_each_names_its_machine():
     sites = {f"site {n}": machine_log(np.random.default_rng(n)).assign(machine_id=n) for n in range(5)}
     with pytest.raises(InvalidValueError, match=IS_A_LOG):
-        lf.simulate_risk(sites, outcome="alarm", id_col="rows")
+        lf.simulate_risk(sites, outcome="alarm", id_col="rows", privacy="open")
 
 
 @pytest.mark.slow

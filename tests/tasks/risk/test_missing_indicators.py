@@ -24,7 +24,10 @@ def has_indicator(table, **options):
 
 
 def test_an_empty_cell_is_a_reason_and_a_lacking_column_is_not():
-    fed, cases = lf.simulate_risk(OUTCOMES.assign(member=IDS % 2), {"a": GAPS}), OUTCOMES[["unique_id"]]
+    fed, cases = (
+        lf.simulate_risk(OUTCOMES.assign(member=IDS % 2), {"a": GAPS}, privacy="open"),
+        OUTCOMES[["unique_id"]],
+    )
     found = fed.predict(cases)
     assert found.risk[SKIPPED].mean() > 0.6 > 0.2 > found.risk[~SKIPPED].mean()
     assert found.reasons[SKIPPED].str.startswith("gait is missing (+").all()

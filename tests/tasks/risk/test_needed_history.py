@@ -36,7 +36,7 @@ ALL = "all rows since the entry, to compute the features 'change', 'count', 'std
 
 @cache
 def federation():
-    return lf.simulate_risk(LOG, {"a": ROWS}, horizon=20, every=10, nonlinear=False)
+    return lf.simulate_risk(LOG, {"a": ROWS}, horizon=20, every=10, nonlinear=False, privacy="open")
 
 
 def basis_of(tables=None, outcomes=LOG, horizon=20, **settings):
@@ -181,7 +181,10 @@ def test_a_table_is_encoded_again_only_if_the_bounds_leave_out_a_value():
 @pytest.mark.slow
 def test_a_simulation_reads_a_file_again_once_it_has_changed(tmp_path):
     ROWS.to_csv(file := tmp_path / "a.csv", index=False)
-    fed, case = lf.simulate_risk(LOG, {"a": file}, horizon=20, every=10), LOG[["unique_id"]].assign(ds=50)
+    fed, case = (
+        lf.simulate_risk(LOG, {"a": file}, horizon=20, every=10, privacy="open"),
+        LOG[["unique_id"]].assign(ds=50),
+    )
     before = fed.features(case)["a/wear.last"]
     ROWS.assign(wear=ROWS.wear + 1).to_csv(file, index=False)
     assert fed.features(case)["a/wear.last"].to_numpy() == pytest.approx(before.to_numpy() + 1)

@@ -125,5 +125,5 @@ def test_sensors_that_differ_by_a_factor_between_operating_points_are_evidence_o
     noise = rng.normal(size=levels.shape)
     rows = pd.DataFrame(levels * (1 + noise / 50), columns=["flow", "axial", "radial", "current"])
     y = (expit(noise[:, 0]) > rng.random(CASES)).astype(int)
-    fed = lf.simulate_risk(rows.assign(unique_id=rows.index, member=member, y=y))
+    fed = lf.simulate_risk(rows.assign(unique_id=rows.index, member=member, y=y), privacy="open")
     assert any("3 variables follow it" in note for note in fed.notes)

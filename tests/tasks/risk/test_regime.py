@@ -46,7 +46,7 @@ def true_area(outcomes, tables):
 
 @cache
 def two_speeds():
-    return lf.simulate_risk(*plants("clusters", cases=600))
+    return lf.simulate_risk(*plants("clusters", cases=600), privacy="open")
 
 
 @pytest.mark.parametrize(
@@ -203,7 +203,9 @@ def test_a_case_gets_the_slope_of_its_point_and_without_one_the_common_slope():
 
 
 def test_products_that_held_out_members_do_not_support_are_switched_off():
-    fed = lf.simulate_risk(*plants("clusters", cases=600, idle=3, slopes=(1, 1)), regime="speed")
+    fed = lf.simulate_risk(
+        *plants("clusters", cases=600, idle=3, slopes=(1, 1)), regime="speed", privacy="open"
+    )
     assert any("'speed' at 900, 1500 are switched off" in note for note in fed.notes)
     assert fed.coefficients().set_index("feature").lower["torque"] > 1
 
@@ -241,4 +243,4 @@ def test_plants_that_each_run_at_one_point_get_a_model_for_all(members, privacy)
 def test_a_variable_that_few_cases_have_is_not_taken_for_the_regime():
     outcomes, tables = rig(600)
     rare = tables["heat"].where(outcomes.unique_id < 200).assign(unique_id=outcomes.unique_id)
-    assert lf.simulate_risk(outcomes, {"heat": rare}).basis.points == ()
+    assert lf.simulate_risk(outcomes, {"heat": rare}, privacy="open").basis.points == ()

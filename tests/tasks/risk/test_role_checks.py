@@ -174,11 +174,11 @@ def test_a_node_keeps_the_units_that_it_confirmed_for_one_table():
 def test_sites_with_unlike_codes_of_the_outcome_are_refused(codes, event):
     sites = {"north": TRIAL, "south": TRIAL.assign(died=np.array(codes)[Y])}
     with pytest.raises(InvalidValueError, match=r"'0', '1' at 'north', and .* at 'south'"):
-        lf.simulate_risk(sites, outcome="died", event=event)
+        lf.simulate_risk(sites, outcome="died", event=event, privacy="open")
 
 
 def test_sites_may_have_their_own_words_and_headings_of_ids():
     north, south = TRIAL[:100], TRIAL[100:].assign(died=np.where(Y[100:], "Dead", "Alive"))
     sites = {"north": north.assign(id=range(100)), "south": south.assign(PatientID=range(100))}
-    cases = lf.simulate_risk(sites, outcome="died", event="1,dead").cases()
+    cases = lf.simulate_risk(sites, outcome="died", event="1,dead", privacy="open").cases()
     assert cases["events"].tolist() == [Y[:100].sum(), Y[100:].sum()]

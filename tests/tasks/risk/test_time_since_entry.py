@@ -25,7 +25,7 @@ DAY_0 = pd.Timestamp("2024-01-01")
 
 
 def trained(log, modalities, horizon=HORIZON, **options):
-    return lf.simulate_risk(log, modalities, horizon=horizon, **options)
+    return lf.simulate_risk(log, modalities, horizon=horizon, **{"privacy": "open", **options})
 
 
 @cache

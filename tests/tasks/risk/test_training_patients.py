@@ -39,7 +39,9 @@ def renamed(frame):
 @pytest.fixture(scope="module")
 def count_kinds():
     predictors = [*BASELINE, "WEIGHT", "HEIGHT"]
-    basis = lf.simulate_risk(ALL, member_col="SITE", outcome="DIED", predictors=predictors).basis
+    basis = lf.simulate_risk(
+        ALL, member_col="SITE", outcome="DIED", predictors=predictors, privacy="open"
+    ).basis
 
     def count(trained, brought, *, has_files=True, has_journal=True):
         training, cohort = (read_cohort(RiskData(frame, {}), basis) for frame in (trained, brought))
@@ -92,7 +94,7 @@ def test_what_cannot_be_compared_is_not_external(count_kinds):
 
 def test_holding_out_keeps_the_mean_risk_of_a_site_with_another_event_rate():
     outcomes, modalities = sites(members=3, each=1000, shifts=[0.6, -0.3, -0.3])
-    fed = lf.simulate_risk(outcomes, modalities, member_col="site")
+    fed = lf.simulate_risk(outcomes, modalities, member_col="site", privacy="open")
     cohort, rounds = read_cohort(RiskData(outcomes[:1000], modalities), fed.basis), fed.trained.rounds
     apparent, held_out = (
         certified_log_odds(

@@ -30,7 +30,7 @@ def lost(fed):
 
 
 def test_another_speed_with_the_same_spread_is_used_and_its_member_is_asked():
-    fed = lf.simulate_risk(pumps([1450, 1450, 2950, 2950]))
+    fed = lf.simulate_risk(pumps([1450, 1450, 2950, 2950]), privacy="open")
     assert not lost(fed)
     assert sum("rpm = {unit_confirmed = true}" in note for note in fed.notes) == 2
 
@@ -43,11 +43,11 @@ def test_another_unit_counts_as_missing_and_its_member_still_enters_hidden_sums(
 
 def test_a_confirmed_unit_is_used_and_not_asked_about_at_that_member_alone():
     confirmed = {"members": {"3": {"outcomes": {"rpm": {"unit_confirmed": True}}}}}
-    fed = lf.simulate_risk(pumps([1450] * 4, [1, 1, 1, 8]), columns=confirmed)
+    fed = lf.simulate_risk(pumps([1450] * 4, [1, 1, 1, 8]), columns=confirmed, privacy="open")
     assert not lost(fed)
     assert not any("expects about" in note for note in fed.notes)
     others = {"members": {"2": confirmed["members"]["3"]}}
-    assert lost(lf.simulate_risk(pumps([1450] * 4, [1, 1, 1, 8]), columns=others)) == ["3"]
+    assert lost(lf.simulate_risk(pumps([1450] * 4, [1, 1, 1, 8]), columns=others, privacy="open")) == ["3"]
 
 
 def plant(rules=RULES_8, *, coarse=False, **changes):
@@ -103,7 +103,9 @@ def test_a_federation_of_earlier_rules_leaves_out_what_it_did():
 @pytest.mark.parametrize("is_simulated", [True, False])
 def test_predictions_doubt_a_confirmed_variable_only_where_it_is_unlike_the_members_own(is_simulated):
     table = pumps([1450] * 4, [1, 1, 1, 8])
-    fed = lf.simulate_risk(table, columns={"members": {"3": {"outcomes": {"rpm": {"unit_confirmed": True}}}}})
+    fed = lf.simulate_risk(
+        table, columns={"members": {"3": {"outcomes": {"rpm": {"unit_confirmed": True}}}}}, privacy="open"
+    )
     own = table[table.member == 3].drop(columns="y")
 
     def predicted(cases):

@@ -13,6 +13,7 @@ from ledgerfed.display.notes import kind_of, routine
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.limits import checked_horizon, some_of
 from ledgerfed.membership.settings import FEWEST_MEMBERS
+from ledgerfed.node.simulation.mode import Mode
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.progress import progress_bar
 from ledgerfed.protocol.encoding import Encoding
@@ -37,6 +38,7 @@ class MemberSeries:
         grouping: says whose each series is.
         table: the series, with the features of the `modalities`, and with empty rows for the horizon.
         modalities: the further tables.
+        mode: whether the members that were found hide their updates.
         training: the request's choices for the series and members that were found.
     """
 
@@ -46,6 +48,7 @@ class MemberSeries:
     grouping: Grouping
     table: SeriesTable
     modalities: Modalities
+    mode: Mode
     training: TrainingPlan
 
     def with_newer_rows(
@@ -127,7 +130,8 @@ def read_members(request: ForecastRequest, on_progress: Callable[[str], None] | 
     # 3. Plan the rounds of the members that are left. Too few of them have only their local forecasts.
     member_of = grouping.member_of(frames, [panel.name for panel in table.panels])
     members = _members(member_of)
-    rounds = request.rounds_or_default
+    mode = request.mode_among(len(members))
+    rounds = request.rounds_in(mode)
     if len(members) < FEWEST_MEMBERS:
         few = (
             f"a federation needs {FEWEST_MEMBERS} members, the table has {len(members)} ({some_of(members)})"
@@ -141,7 +145,7 @@ def read_members(request: ForecastRequest, on_progress: Callable[[str], None] | 
     training = TrainingPlan(
         rounds=rounds,
         horizon=request.horizon,
-        privacy=request.privacy,
+        privacy=mode.privacy,
         member_of=member_of,
         families={series: families[member] for series, member in member_of.items()},
         attacks=attacks_of(request.byzantine, members, of_members),
@@ -159,6 +163,7 @@ def read_members(request: ForecastRequest, on_progress: Callable[[str], None] | 
         grouping=grouping,
         table=replace(table, notes=(*table.notes, *static_notes(tables, frames.names.time), *unused)),
         modalities=modalities,
+        mode=mode,
         training=training,
     )
 

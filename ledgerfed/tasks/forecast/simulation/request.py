@@ -12,7 +12,8 @@ from ledgerfed.data.tables.dates.timing import Timing
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import checked_horizon
 from ledgerfed.membership.secure_settings import require_mode
-from ledgerfed.protocol.privacy import OPEN
+from ledgerfed.node.simulation.mode import Mode, WhyOpen, choose_mode
+from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.tasks.forecast.defaults import BATCHES
 from ledgerfed.tasks.forecast.simulation.choices import Families
 from ledgerfed.tasks.forecast.simulation.played import PlayClient
@@ -30,6 +31,7 @@ class ForecastRequest:
     Attributes:
         horizon: how many rows ahead to forecast, which the public functions call `h`.
         rounds: None for the default of the linear model.
+        privacy: None for the default, which depends on the members.
         play_client: trains the Transformer in place of the linear model.
     """
 
@@ -56,24 +58,24 @@ class ForecastRequest:
 
     # How they train.
     rounds: int | None
-    privacy: str
+    privacy: str | None
     workspace: Path | None = None
     play_client: PlayClient | None = None
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "horizon", checked_horizon(self.horizon))  # numpy's integers become int
-        require_mode(self.privacy)
+        if self.privacy is not None:
+            require_mode(self.privacy)
+        asks_to_hide = self.privacy == SECURE_SUM
         has_other_attacks = any(attack != "sign flip" for attack in self.byzantine.values())
-        if self.play_client is not None and (self.is_on_ledger or self.privacy != OPEN or has_other_attacks):
+        if self.play_client is not None and (self.is_on_ledger or asks_to_hide or has_other_attacks):
             raise InvalidValueError(
                 'the Transformer is simulated in memory, with open updates and the attack "sign flip"; leave '
                 "out workspace, privacy and other attacks"
             )
-        are_batches = isinstance(self.rounds, Integral) and 0 <= self.rounds <= MOST_BATCHES
-        if self.privacy != OPEN and self.rounds is not None and not are_batches:
-            raise InvalidValueError(
-                f"with secure aggregation, rounds is from 0 to {MOST_BATCHES}, got {self.rounds!r}"
-            )
+        is_count = isinstance(self.rounds, Integral) and self.rounds >= 0
+        if self.play_client is None and self.rounds is not None and not is_count:
+            raise InvalidValueError(f"rounds is a whole number from 0, got {self.rounds!r}")
         self.timing.checked()
 
     @property
@@ -81,9 +83,17 @@ class ForecastRequest:
         """Whether the rounds run on a chain."""
         return self.workspace is not None
 
-    @property
-    def rounds_or_default(self) -> int:
+    def mode_among(self, members: int) -> Mode:
+        """Return whether so many members hide their updates."""
+        obstacle = None
+        if self.play_client is not None:
+            obstacle = WhyOpen.NETWORK
+        elif self.byzantine:
+            obstacle = WhyOpen.FORECAST_ATTACK
+        return choose_mode(self.privacy, members, obstacle)
+
+    def rounds_in(self, mode: Mode) -> int:
         """How many rounds to play; with secure sums, the most batches that a history is cut into."""
-        if self.privacy == OPEN:
+        if not mode.is_hidden:
             return ROUNDS if self.rounds is None else self.rounds
-        return BATCHES if self.rounds is None else int(self.rounds)
+        return BATCHES if self.rounds is None else min(int(self.rounds), MOST_BATCHES)

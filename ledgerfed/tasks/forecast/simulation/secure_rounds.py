@@ -17,7 +17,7 @@ import numpy as np
 
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.series import Panel
-from ledgerfed.display.notes import Note, Weight
+from ledgerfed.display.notes import Note, Weight, decisive
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.disclosure import PRICE_OF_HIDING
 from ledgerfed.membership.secure_settings import SecureSettings
@@ -70,6 +70,15 @@ def sum_tasks(members: Sequence[Sequence[Panel]], attacks: Mapping[int, UpdateMa
             )
         tasks[index] = Hostile(tasks[index], attack.hidden)
     return tasks
+
+
+def without_sums(played: Played) -> str:
+    """Return a note on what a study gets if no sum can be opened."""
+    return decisive(
+        "too few members have a batch for secure aggregation: each series has only its local forecast, as "
+        f"in a study until {played.names[played.sat_out[0].index]!r} and any others like it have more rows; "
+        "`--privacy open` shows what open updates would give"
+    )
 
 
 def of_sums(played: Played) -> str:

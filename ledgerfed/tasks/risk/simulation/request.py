@@ -8,8 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.node.simulation.mode import Mode, WhyOpen, choose_mode
 from ledgerfed.tasks.risk.model.cases.data import RiskData
 from ledgerfed.tasks.risk.model.features.options import RiskOptions
+from ledgerfed.tasks.risk.options import OF_OPEN_UPDATES, RiskPlan
 from ledgerfed.tasks.risk.simulation.federation import Attack
 from ledgerfed.tasks.risk.simulation.sums import Hidden
 
@@ -21,7 +23,8 @@ class RiskRequest:
     Attributes:
         data: the tables as they were given.
         options: the model that the founder asks for.
-        hidden: the secure sums; None for open updates.
+        privacy: the mode that was asked for, by name or by a setting of secure sums; None for the default.
+        hidden: the secure sums, if updates are hidden; None if they are known to be open.
     """
 
     data: RiskData
@@ -33,6 +36,7 @@ class RiskRequest:
     n_members: int | None
     byzantine: Mapping[Any, str | Attack] | None
     options: RiskOptions
+    privacy: str | None
     hidden: Hidden | None
     publish_units: bool | None
     workspace: Path | None
@@ -42,6 +46,12 @@ class RiskRequest:
             raise InvalidValueError(f"publish_units is true or false, got {self.publish_units!r}")
         if self.has_random_members and self.member_col != "member":
             raise InvalidValueError("give member_col (--member-col) or n_members (--members), not both")
+
+    def mode_among(self, members: int) -> Mode:
+        """Return whether so many members hide their updates."""
+        usual = RiskPlan()
+        has_open_limits = any(getattr(self.options, name) != getattr(usual, name) for name in OF_OPEN_UPDATES)
+        return choose_mode(self.privacy, members, WhyOpen.OPEN_LIMITS if has_open_limits else None)
 
     @property
     def has_random_members(self) -> bool:

@@ -11,6 +11,7 @@ import pandas as pd
 
 from ledgerfed.data.modalities.reading.source import Data
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.node.simulation.mode import Mode
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.verdicts import round_table, verdict_table
 from ledgerfed.protocol.hashing import to_hex
@@ -54,6 +55,7 @@ class RiskSimulation:
     _sites: Sites
     _attacks: Mapping[str, Attack]
     notes: tuple[str, ...]
+    _mode: Mode
     _done: Defences | None = None
     _hidden: Hidden | None = None
     _is_random: bool = False
@@ -64,14 +66,24 @@ class RiskSimulation:
         if rounds.fit.cases and not is_validated_at_entry(self.basis):
             counts = f"{rounds.fit.events} events in {rounds.fit.cases} cases, "
         return (
-            f"{self.heading}\n<risk federation of {len(self.members)} members: {counts}{self.basis.width} "
-            f"columns, {len(rounds.decided)} rounds>"
+            f"{self.heading}\n{self.privacy_heading}\n<risk federation of {len(self.members)} members: "
+            f"{counts}{self.basis.width} columns, {len(rounds.decided)} rounds>"
         )
 
     @property
     def heading(self) -> str:
         """The line that names the event, the number of patients or machines, and the predictors."""
         return heading_of(self._sites)
+
+    @property
+    def privacy(self) -> str:
+        """The mode that was simulated: "secure-sum" or "open"."""
+        return self._mode.privacy
+
+    @property
+    def privacy_heading(self) -> str:
+        """The mode in words, with the reason if updates are open by default."""
+        return self._mode.heading
 
     @property
     def members(self) -> tuple[str, ...]:

@@ -13,6 +13,7 @@ from ledgerfed.consensus.newton.sizes import is_tiny
 from ledgerfed.consensus.newton.sums import KEPT, batches_in, plan_of, usual_size
 from ledgerfed.consensus.newton.totals import totals_are_due
 from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.membership.secure_defaults import fewest_summands
 from ledgerfed.membership.secure_settings import SecureSettings, require_mode
 from ledgerfed.node.simulation.loop import NAME, Until, announcing, play_task
 from ledgerfed.node.simulation.record import PlayedRound, PlayedRounds
@@ -53,15 +54,17 @@ class Hidden:
         batches: int | None = None,
         fit: str | None = None,
     ) -> Hidden | None:
-        """Return what a caller's arguments ask for, None for open updates; InvalidValueError: they clash."""
-        mode = None if privacy is None else require_mode(privacy)
-        if epsilon is not None and mode == OPEN:
+        """Return the sums that a caller's arguments describe, None if they ask for open updates.
+
+        InvalidValueError: the arguments clash.
+        """
+        is_hidden = privacy is None or require_mode(privacy) == SECURE_SUM
+        if epsilon is not None and not is_hidden:
             raise InvalidValueError(f'epsilon needs privacy "{SECURE_SUM}", got "{OPEN}"; leave one out')
         if batches is not None and epsilon is not None:
             raise InvalidValueError(f"batches is {batches!r}, but epsilon sets the sums; leave one out")
-        if batches is not None and mode != SECURE_SUM:
+        if batches is not None and not is_hidden:
             raise InvalidValueError(f'batches needs privacy "{SECURE_SUM}"; give that, or leave batches out')
-        is_hidden = mode == SECURE_SUM or epsilon is not None
         require_fit(fit, is_hidden=is_hidden, has_own_sums=(batches, epsilon) != (None, None))
         if epsilon is not None:
             return cls(noise_terms(epsilon, delta))
@@ -69,7 +72,7 @@ class Hidden:
             raise InvalidValueError(f"delta is {delta!r}, but there is no epsilon; give both or neither")
         if batches is not None:
             return cls(one_pass=True, batches=SecureSettings(batches=batches).batches)
-        return cls(one_pass=fit == ONE_PASS) if mode == SECURE_SUM else None
+        return cls(one_pass=fit == ONE_PASS) if is_hidden else None
 
     def configuration(self, basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> FederationConfig:
         """Return a founder's default configuration, with bounds that are made for the `usual_size`."""
@@ -92,6 +95,23 @@ def ordinary_among(cohorts: Sequence[Cohort]) -> list[Cohort]:
     sizes = sorted(map(len, cohorts))
     middle = sizes[bisect_left([*accumulate(sizes)], sum(sizes) / 2)]
     return [cohort for cohort in cohorts if not is_tiny(len(cohort), middle)]
+
+
+def can_sum(config: FederationConfig, cohorts: Mapping[str, Cohort]) -> bool:
+    """Return whether enough members have the subjects that a secure sum needs of each."""
+    assert config.privacy is not None
+    return sum(cohort.units >= config.privacy.min_cases for cohort in cohorts.values()) >= config.min_updates
+
+
+def sums_for_fold(config: FederationConfig, cohorts: Mapping[str, Cohort]) -> FederationConfig:
+    """Return the configuration for `cohorts` without a fold; if no sum would open, its limits shrink too."""
+    assert config.privacy is not None
+    if config.privacy.noise is not None or can_sum(config, cohorts):
+        return config
+    units = sorted((cohort.units for cohort in cohorts.values() if cohort.units), reverse=True)
+    members = max(fewest_summands(len(config.committee)), min(config.min_updates, len(units)))
+    min_cases = min([config.privacy.min_cases, *units[:members]])
+    return replace(config, min_updates=members, privacy=replace(config.privacy, min_cases=min_cases))
 
 
 def play_sums(

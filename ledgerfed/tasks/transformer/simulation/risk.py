@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 import numpy as np
 import pandas as pd
@@ -20,6 +20,7 @@ from ledgerfed.limits import checked_count
 from ledgerfed.membership.course_notes import draw_notes, finish_notes
 from ledgerfed.node.simulation.absences import absences
 from ledgerfed.node.simulation.loop import Until, announcing, play_task
+from ledgerfed.node.simulation.mode import OF_NETWORKS
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.record import KeptModel, required_best
 from ledgerfed.node.simulation.verdicts import round_table, verdict_table
@@ -295,6 +296,9 @@ class RiskTransformerSimulation:
     _played: _TrainedNetwork
     notes: tuple[str, ...]
     _ensembles: dict[str | None, Ensemble] = field(default_factory=dict)
+
+    privacy: ClassVar[str] = OF_NETWORKS.privacy
+    privacy_heading: ClassVar[str] = OF_NETWORKS.heading
 
     def __repr__(self) -> str:
         return (

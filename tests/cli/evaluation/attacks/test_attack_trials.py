@@ -40,7 +40,7 @@ def members():
 
 def test_without_attack_the_global_model_is_that_of_simulate_bit_for_bit(members):
     rows = [pd.DataFrame({"unique_id": p.name, "ds": p.times, "y": p.target})[:-TESTED] for p in panels()]
-    simulated = lf.simulate(pd.concat(rows), H, rounds=2)
+    simulated = lf.simulate(pd.concat(rows), H, rounds=2, privacy="open")
     assert to_hex(honest_run(members, 2).model.hash()) == simulated.model
 
 

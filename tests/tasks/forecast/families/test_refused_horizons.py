@@ -37,7 +37,9 @@ def test_an_error_of_a_plug_ins_ahead_is_quoted_and_the_forecast_goes_on(monkeyp
     )
     rng, days = np.random.default_rng(0), pd.date_range("2025-01-01", periods=90)
     df = pd.concat(pd.DataFrame({"unique_id": n, "ds": days, "y": 50 + rng.normal(size=90)}) for n in "abcd")
-    found = lf.simulate(df, 3, rounds=1, family={"a": "ma", "b": "ar", "c": "ar", "d": "ar"}).forecasts()
+    found = lf.simulate(
+        df, 3, rounds=1, family={"a": "ma", "b": "ar", "c": "ar", "d": "ar"}, privacy="open"
+    ).forecasts()
     (note,) = (note for note in found.notes if "`ahead`" in note)
     assert "'plug-in' failed at step 2 (ValueError: operands could not be broadcast" in note
     assert len(found.found) == 4

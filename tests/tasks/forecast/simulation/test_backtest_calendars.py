@@ -32,7 +32,7 @@ def table(times, season, names="a"):
 def test_windows_are_the_newest_rows_with_their_own_times(calendar):
     times, season, options = CALENDARS[calendar]
     df = table(times, season)
-    fed = lf.simulate(df, 2, **options)
+    fed = lf.simulate(df, 2, **{"privacy": "open", **options})
     found = fed.cross_validation(n_windows=2)
     assert found.ds.tolist() == times[-4:].tolist()
     assert found.cutoff.tolist() == times[[-5, -5, -3, -3]].tolist()
@@ -45,7 +45,7 @@ def test_windows_are_the_newest_rows_with_their_own_times(calendar):
 
 @pytest.mark.slow
 def test_the_summary_of_monthly_series_counts_months():
-    fed = lf.simulate(table(*CALENDARS["month ends"][:2], "abcd"), 3)
+    fed = lf.simulate(table(*CALENDARS["month ends"][:2], "abcd"), 3, privacy="open")
     assert fed.summary()[0].startswith("at a horizon of 3 months, ")
     assert (fed.compare()[["naive", "alone", "together"]] < 3).all(axis=None)
 
@@ -63,6 +63,8 @@ def test_baselines_know_the_year_of_monthly_series(model):
 @pytest.mark.parametrize("calendar", CALENDARS)
 def test_every_calendar_is_compared_with_the_baselines(calendar):
     times, season, options = CALENDARS[calendar]
-    found = lf.simulate(table(times, season, "abcd"), 2, **options).compare(baselines=True)
+    found = lf.simulate(table(times, season, "abcd"), 2, **{"privacy": "open", **options}).compare(
+        baselines=True
+    )
     assert (found[["naive", "best own", "alone", "together"]] < 5).all(axis=None)
     assert found.pooled.notna().all()

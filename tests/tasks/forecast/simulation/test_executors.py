@@ -19,7 +19,7 @@ TABLE = daily(60, NAMES[:4])
 
 
 def results(executor):
-    fed = lf.simulate(TABLE, 2, rounds=1, executor=executor)
+    fed = lf.simulate(TABLE, 2, rounds=1, executor=executor, privacy="open")
     frames = fed.forecast(level=[80]), fed.compare(), fed.cross_validation(n_windows=1)
     return fed.model, [frame.to_dict("list") for frame in frames]
 
@@ -91,7 +91,7 @@ def test_a_small_table_starts_no_process():
 
 def test_what_is_no_executor_is_named():
     with pytest.raises(InvalidValueError, match=r"get_executor\(\), got int"):
-        lf.simulate(TABLE, 2, executor=4)
+        lf.simulate(TABLE, 2, executor=4, privacy="open")
 
 
 @pytest.mark.slow
@@ -100,6 +100,6 @@ def test_a_series_that_fails_in_an_unforeseen_way_does_not_stop_the_others(monke
     monkeypatch.setattr(
         predict, "forecast", lambda p, *rest: 1 / 0 if p.name == "far" else forecast(p, *rest)
     )
-    found = lf.simulate(TABLE, 2, rounds=1).forecasts()
+    found = lf.simulate(TABLE, 2, rounds=1, privacy="open").forecasts()
     assert [forecast.series for forecast in found.found] == ["east", "high", "low"]
     assert found.notes[0].startswith("no forecast: 'far' failed with ZeroDivisionError")

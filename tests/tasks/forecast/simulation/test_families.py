@@ -37,8 +37,10 @@ class Failing:
 
 def test_the_family_of_one_member_changes_the_shared_model():
     df = daily(90, FOUR)
-    plain = lf.simulate(df, 2, rounds=1, family="ar")
-    mixed = lf.simulate(df, 2, rounds=1, family=dict.fromkeys(FOUR, "ar") | {FOUR[0]: "local_level"})
+    plain = lf.simulate(df, 2, rounds=1, family="ar", privacy="open")
+    mixed = lf.simulate(
+        df, 2, rounds=1, family=dict.fromkeys(FOUR, "ar") | {FOUR[0]: "local_level"}, privacy="open"
+    )
     assert mixed.model != plain.model
 
 
@@ -55,7 +57,7 @@ def test_the_family_of_one_member_changes_the_shared_model():
 def test_an_unknown_family_or_member_is_refused_before_the_series_are_read(monkeypatch, family, error, said):
     monkeypatch.delattr("ledgerfed.tasks.forecast.simulation.member_series.read_series")
     with pytest.raises(error, match=said):
-        lf.simulate(daily(40, FOUR), 2, family=family)
+        lf.simulate(daily(40, FOUR), 2, family=family, privacy="open")
 
 
 @pytest.mark.parametrize("kind", [pd.DataFrame, pl.DataFrame])
@@ -91,9 +93,9 @@ def test_a_member_with_two_key_columns_is_named_by_a_tuple():
 @pytest.mark.slow
 def test_a_named_family_that_does_not_fit_gives_way_to_the_selected_one_with_a_note(monkeypatch):
     df = daily(90, FOUR)
-    selected = lf.simulate(df, 2, rounds=1)
+    selected = lf.simulate(df, 2, rounds=1, privacy="open")
     monkeypatch.setattr(rounds, "named_family", lambda name: Failing() if name == "ma" else None)
-    fed = lf.simulate(df, 2, rounds=1, family={FOUR[1]: "ma"})
+    fed = lf.simulate(df, 2, rounds=1, family={FOUR[1]: "ma"}, privacy="open")
     assert fed.model == selected.model
     (note,) = set(fed.notes) - set(selected.notes)
     assert note.startswith(f"the family 'failing' does not fit {FOUR[1]!r} (ZeroDivisionError: no luck); its")
@@ -103,7 +105,7 @@ def test_a_named_family_that_does_not_fit_gives_way_to_the_selected_one_with_a_n
     ("days", "cause"), [(6, "it has 6 values, and an"), (25, "rows to train on, and an")]
 )
 def test_a_series_that_is_left_out_of_training_gets_a_note_with_the_cause(days, cause):
-    notes = lf.simulate(young_fourth(days), 2, rounds=1, family="ar").notes
+    notes = lf.simulate(young_fourth(days), 2, rounds=1, family="ar", privacy="open").notes
     (note,) = (note for note in notes if "left out of training" in note)
     assert note.startswith(f"{FOUR[0]!r} is left out of training: ")
     assert cause in note
@@ -120,7 +122,9 @@ def test_three_members_and_a_young_fourth_agree_on_a_chain_as_in_memory(tmp_path
 
 @pytest.mark.slow
 def test_models_has_a_row_for_each_series_and_model_with_weights_that_sum_to_one():
-    found = lf.simulate(daily(90, FOUR), 2, rounds=1, family={FOUR[0]: "theta", FOUR[1]: "ar"}).models()
+    found = lf.simulate(
+        daily(90, FOUR), 2, rounds=1, family={FOUR[0]: "theta", FOUR[1]: "ar"}, privacy="open"
+    ).models()
     assert [*found] == ["unique_id", *COLUMNS]
     assert found.groupby("unique_id")[["weight", "weight_alone"]].sum().to_numpy() == pytest.approx(1)
     chosen = found[found["chosen"]].set_index("unique_id")
@@ -134,7 +138,9 @@ def test_models_has_a_row_for_each_series_and_model_with_weights_that_sum_to_one
 def test_models_is_a_frame_of_the_users_kind_whose_key_may_be_called_model():
     df = daily(60, FOUR[:2]).rename(columns={"unique_id": "model"})
     df["model"] = (df["model"] == FOUR[0]).astype(int)
-    found = lf.simulate(pl.DataFrame(df.to_dict("list")), 2, id_col="model", family={1: "theta"}).models()
+    found = lf.simulate(
+        pl.DataFrame(df.to_dict("list")), 2, id_col="model", family={1: "theta"}, privacy="open"
+    ).models()
     assert found.schema["model"] == pl.Int64
     assert found.filter(pl.col("model") == 1)["ledgerfed-model"].to_list() == ["theta", "global"]
 
@@ -142,7 +148,10 @@ def test_models_is_a_frame_of_the_users_kind_whose_key_may_be_called_model():
 @pytest.mark.slow
 def test_a_members_family_makes_its_local_forecasts_in_every_comparison():
     families = dict.fromkeys(FOUR, "ar") | {FOUR[0]: "theta"}
-    named, other = (lf.simulate(daily(90, FOUR), 12, rounds=1, family=family) for family in (families, "ar"))
+    named, other = (
+        lf.simulate(daily(90, FOUR), 12, rounds=1, family=family, privacy="open")
+        for family in (families, "ar")
+    )
     ways = (
         lambda fed: fed.compare().set_index("unique_id")["alone"],
         lambda fed: fed.cross_validation(n_windows=1).groupby("unique_id")["alone"].sum(),

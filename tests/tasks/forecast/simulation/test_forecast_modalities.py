@@ -26,7 +26,7 @@ def hourly():
 
 @pytest.mark.slow
 def test_a_finer_long_table_serves_the_members_who_have_it():
-    fed = lf.simulate(TARGET, h=1, modalities={"plant": hourly().query("unique_id != 'd'")})
+    fed = lf.simulate(TARGET, h=1, modalities={"plant": hourly().query("unique_id != 'd'")}, privacy="open")
     assert "observed: plant/sensor.mean (1 row before)" in fed.notes
     assert errors(fed)[:3].max() < 1.4
     assert fed.refused.empty
@@ -43,7 +43,7 @@ def test_a_forecast_uses_a_modality_up_to_the_end_of_its_cutoffs_day(zone):
 
     def forecasts(changed):
         other = table.assign(value=table["value"] + changed)
-        fed = lf.simulate(target, h=2, modalities={"plant": other})
+        fed = lf.simulate(target, h=2, modalities={"plant": other}, privacy="open")
         return fed.cross_validation(n_windows=1)["ledgerfed"].to_numpy()
 
     usual = forecasts(0)
@@ -57,7 +57,7 @@ def test_a_weekly_table_without_names_stands_for_all_series_until_its_next_row()
     weekly = pd.DataFrame({"day": DF["ds"][:160:7], "price": rng.normal(size=23)})
     effect = np.tile(np.append(0, np.repeat(weekly["price"], 7)[:159]), 4)
     target = TARGET.assign(y=100 + 10 * effect + rng.normal(size=len(DF)))
-    fed = lf.simulate(target, h=1, modalities={"market": weekly})
+    fed = lf.simulate(target, h=1, modalities={"market": weekly}, privacy="open")
     assert "the table 'market' has no column 'unique_id', so it applies to all series" in fed.notes
     assert errors(fed).max() < 1.5
 
@@ -70,19 +70,24 @@ def test_the_loudness_of_a_daily_recording_is_a_covariate(tmp_path):
         wavfile.write(tmp_path / name, 2000, (0.02 * np.exp(level / 2) * rng.normal(size=2000)).astype("f4"))
     clips = pd.DataFrame({"unique_id": "a", "ds": df["ds"][:90] + pd.Timedelta(hours=9), "file": names})
     clips.to_csv(tmp_path / "clips.csv", index=False)
-    fed = lf.simulate(df.drop(columns="sensor"), h=1, modalities={"sound": tmp_path / "clips.csv"})
+    fed = lf.simulate(
+        df.drop(columns="sensor"), h=1, modalities={"sound": tmp_path / "clips.csv"}, privacy="open"
+    )
     assert errors(fed)["a"] < 2.5 < 6 < errors(fed)["b"]
 
 
 @pytest.mark.slow
 def test_settings_are_part_of_the_model_and_newer_rows_move_the_forecast():
     last = DF["ds"] == DF["ds"].max()
-    fed = lf.simulate(TARGET[~last], h=1, modalities={"plant": SENSOR[~last]})
+    fed = lf.simulate(TARGET[~last], h=1, modalities={"plant": SENSOR[~last]}, privacy="open")
     found = fed.forecast(df=TARGET[last], modalities={"plant": SENSOR[last]})
     assert found["ledgerfed"].to_numpy() == pytest.approx(100 + 10 * DF["sensor"][last].to_numpy(), abs=2)
     chosen = {"plant": {"statistics": ["mean"]}}
     assert (
-        lf.simulate(TARGET[~last], 1, modalities={"plant": SENSOR[~last]}, encoders=chosen).model != fed.model
+        lf.simulate(
+            TARGET[~last], 1, modalities={"plant": SENSOR[~last]}, encoders=chosen, privacy="open"
+        ).model
+        != fed.model
     )
     with pytest.raises(NotFoundError, match="trained without a modality 'other'"):
         fed.forecast(modalities={"other": SENSOR})
@@ -92,8 +97,8 @@ def test_settings_are_part_of_the_model_and_newer_rows_move_the_forecast():
 def test_static_attributes_and_useless_modalities_are_named_and_change_nothing():
     sites = pd.DataFrame({"unique_id": list("abcd"), "area": [1, 2, 3, 4]})
     noise = sensed(160, seed=5).drop(columns="y")
-    fed = lf.simulate(TARGET.merge(sites), h=1, modalities={"sites": sites, "noise": noise})
-    assert fed.model == lf.simulate(TARGET, h=1).model
+    fed = lf.simulate(TARGET.merge(sites), h=1, modalities={"sites": sites, "noise": noise}, privacy="open")
+    assert fed.model == lf.simulate(TARGET, h=1, privacy="open").model
     assert sum("Static attributes cannot help" in note for note in fed.notes) == 2
     assert "not used: the modality 'noise'. None of its features improves the forecasts" in fed.notes
 
@@ -111,4 +116,4 @@ def test_static_attributes_and_useless_modalities_are_named_and_change_nothing()
 )
 def test_a_modality_that_cannot_be_used_is_refused_in_one_line(given, message):
     with pytest.raises((InvalidValueError, NotFoundError), match=message):
-        lf.simulate(TARGET, h=1, **given)
+        lf.simulate(TARGET, h=1, privacy="open", **given)

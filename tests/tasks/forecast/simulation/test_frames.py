@@ -62,7 +62,7 @@ def test_forecasts_continue_as_pandas_does_for_any_frequency_zone_and_gaps(freq,
         days = pd.date_range(end=pd.Timestamp(change) + pd.Timedelta(days=past), periods=44, freq=freq)
         times = days.tz_localize(zone, ambiguous=np.ones(44, bool), nonexistent="shift_forward")
     rows = series(times[:40].delete(sorted(gaps)))
-    forecast = lf.simulate(rows, h=4, freq="B" if freq == "B" else None).forecast()
+    forecast = lf.simulate(rows, h=4, freq="B" if freq == "B" else None, privacy="open").forecast()
     assert list(forecast["ds"]) == list(times[40:])
     assert forecast["ds"].dtype == rows["ds"].dtype
 
@@ -83,7 +83,7 @@ def test_forecasts_continue_as_pandas_does_for_any_frequency_zone_and_gaps(freq,
 )
 def test_times_come_back_in_the_users_type_in_every_library(backend, times):
     whole, rows = BACKENDS[backend](series(times)), BACKENDS[backend](series(times[:40]))
-    found = column(lf.simulate(rows, h=3).forecast())
+    found = column(lf.simulate(rows, h=3, privacy="open").forecast())
     assert (found.to_list(), found.dtype) == (column(whole)[40:].to_list(), column(whole).dtype)
 
 
@@ -111,36 +111,38 @@ def test_times_come_back_in_the_users_type_in_every_library(backend, times):
 )
 def test_periods_numbers_text_and_other_zones_come_back_as_they_were_given(times):
     whole = series(pd.Series(times, dtype=times.dtype))
-    found = lf.simulate(whole[:40], h=3).forecast()["ds"]
+    found = lf.simulate(whole[:40], h=3, privacy="open").forecast()["ds"]
     assert (list(found), found.dtype) == (list(whole["ds"][40:]), whole["ds"].dtype)
 
 
 @pytest.mark.parametrize("zone", ["America/New_York", None])
 def test_cutoffs_are_of_the_same_type_as_the_times(zone):
     rows = series(pd.date_range("2025-01-06", periods=84, tz=zone) if zone else np.arange(84))
-    found = lf.simulate(rows, h=2).cross_validation(n_windows=1)
+    found = lf.simulate(rows, h=2, privacy="open").cross_validation(n_windows=1)
     assert list(found["ds"]) == list(rows["ds"][-2:])
     assert (set(found["cutoff"]), list(found["y"])) == ({rows["ds"][81]}, list(rows["y"][-2:]))
 
 
 def test_times_without_a_zone_are_on_the_clock_that_timezone_names():
-    found = lf.simulate(series(HOURS[:40].tz_localize(None)), h=3, timezone="Europe/Berlin").forecast()
+    found = lf.simulate(
+        series(HOURS[:40].tz_localize(None)), h=3, timezone="Europe/Berlin", privacy="open"
+    ).forecast()
     assert list(found["ds"]) == list(HOURS[40:].tz_localize(None))
 
 
 def test_a_plain_frame_an_index_of_times_and_a_pandas_series_are_one_series():
     rows = series(DAYS[:40])[["ds", "y"]]
     indexed = rows.set_index("ds").rename_axis("day")
-    expected = lf.simulate(rows, h=3).forecast()
+    expected = lf.simulate(rows, h=3, privacy="open").forecast()
     assert list(expected["ds"]) == list(DAYS[40:])
     for given_as in (indexed, indexed["y"].rename("sales")):
-        pd.testing.assert_frame_equal(lf.simulate(given_as, h=3).forecast(), expected)
+        pd.testing.assert_frame_equal(lf.simulate(given_as, h=3, privacy="open").forecast(), expected)
 
 
 def test_a_frame_of_several_series_is_asked_for_its_key_column():
     rows = pd.concat([series(DAYS).assign(shop=shop) for shop in "ab"]).drop(columns="unique_id")
     with pytest.raises(InvalidValueError, match=r"no column 'unique_id'.*id_col"):
-        lf.simulate(rows, h=1)
+        lf.simulate(rows, h=1, privacy="open")
 
 
 @pytest.mark.slow_after_first
@@ -157,6 +159,7 @@ def test_key_columns_come_back_apart_and_rows_to_come_need_only_some(backend):
         h=1,
         id_col=["shop", "item"],
         X_df=made(ahead.reset_index(drop=True)),
+        privacy="open",
     )
     found = nw.from_native(fed.forecast())
     assert found.columns == ["shop", "item", "ds", "ledgerfed"]
@@ -181,11 +184,11 @@ def test_different_keys_never_share_a_name(parts):
 )
 def test_newer_rows_keep_zones_offsets_counted_rows_and_periods(times):
     rows = series(times)
-    found = lf.simulate(rows[:36], h=3).forecast(df=rows[34:40])
+    found = lf.simulate(rows[:36], h=3, privacy="open").forecast(df=rows[34:40])
     assert list(found["ds"]) == list(times[40:])
 
 
 def test_a_row_without_a_time_is_named_and_left_out():
     rows = series(DAYS)
     rows.loc[4, "ds"] = pd.NaT
-    assert "left out: row 5 has no time in 'ds'" in lf.simulate(rows, h=1).notes
+    assert "left out: row 5 has no time in 'ds'" in lf.simulate(rows, h=1, privacy="open").notes

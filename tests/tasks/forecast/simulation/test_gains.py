@@ -54,7 +54,7 @@ def test_a_failed_test_names_its_cause_and_stops_no_other(monkeypatch):
             raise FloatingPointError("overflow")
         return real(panel, *given)
 
-    real, fed = backtest.trained, lf.simulate(daily(90, NAMES[:4]), h=3)
+    real, fed = backtest.trained, lf.simulate(daily(90, NAMES[:4]), h=3, privacy="open")
     monkeypatch.setattr(backtest, "trained", trained)
     with pytest.warns(UserWarning, match="failed with FloatingPointError: overflow"):
         compared = fed.compare()
@@ -68,10 +68,10 @@ def test_a_failed_test_names_its_cause_and_stops_no_other(monkeypatch):
 @pytest.mark.slow
 def test_a_member_s_own_model_is_part_of_the_forecast_that_is_compared(tmp_path, monkeypatch):
     table = daily(60, NAMES[:1])
-    plain = lf.simulate(table, h=7).compare()
+    plain = lf.simulate(table, h=7, privacy="open").compare()
     (tmp_path / "mine.py").write_text("def forecast(past, h, future):\n    return [past.y.max()] * h\n")
     monkeypatch.setenv("LEDGERFED_MODEL", str(tmp_path / "mine.py"))
-    fed = lf.simulate(table, h=7)
+    fed = lf.simulate(table, h=7, privacy="open")
     made = fed.cross_validation(n_windows=2, step_size=8)
     assert fed.compare()["alone"][0] == pytest.approx(np.mean((made["y"] - made["ledgerfed"]) ** 2) ** 0.5)
     assert fed.compare()["alone"][0] != pytest.approx(plain["alone"][0], rel=0.01)
@@ -89,7 +89,7 @@ def test_a_tiny_site_without_events_does_not_decide_the_mean_gain():
     rng = np.random.default_rng(3)
     trial = pd.DataFrame({"site": np.repeat([*"ABCD"], [70, 70, 70, 3]), "x": rng.normal(size=213)})
     trial["y"] = (rng.random(213) < 0.35 + 0.1 * trial.x) & (trial.site != "D")
-    held = lf.simulate_risk(trial, member_col="site").held_out()
+    held = lf.simulate_risk(trial, member_col="site", privacy="open").held_out()
     gains = held.table().query("model == 'federated'").set_index("member").gain
     assert gains["D"] < -50
     assert held.gain().ratio == pytest.approx(np.prod(1 - gains[[*"ABC"]] / 100) ** (1 / 3))

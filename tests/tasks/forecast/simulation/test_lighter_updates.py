@@ -24,7 +24,7 @@ def test_a_forecast_names_the_members_with_little_weight(monkeypatch):
     ]
     with monkeypatch.context() as patch:
         patch.setattr(lighter_updates, "LIGHT", ONE + 1)
-        fed = lf.simulate(pd.concat(tables), h=3, rounds=1)
+        fed = lf.simulate(pd.concat(tables), h=3, rounds=1, privacy="open")
     assert any("half their weight" in note and "a (" in note for note in fed.notes)
     last, name = fed.played.decided[-1], fed.played.names.__getitem__
     for weights, said in (((1, 0.5, 1, 1), []), ((1, 0.4, 0.1, 1), ["c (10%), b (40%)"])):

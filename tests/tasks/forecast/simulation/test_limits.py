@@ -25,7 +25,7 @@ def long(series):
 
 @pytest.fixture(scope="module")
 def fed():
-    return lf.simulate(daily(60, ("east",)), 2)
+    return lf.simulate(daily(60, ("east",)), 2, privacy="open")
 
 
 @pytest.mark.parametrize(
@@ -36,7 +36,7 @@ def fed():
     ],
 )
 def test_a_horizon_beyond_the_limits_is_refused_everywhere(fed, h, said):
-    for ask in (lambda h: lf.simulate(daily(9), h), fed.forecast, fed.cross_validation):
+    for ask in (lambda h: lf.simulate(daily(9), h, privacy="open"), fed.forecast, fed.cross_validation):
         with pytest.raises(InvalidValueError, match=said):
             ask(h)
     with pytest.raises(InvalidValueError, match=said):
@@ -53,7 +53,7 @@ def test_more_series_than_can_be_members_are_refused_with_the_ways_to_group_them
     with pytest.raises(
         InvalidValueError, match=r"1,025 series.*limit is 1,024.*member_col.*n_members"
     ) as found:
-        lf.simulate(long(1025), 7)
+        lf.simulate(long(1025), 7, privacy="open")
     wide(1025).to_csv(tmp_path / "wide.csv")
     assert run(["simulate", str(tmp_path / "wide.csv")]) == 2
     command = f"ledgerfed simulate {tmp_path / 'wide.csv'} --members 20"
@@ -84,7 +84,7 @@ def test_more_windows_than_can_be_tested_are_refused(fed, windows, said):
 def test_a_long_series_is_forecast_far_ahead_from_its_newest_rows_and_that_is_said(monkeypatch):
     monkeypatch.setattr(views, "MOST_PATHS", 50 * 200)
     table = daily(900, ("east",))
-    found = lf.simulate(table, 50).forecasts()
+    found = lf.simulate(table, 50, privacy="open").forecasts()
     assert any("only the newest 200 rows are used" in note for note in found.notes)
     assert found.found[0].times[0] == table.ds.max() + pd.Timedelta(days=1)
     assert found.found[0].mean.mean() == pytest.approx(table.y.mean(), abs=10)
@@ -92,7 +92,7 @@ def test_a_long_series_is_forecast_far_ahead_from_its_newest_rows_and_that_is_sa
 
 @pytest.mark.slow
 def test_the_longest_horizon_on_a_long_series_takes_less_than_two_gigabytes():
-    fed = lf.simulate(daily(30_000, ("east",)), 1000)
+    fed = lf.simulate(daily(30_000, ("east",)), 1000, privacy="open")
     tracemalloc.start()
     try:
         assert len(fed.forecasts(level=[80]).found[0].mean) == 1000

@@ -30,7 +30,7 @@ def shops(days=70, firms=FIRMS):
 
 @pytest.fixture(scope="module")
 def attacked():
-    return lf.simulate(shops(), 3, {"dale": "sign flip"}, member_col="firm")
+    return lf.simulate(shops(), 3, {"dale": "sign flip"}, member_col="firm", privacy="open")
 
 
 def test_one_name_in_several_members_is_a_series_in_each_and_that_is_said(attacked):
@@ -82,21 +82,21 @@ def test_a_member_sends_the_rows_of_all_its_series():
 @pytest.mark.slow
 def test_numbers_as_members_stay_numbers():
     table = pl.from_pandas(daily(40)).with_columns(firm=pl.col("unique_id").rank("dense").cast(pl.Int64) % 4)
-    fed = lf.simulate(table, 2, {3: "free rider"}, member_col="firm")
+    fed = lf.simulate(table, 2, {3: "free rider"}, member_col="firm", privacy="open")
     assert fed.forecast()["firm"].dtype == fed.refused["firm"].dtype == pl.Int64
     assert set(fed.refused["firm"]) == {3}
 
 
 @pytest.mark.slow
 def test_series_are_dealt_into_members_on_request():
-    fed = lf.simulate(daily(40), 2, n_members=4)
+    fed = lf.simulate(daily(40), 2, n_members=4, privacy="open")
     assert fed.trained_together
     assert fed.member_of["east"] == fed.member_of["mid"] == "member 1"
     assert list(fed.forecast().columns) == ["unique_id", "ds", "ledgerfed"]
 
 
 def test_with_one_member_each_series_is_forecast_alone():
-    fed = lf.simulate(shops(40, FIRMS[:1]), 2, member_col="firm")
+    fed = lf.simulate(shops(40, FIRMS[:1]), 2, member_col="firm", privacy="open")
     assert not fed.trained_together
     assert any("the table has 1 (alm)" in note for note in fed.notes)
 
@@ -108,7 +108,9 @@ def test_each_member_has_the_holidays_of_its_country():
     for firm, country in (("A", "US"), ("B", "DE")):
         free = pd.to_datetime([*holidays.country_holidays(country, years=range(2023, 2026))])
         table.loc[(table.firm == firm) & table.ds.isin(free), "y"] -= 60
-    found = lf.simulate(table, 1, member_col="firm", country={"A": "US", "B": "DE"}).forecast()
+    found = lf.simulate(
+        table, 1, member_col="firm", country={"A": "US", "B": "DE"}, privacy="open"
+    ).forecast()
     assert found.ledgerfed.tolist() == pytest.approx([116 - 60, 216], abs=25)  # Friday, the 4th of July
 
 
@@ -132,8 +134,10 @@ def test_a_mistake_about_members_is_one_line(change, options, error, said):
 @pytest.mark.slow
 def test_members_of_several_series_certify_the_same_model_on_a_chain(tmp_path):
     table = shops(firms=FIRMS[:4])
-    on_chain = lf.simulate(table, 3, member_col="firm", rounds=1, workspace=tmp_path / "chain")
-    assert on_chain.model == lf.simulate(table, 3, member_col="firm", rounds=1).model
+    on_chain = lf.simulate(
+        table, 3, member_col="firm", rounds=1, workspace=tmp_path / "chain", privacy="open"
+    )
+    assert on_chain.model == lf.simulate(table, 3, member_col="firm", rounds=1, privacy="open").model
     assert on_chain.refused.empty
 
 

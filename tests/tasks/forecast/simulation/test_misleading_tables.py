@@ -50,14 +50,18 @@ def test_joining_does_not_pay_for_running_totals_that_level_off(tmp_path):
 def test_swapped_days_and_months_do_not_move_the_forecast_and_a_pause_does():
     table = weekly("2024-03-31", 400)
     swapped = [pd.Timestamp(day.year, day.day, day.month) if day.day <= 12 else day for day in table.ds]
-    assert lf.simulate(table.assign(ds=swapped), h=7).forecast().ds.min() <= pd.Timestamp("2024-04-14")
+    assert lf.simulate(table.assign(ds=swapped), h=7, privacy="open").forecast().ds.min() <= pd.Timestamp(
+        "2024-04-14"
+    )
     paused = table.drop(index=range(350, 380))
-    assert lf.simulate(paused, h=7).forecast().ds.min() == pd.Timestamp("2024-04-01")
+    assert lf.simulate(paused, h=7, privacy="open").forecast().ds.min() == pd.Timestamp("2024-04-01")
 
 
 def test_the_note_on_a_level_shift_promises_no_level():
     table = weekly("2024-02-24", 420)
     table.loc[210:329, "y"] *= np.r_[[0.3] * 30, np.linspace(0.3, 1, 90)]
-    notes = [note for note in lf.simulate(table, h=14).forecasts().notes if "level shifted" in note]
+    notes = [
+        note for note in lf.simulate(table, h=14, privacy="open").forecasts().notes if "level shifted" in note
+    ]
     assert notes
     assert not [note for note in notes if "stays" in note]

@@ -44,7 +44,7 @@ def test_members_take_part_in_as_many_sums_as_their_histories_allow(secure):
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*shop 5")
 def test_forecasts_are_as_good_as_with_open_updates_and_reach_a_member_without_a_batch(secure):
-    plain = lf.simulate(shops(300, 300, 300, 300, 110, 20), 3, family="ar")
+    plain = lf.simulate(shops(300, 300, 300, 300, 110, 20), 3, family="ar", privacy="open")
     hidden, seen = (fed.cross_validation(n_windows=2, step_size=10) for fed in (secure, plain))
     assert hidden["alone"].equals(seen["alone"])
     assert not hidden["ledgerfed"].equals(hidden["alone"])

@@ -69,7 +69,7 @@ def test_a_falsified_model_is_refused_with_the_reason_in_words_and_nobody_else_i
 
 @pytest.mark.slow
 def test_members_with_short_histories_forecast_better_together():
-    compared = lf.simulate(daily(90), h=3).compare()
+    compared = lf.simulate(daily(90), h=3, privacy="open").compare()
     ratio = np.exp(np.log(compared["together"] / compared["alone"]).mean())
     assert ratio < 0.99
 
@@ -78,16 +78,16 @@ def test_members_with_short_histories_forecast_better_together():
 def test_minutes_of_less_than_a_day_are_compared_with_the_last_value():
     table = daily(90, NAMES[:4])
     table["ds"] = table["ds"].min() + pd.to_timedelta(table.groupby("unique_id").cumcount(), "min")
-    assert lf.simulate(table, h=5).compare()["naive"].gt(0).all()
+    assert lf.simulate(table, h=5, privacy="open").compare()["naive"].gt(0).all()
 
 
 @pytest.mark.slow
 def test_a_tested_forecast_knows_nothing_of_the_rows_it_is_tested_on():
     df = daily(160, NAMES[:4])
-    before = lf.simulate(df, h=2).cross_validation(level=[80])
+    before = lf.simulate(df, h=2, privacy="open").cross_validation(level=[80])
     cutoff = before["cutoff"].min()
     changed = df.assign(y=df["y"].where(df["ds"] <= cutoff, df["y"] + 50))
-    after = lf.simulate(changed, h=2).cross_validation(level=[80])
+    after = lf.simulate(changed, h=2, privacy="open").cross_validation(level=[80])
     first = before["cutoff"] == cutoff
     for name in ("ledgerfed", "ledgerfed-lo-80", "alone", "naive"):
         assert np.allclose(before[first][name], after[first][name])
@@ -97,7 +97,7 @@ def test_a_tested_forecast_knows_nothing_of_the_rows_it_is_tested_on():
 @pytest.mark.slow
 def test_windows_follow_each_other_as_asked_and_hold_what_came():
     df = daily(160)
-    tested = lf.simulate(df, h=3).cross_validation(h=2, n_windows=3, step_size=5)
+    tested = lf.simulate(df, h=3, privacy="open").cross_validation(h=2, n_windows=3, step_size=5)
     last = df["ds"].max()
     cutoffs = [last - pd.Timedelta(days=back) for back in (12, 7, 2)]
     assert sorted(tested["cutoff"].unique()) == cutoffs
@@ -119,7 +119,7 @@ def test_newer_rows_change_the_forecast_of_their_series_only(attacked):
 
 @pytest.mark.slow
 def test_bands_hold_what_they_promise():
-    fed = lf.simulate(daily(260, tuple(f"s{i:02}" for i in range(16)), seed=5), h=7)
+    fed = lf.simulate(daily(260, tuple(f"s{i:02}" for i in range(16)), seed=5), h=7, privacy="open")
     found = fed.cross_validation(n_windows=8, level=[80, 95])
     for level, low, high in ((80, 0.75, 0.85), (95, 0.92, 0.98)):
         inside = found["y"].between(found[f"ledgerfed-lo-{level}"], found[f"ledgerfed-hi-{level}"])
@@ -133,7 +133,7 @@ def test_a_column_that_is_known_ahead_moves_the_forecast():
     closed = df["ds"].isin(days)  # fixed dates would be learnt as a pattern of the month
     df = df.assign(closed=closed.astype(float), y=df["y"] - 60 * closed)
     ahead = df[["unique_id"]].drop_duplicates().merge(_days_after(df, [0.0, 1.0, 0.0]), how="cross")
-    known, unknown = lf.simulate(df, h=3, X_df=ahead), lf.simulate(df, h=3)
+    known, unknown = lf.simulate(df, h=3, X_df=ahead, privacy="open"), lf.simulate(df, h=3, privacy="open")
     change = (known.forecast()["ledgerfed"] - unknown.forecast()["ledgerfed"]).to_numpy().reshape(-1, 3)
     assert (change[:, 1] < -40).all()
     assert "if closed is known ahead, add the rows to come, with an empty 'y'" in unknown.notes
@@ -173,9 +173,12 @@ def _days_after(df, closed):
 def test_forecasts_can_be_joined_to_the_rows_that_came_in():
     df = daily(120).assign(unique_id=lambda d: d["unique_id"].map(NAMES.index))
     days = pl.DataFrame(df.to_dict("list")).with_columns(pl.col("ds").cast(pl.Date))
-    found = lf.simulate(days, h=2).forecast()
+    found = lf.simulate(days, h=2, privacy="open").forecast()
     assert (found.schema["unique_id"], found.schema["ds"]) == (pl.Int64, pl.Date)
-    assert len(lf.simulate(df, h=2).cross_validation().merge(df, on=["unique_id", "ds", "y"])) > 0
+    assert (
+        len(lf.simulate(df, h=2, privacy="open").cross_validation().merge(df, on=["unique_id", "ds", "y"]))
+        > 0
+    )
 
 
 @pytest.mark.slow
@@ -195,17 +198,21 @@ def test_rounds_on_a_real_chain_agree_on_the_same_model_and_leave_a_workspace(tm
 @pytest.mark.slow
 def test_polars_in_polars_out_with_the_same_numbers():
     df = daily(120)
-    theirs = lf.simulate(pl.DataFrame(df.to_dict("list")), h=2).forecast(level=[80])
+    theirs = lf.simulate(pl.DataFrame(df.to_dict("list")), h=2, privacy="open").forecast(level=[80])
     assert isinstance(theirs, pl.DataFrame)
-    assert theirs["ledgerfed"].to_list() == lf.simulate(df, h=2).forecast()["ledgerfed"].tolist()
+    assert (
+        theirs["ledgerfed"].to_list() == lf.simulate(df, h=2, privacy="open").forecast()["ledgerfed"].tolist()
+    )
 
 
 @pytest.mark.slow
 def test_columns_may_have_numbers_as_names_as_pandas_gives_them():
     df = daily(80, NAMES[:2])
     counted = df.assign(other=1).rename(columns={"unique_id": 0, "y": 1, "other": 2})
-    found = lf.simulate(counted, h=2, id_col=0, target_col=1).forecast()
-    assert found["ledgerfed"].tolist() == lf.simulate(df, h=2).forecast()["ledgerfed"].tolist()
+    found = lf.simulate(counted, h=2, id_col=0, target_col=1, privacy="open").forecast()
+    assert (
+        found["ledgerfed"].tolist() == lf.simulate(df, h=2, privacy="open").forecast()["ledgerfed"].tolist()
+    )
 
 
 @pytest.mark.slow
@@ -250,7 +257,9 @@ def test_a_mistake_gets_one_line_that_names_the_value(change, options, said):
 def test_two_series_and_two_that_are_too_new_to_train_are_each_forecast_alone():
     rows = daily(200, ("east", "north", "south", "west"))
     few = lf.simulate(
-        rows[(rows["unique_id"] < "s") | (rows["ds"] > rows["ds"].max() - pd.Timedelta("30D"))], h=7
+        rows[(rows["unique_id"] < "s") | (rows["ds"] > rows["ds"].max() - pd.Timedelta("30D"))],
+        h=7,
+        privacy="open",
     )
     assert not few.trained_together
     assert "a round needs 3 members that can train, and 2 can" in few.notes[-1]
@@ -267,6 +276,6 @@ def test_times_keep_their_zone_also_with_rows_to_come_in_a_frame_of_their_own():
         pd.DataFrame({"unique_id": name, "ds": newest + pd.Timedelta("1D") * np.arange(1, 8), "holiday": 0.0})
         for name in NAMES
     )
-    found = lf.simulate(rows, h=7, X_df=ahead).forecast()["ds"]
+    found = lf.simulate(rows, h=7, X_df=ahead, privacy="open").forecast()["ds"]
     assert str(found.dtype.tz) == "Europe/Madrid"
     assert found.min() == newest + pd.Timedelta("1D")

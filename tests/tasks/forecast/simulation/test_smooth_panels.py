@@ -50,7 +50,7 @@ def table(kind, rows, freq, series=MEMBERS):
 )
 def test_honest_members_with_smooth_series_are_admitted_and_state_their_error(kind, rows, freq, each):
     df = table(kind, rows, freq, each * MEMBERS)
-    played = lf.simulate(df, h=4, family="ar", rounds=3, n_members=MEMBERS).played
+    played = lf.simulate(df, h=4, family="ar", rounds=3, n_members=MEMBERS, privacy="open").played
     verdicts = [verdict for manifest in played.decided for verdict in manifest.verdicts]
     assert [verdict.reason.value for verdict in verdicts] == ["admitted"] * 3 * MEMBERS
     assert max(dict(verdict.measures)["misfit"] for verdict in verdicts) < 1.5 * 2**16
@@ -59,13 +59,17 @@ def test_honest_members_with_smooth_series_are_admitted_and_state_their_error(ki
 @pytest.mark.slow
 def test_attackers_among_smooth_series_are_refused_and_nobody_else():
     hostile = {"s0": "sign flip", "s1": "free rider"}
-    refused = lf.simulate(table(population, 60, "YS"), h=4, byzantine=hostile, family="ar", rounds=3).refused
+    refused = lf.simulate(
+        table(population, 60, "YS"), h=4, byzantine=hostile, family="ar", rounds=3, privacy="open"
+    ).refused
     assert refused.groupby("unique_id").size().to_dict() == {"s0": 3, "s1": 3}
 
 
 def test_only_smooth_series_send_the_larger_update():
     sizes = {
-        kind: lf.simulate(table(kind, 60, "YS", 4), h=4, family="ar").played.payload_sizes[-1].values()
+        kind: lf.simulate(table(kind, 60, "YS", 4), h=4, family="ar", privacy="open")
+        .played.payload_sizes[-1]
+        .values()
         for kind in (noisy, population)
     }
     assert max(sizes[noisy]) < max(sizes[population])

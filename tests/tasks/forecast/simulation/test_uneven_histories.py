@@ -45,7 +45,7 @@ def test_a_newcomer_is_forecast_and_stops_no_comparison_of_the_others(known: int
     for number, rows in enumerate((420, 420, 420, 420, 420, known)):
         found = history(number, rows)
         frames.append(pd.DataFrame({"unique_id": found.name, "ds": found.times, "y": found.target}))
-    fed = lf.simulate(pd.concat(frames), h=7)
+    fed = lf.simulate(pd.concat(frames), h=7, privacy="open")
     assert sorted(fed.forecast()["unique_id"].unique()) == [f"m{number}" for number in range(6)]
     assert fed.compare()["unique_id"].tolist() == [f"m{number}" for number in range(5)]
     assert fed.tested_rows == 60
@@ -56,7 +56,7 @@ def test_a_newcomer_is_forecast_and_stops_no_comparison_of_the_others(known: int
 @pytest.mark.parametrize("rows", [16, 20])
 def test_series_too_short_for_a_comparison_are_forecast_all_the_same(rows):
     short = daily(rows, NAMES)
-    fed = lf.simulate(short, h=7)
+    fed = lf.simulate(short, h=7, privacy="open")
     assert not fed.forecast()["ledgerfed"].isna().any()
     assert "nan" not in repr(fed)
 
@@ -70,6 +70,6 @@ def test_a_timetable_is_forecast_among_others(step: str, season: int, rows: int)
     for number in range(4):
         values = np.resize(rng.integers(1, 9, season), rows) + (number > 0) * rng.normal(0, 1, rows)
         frames.append(pd.DataFrame({"unique_id": f"m{number}", "ds": times, "y": values}))
-    found = lf.simulate(pd.concat(frames), h=7).forecast()
+    found = lf.simulate(pd.concat(frames), h=7, privacy="open").forecast()
     expected = frames[0]["y"].to_numpy()[rows - season :][:7]
     assert found[found["unique_id"] == "m0"]["ledgerfed"].to_numpy() == pytest.approx(expected, abs=0.1)

@@ -38,6 +38,6 @@ def pools() -> pd.DataFrame:
 
 @pytest.mark.slow
 def test_honest_members_whose_weeks_differ_are_admitted() -> None:
-    fed = lf.simulate(pools(), h=7)
+    fed = lf.simulate(pools(), h=7, privacy="open")
     assert fed.refused.empty
     assert not any("given up" in line for line in fed.summary())

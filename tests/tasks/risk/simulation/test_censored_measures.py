@@ -22,7 +22,7 @@ SHORT = {"watched": (1, 160), "count": 2400}
 @pytest.fixture(scope="module")
 def fed():
     found = study(CONSTANT, **SHORT)
-    return lf.simulate_risk(found.log, found.modalities, horizon=HORIZON)
+    return lf.simulate_risk(found.log, found.modalities, horizon=HORIZON, privacy="open")
 
 
 def reported(fed, basis):

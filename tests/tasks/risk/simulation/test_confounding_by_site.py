@@ -39,7 +39,7 @@ def published(fed):
 def test_the_estimate_within_sites_is_near_that_of_a_model_with_an_intercept_for_each():
     table = confounded_table()
     with pytest.warns(UserWarning, match="within sites, the odds ratio differs for 'a' "):
-        fed = lf.simulate_risk(table, ridge=0)
+        fed = lf.simulate_risk(table, ridge=0, privacy="open")
     ratio = fed.coefficients().set_index("feature").loc["a"]
     assert ratio.lower > 1
     reference = smf.logit("y ~ a + b + member", table).fit(disp=0)
@@ -55,7 +55,9 @@ def test_the_estimate_within_sites_is_near_that_of_a_model_with_an_intercept_for
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("seed", range(6))
 def test_nodes_name_the_inert_predictor_under_the_default_ridge_and_not_the_real_one(seed):
-    (note,) = on_sites(notes_on(Ledger(lf.simulate_risk(confounded_table(seed)), 11).published()))
+    (note,) = on_sites(
+        notes_on(Ledger(lf.simulate_risk(confounded_table(seed), privacy="open"), 11).published())
+    )
     assert ("'a' (about" in note, "'b'" in note, weight_of(note)) == (True, False, Weight.DECISIVE)
 
 
@@ -89,7 +91,7 @@ def test_site_intercepts_end_the_note_and_the_claim(privacy):
 @pytest.mark.slow
 def test_alike_sites_seldom_get_the_note():
     tables = (one_row(np.random.default_rng(seed)).outcomes for seed in range(20))
-    fits = (lf.simulate_risk(table.assign(a=table.a + 0.3 * table.y)) for table in tables)
+    fits = (lf.simulate_risk(table.assign(a=table.a + 0.3 * table.y), privacy="open") for table in tables)
     assert sum(bool(on_sites(fed.notes)) for fed in fits) <= 1
 
 

@@ -93,11 +93,11 @@ def test_their_cross_validation_begins_at_the_founders_limit(privacy):
 def test_a_few_typing_errors_do_not_widen_the_limit():
     table = plants(sensors=1, idle=2)
     table.loc[:19, "idle0"] *= 10
-    assert lf.simulate_risk(table).basis.limit == 4
+    assert lf.simulate_risk(table, privacy="open").basis.limit == 4
 
 
 def test_one_far_variable_among_three_does_not_widen_the_limit():
-    assert lf.simulate_risk(plants(UNLIKE, sensors=1, idle=2), regime="none").basis.limit == 4
+    assert lf.simulate_risk(plants(UNLIKE, sensors=1, idle=2), regime="none", privacy="open").basis.limit == 4
 
 
 def test_one_member_cannot_make_the_others_open_a_sketch():

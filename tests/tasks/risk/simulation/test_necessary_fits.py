@@ -22,7 +22,7 @@ def patients(count, effect, seed=0):
 
 def test_a_clear_gain_takes_one_split_and_says_so(monkeypatch, capsys):
     monkeypatch.setattr(splits, "SPLITS", 5)
-    fed = lf.simulate_risk(patients(480, effect=0.7), n_members=8)
+    fed = lf.simulate_risk(patients(480, effect=0.7), n_members=8, privacy="open")
     print_report(fed, Line(()), [])
     assert len(fed.splits.each) == 1
     assert "One split into folds was enough" in capsys.readouterr().out
@@ -31,7 +31,9 @@ def test_a_clear_gain_takes_one_split_and_says_so(monkeypatch, capsys):
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 12))])
 def test_noise_is_never_beyond_doubt(seed):
-    assert not lf.simulate_risk(patients(160, effect=0, seed=seed), n_members=4).splits.is_beyond_doubt()
+    assert not lf.simulate_risk(
+        patients(160, effect=0, seed=seed), n_members=4, privacy="open"
+    ).splits.is_beyond_doubt()
 
 
 @pytest.mark.slow

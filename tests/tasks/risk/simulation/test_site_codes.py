@@ -22,7 +22,7 @@ OTHER = TRIAL.assign(arm=TRIAL.arm.mask(AT_B, TRIAL.arm.str[0].str.upper()), mal
 
 
 def fitted(table, **options):
-    return lf.simulate_risk(table, member_col="site", **options)
+    return lf.simulate_risk(table, member_col="site", **{"privacy": "open", **options})
 
 
 def coded(fed):

@@ -86,7 +86,7 @@ def test_the_auroc_within_sites_is_the_concordant_share_of_their_pairs(seed):
 
 @seeds
 def test_a_predictor_that_tells_the_site_is_at_chance_within_sites(seed):
-    fed = lf.simulate_risk(by_site(seed))
+    fed = lf.simulate_risk(by_site(seed), privacy="open")
     assert np.mean([one.auroc_within_sites for one in fed.single_predictors]) < 0.58
     assert max(one.auroc for one in fed.single_predictors) > 0.6
     assert "within sites (and pooled)" in fed.summary()[-1]
@@ -95,19 +95,21 @@ def test_a_predictor_that_tells_the_site_is_at_chance_within_sites(seed):
 
 def test_a_real_predictor_is_named_before_one_that_tells_the_site():
     table = by_site(0)
-    first, *others = lf.simulate_risk(table.assign(b=table.b + 0.6 * table.y)).single_predictors
+    first, *others = lf.simulate_risk(
+        table.assign(b=table.b + 0.6 * table.y), privacy="open"
+    ).single_predictors
     assert first.feature == "b"
     assert first.auroc < max(one.auroc for one in others)
 
 
 def test_random_members_have_one_auroc():
-    fed = lf.simulate_risk(by_site(0).drop(columns="member"), n_members=4)
+    fed = lf.simulate_risk(by_site(0).drop(columns="member"), n_members=4, privacy="open")
     assert all(one.auroc == one.auroc_within_sites for one in fed.single_predictors)
 
 
 def test_a_note_on_leakage_gives_both_aurocs():
     table = by_site(0)
-    notes = lf.simulate_risk(table.assign(b=table.b + 20 * table.y)).notes
+    notes = lf.simulate_risk(table.assign(b=table.b + 20 * table.y), privacy="open").notes
     assert any("(AUROC 1.000 pooled, 1.000 within sites)" in note for note in notes)
 
 
@@ -116,7 +118,7 @@ def test_a_note_on_leakage_gives_both_aurocs():
 def test_a_modality_that_tells_the_site_is_not_said_to_add_anything(seed, effect):
     table = by_site(seed, patients=80)
     table["b"] += effect * table.y
-    fed = lf.simulate_risk(*in_modalities(table, lab=["assay", "scan"], own=["b"]))
+    fed = lf.simulate_risk(*in_modalities(table, lab=["assay", "scan"], own=["b"]), privacy="open")
     over_lab, over_own = fed.summary(by="modality")
     assert "smaller" not in over_own or "; but " in over_own
     assert ("smaller" in over_lab and "; but " not in over_lab) == bool(effect)
@@ -137,7 +139,7 @@ def test_a_gain_from_telling_tiny_sites_apart_is_called_so():
 @seeds
 @pytest.mark.parametrize(("noise", "spread"), [(1, 0), (0.02, 0), (0.02, 0.3)])
 def test_sensors_that_only_drift_do_not_beat_elapsed_time(seed, noise, spread):
-    fed = lf.simulate_risk(machines(seed, noise, spread=spread))
+    fed = lf.simulate_risk(machines(seed, noise, spread=spread), privacy="open")
     compared = fed.compare().query("model == 'federated'")
     assert compared.auroc_time_alone.mean() > max(0.8, compared.auroc.mean() - 0.02)
     assert not pays(fed)
@@ -179,7 +181,7 @@ def test_the_command_claims_no_gain_of_drifting_sensors_with_dates(tmp_path, cap
 
 @pytest.mark.slow
 def test_a_gain_on_test_machines_is_held_against_elapsed_time_too():
-    fed = lf.simulate_risk(*in_modalities(machines(1), sensors=["s0", "s1"]))
+    fed = lf.simulate_risk(*in_modalities(machines(1), sensors=["s0", "s1"]), privacy="open")
     new = pd.concat(
         machines(seed).assign(unique_id=lambda log, seed=seed: f"{seed}" + log.unique_id)
         for seed in (5, 6, 7)
@@ -191,13 +193,13 @@ def test_a_gain_on_test_machines_is_held_against_elapsed_time_too():
 
 @seeds
 def test_a_sensor_that_warns_beats_elapsed_time(seed):
-    losses = lf.simulate_risk(machines(seed, warning=3)).held_out().losses()
+    losses = lf.simulate_risk(machines(seed, warning=3), privacy="open").held_out().losses()
     assert gain_over_units([*losses.values()], "federated", TIME_ALONE).shown() == 1
 
 
 def test_visits_with_one_outcome_have_no_baseline_of_time():
     visits = pd.concat(by_site(0, patients=40).assign(ds=day, b=by_site(day, 40).b) for day in range(3))
-    assert "auroc_time_alone" not in lf.simulate_risk(visits).compare()
+    assert "auroc_time_alone" not in lf.simulate_risk(visits, privacy="open").compare()
 
 
 @pytest.mark.slow
@@ -206,12 +208,14 @@ def test_visits_with_one_outcome_have_no_baseline_of_time():
 def test_noise_of_patients_at_two_sites_is_at_chance(seed, layout):
     table = twice(seed, jitter=0.3 * (layout == "one id, other values"))
     if layout == "no ids":
-        fed = lf.simulate_risk(table.drop(columns="unique_id"))
+        fed = lf.simulate_risk(table.drop(columns="unique_id"), privacy="open")
     elif layout == "one id, other values":
-        fed = lf.simulate_risk(table)
+        fed = lf.simulate_risk(table, privacy="open")
     else:
         outcomes, modalities = in_modalities(table.assign(unique_id=table.index), lab=table.filter(like="x"))
-        fed = lf.simulate_risk(outcomes, modalities, n_members=4 if layout == "random members" else None)
+        fed = lf.simulate_risk(
+            outcomes, modalities, n_members=4 if layout == "random members" else None, privacy="open"
+        )
     (note,) = notes_on_copies(fed)
     assert note.startswith("200 subjects")
     assert not pays(fed)
@@ -222,10 +226,10 @@ def test_noise_of_patients_at_two_sites_is_at_chance(seed, layout):
 
 def test_copies_change_no_model(monkeypatch):
     table = twice(0).iloc[:, 35:]
-    fed = lf.simulate_risk(table)
+    fed = lf.simulate_risk(table, privacy="open")
     monkeypatch.setattr("ledgerfed.tasks.risk.simulation.simulate.find_copies", lambda _: {})
     assert notes_on_copies(fed)
-    assert lf.simulate_risk(table).model_hash == fed.model_hash
+    assert lf.simulate_risk(table, privacy="open").model_hash == fed.model_hash
 
 
 @pytest.mark.parametrize("seed", range(8))
@@ -238,5 +242,5 @@ def test_rows_that_are_equal_by_chance_and_ids_from_1_are_no_copies(seed):
     if seed % 2:
         table = table.sort_values(["y", "age"])
     assert not notes_on_copies(
-        lf.simulate_risk(table.assign(unique_id=table.groupby("member").cumcount() + 1))
+        lf.simulate_risk(table.assign(unique_id=table.groupby("member").cumcount() + 1), privacy="open")
     )

@@ -39,7 +39,7 @@ def patients(kinds, sizes=150, shifts=0.0, columns=3, seed=0):
 
 
 def trained(data, **options):
-    return lf.simulate_risk(*data, nonlinear=False, regime="none", **options)
+    return lf.simulate_risk(*data, nonlinear=False, regime="none", **{"privacy": "open", **options})
 
 
 def asked(fed, kind):
@@ -152,7 +152,9 @@ def test_plants_with_nearly_collinear_sensors_at_two_speeds_converge():
             log["t0"] += 1.5 * np.exp((log.ds - life) / 20)
             logs.append(log.assign(speed=rng.normal(speed, 10, life)))
             failures.append({"unique_id": pump, "ds": life + 1, "y": 1, "member": plant})
-    fed = lf.simulate_risk(pd.DataFrame(failures), {"sensors": pd.concat(logs)}, horizon=20, regime="none")
+    fed = lf.simulate_risk(
+        pd.DataFrame(failures), {"sensors": pd.concat(logs)}, horizon=20, regime="none", privacy="open"
+    )
     assert fed.trained.rounds.fit.converged
     assert len(fed.rounds()) <= 15
 

@@ -38,7 +38,7 @@ def fed():
 @pytest.fixture(scope="module")
 def visits():
     table = patients(240).assign(unique_id=np.arange(240) // 3, ds=np.arange(240) % 3)
-    return lf.simulate_risk(table, n_members=3)
+    return lf.simulate_risk(table, n_members=3, privacy="open")
 
 
 def test_a_result_begins_with_the_event_the_patients_and_the_predictors(fed):
@@ -158,7 +158,9 @@ def test_the_verdict_is_the_mean_of_splits_with_other_members(fed, monkeypatch):
 
 def test_random_members_are_not_called_unlike_the_others():
     table = patients(600).assign(member=np.arange(600) % 6)
-    many = lf.simulate_risk(table.assign(x0=table.x0.mask(table.member == 0, table.x1 + table.x0)))
+    many = lf.simulate_risk(
+        table.assign(x0=table.x0.mask(table.member == 0, table.x1 + table.x0)), privacy="open"
+    )
     reasons = {reason for member in defences_of(many.trained).members for reason in member.reasons}
     assert "unlike the others" in reasons
     alike = defences_of(many.trained, many.members).members
@@ -169,5 +171,5 @@ def test_random_members_are_not_called_unlike_the_others():
 def test_a_tiny_member_is_compared_with_no_less_than_its_event_rate():
     table = patients(124).assign(member=["a", "b"] * 60 + ["tiny"] * 4)
     table.loc[120:, "y"] = [1, 0, 0, 0]
-    losses = lf.simulate_risk(table).held_out().losses()["tiny"].errors()
+    losses = lf.simulate_risk(table, privacy="open").held_out().losses()["tiny"].errors()
     assert losses["local"] == pytest.approx(-(np.log(1 / 5) + 3 * np.log(3 / 5)) / 4)
