@@ -4,10 +4,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import numpy as np
 import pytest
 from support.risk.risk_sites import cohorts, sites
 
 from ledgerfed.consensus.secure.rules import BatchStart
+from ledgerfed.data.modalities.patients.same_ids import plain
+from ledgerfed.node.simulation.loop import Until, play_task
+from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.training.spent import Span, Spent
 from ledgerfed.node.training.sum_task import SumStart, in_doubt
 from ledgerfed.protocol.risk.descent import Descent, Stage
@@ -81,3 +85,57 @@ def test_a_journal_in_doubt_leaves_the_fit_under_way_and_joins_until_the_limit(m
     assert task.summand(start(2, Stage.DONE, restored(2, Stage.STEP))).cases == 40
     assert task.lacks(start(MOST_FITS - 1, Stage.DONE, restored(MOST_FITS - 1, Stage.DONE))) is None
     assert "40 of 40 units" in task.lacks(start(MOST_FITS, Stage.DONE, restored(MOST_FITS, Stage.DONE)))
+
+
+@pytest.fixture(scope="module")
+def midway():
+    """Return a basis, a member's cohort, and what it knew in two consecutive steps of a simulated fit."""
+    basis, own = cohorts(*sites(4, 40), nonlinear=False)
+    config = Hidden().configuration(basis, dict(zip("abcd", own, strict=True)))
+    steps = []
+
+    class Watched(DescentSums):
+        def summand(self, start):
+            descent = start.before.sums.descent
+            if start.index == 0 and descent and descent.stage is Stage.STEP:
+                steps.append(start)
+            return super().summand(start)
+
+    tasks = [Watched(lambda cohort=cohort: cohort, basis, b"secret") for cohort in own]
+    play_task(SumRun(config, tasks), Until(rounds=8), lambda *_: None)
+    return basis, own[0], steps[0], steps[1]
+
+
+def answer(basis, cohort, start):
+    """Return the answer of a member that has kept nothing from earlier sums."""
+    return DescentSums(lambda: cohort, basis, b"secret").summand(start).values
+
+
+def test_a_withdrawal_in_the_middle_of_a_fit_takes_effect_in_the_next_sum(midway):
+    basis, cohort, first, second = midway
+    files = [cohort]
+    task = DescentSums(lambda: files[-1], basis, b"secret")
+    task.summand(first)
+
+    files.append(cohort[np.arange(40) != np.argmax(cohort.y)])
+    assert task.summand(second).values == answer(basis, files[-1], second) != answer(basis, cohort, second)
+
+    min_cases = second.before.privacy.min_cases
+    files.append(cohort[np.arange(40) < min_cases - 1])
+    assert f"may be used, and a fit needs {min_cases}" in task.lacks(second)
+
+
+def test_a_doubt_in_the_middle_of_a_fit_takes_effect_in_the_next_sum(midway):
+    basis, cohort, first, second = midway
+    task = DescentSums(lambda: cohort, basis, b"secret")
+    task.summand(first)
+
+    def in_doubt_with(spans):
+        return replace(second, spent=Spent(spans).plus(in_doubt(second.before, task.everything())))
+
+    # A journal that has lost one patient's use leaves that patient out.
+    lost = plain(cohort.patients[np.argmax(cohort.y)])
+    doubted = in_doubt_with({name: spans for name, spans in second.spent.spans.items() if name != lost})
+    with_all = answer(basis, cohort, in_doubt_with(second.spent.spans))
+    assert task.summand(doubted).values == answer(basis, cohort, doubted) != with_all
+    assert "cannot tell who is in the fit" in task.lacks(in_doubt_with({}))

@@ -17,6 +17,7 @@ from ledgerfed.data.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 from ledgerfed.data.series.panel import Modality
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.secure_defaults import with_privacy
+from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.node.simulation.loop import play_task
 from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.training.spent import Spent
@@ -28,6 +29,7 @@ from ledgerfed.tasks.forecast.defaults import configuration, forecast_privacy
 from ledgerfed.tasks.forecast.model.shared_year import _mean_variation
 from ledgerfed.tasks.forecast.model.training.batches import next_batch
 from ledgerfed.tasks.forecast.model.training.sums import ForecastSums
+from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.forecast.simulation.secure_rounds import ALL_BATCHES, sum_tasks
 
 DAILY, MONTHLY = Frequency(DAY), Frequency(1, Rule.MONTHS)
@@ -211,12 +213,44 @@ def test_new_batches_replace_what_old_ones_taught():
     assert abs(lag[40] - 0.1) < 0.1
 
 
-def test_the_precision_tells_the_members_variation_for_the_yearly_profile():
+@pytest.mark.parametrize(
+    ("frequency", "rows"),
+    [(DAILY, 790), (DAILY, 1600), (Frequency(WEEK), 115), (Frequency(1, Rule.BUSINESS_DAYS), 570)],
+)
+def test_every_day_of_the_year_is_a_target_in_each_batch(frequency, rows):
+    basis, config = federation(frequency, rows, yearly=True)
+    panels, spent, opened = [series(frequency, rows)], Spent(), 0
+    while not ForecastSums(lambda: panels).lacks(start(config, spent.spans.get("", ()), opened)):
+        batch = next_batch(panels, basis, config.privacy, spent, opened)
+        assert batch.cases >= frequency.year  # its targets are consecutive rows
+        spent, opened = spent.plus([batch.span]), opened + 1
+    assert opened
+    assert config.privacy.rows >= frequency.year  # so also in batches of later rows
+
+
+def swinging(variation, seed):
+    """Return 800 generated days with a yearly wave and this ratio of deviation to root mean square."""
+    panel = series(DAILY, 800, seed)
+    values = panel.target - 20 + 6 * np.sin(2 * np.pi * np.arange(800) / 365.25)
+    return replace(panel, target=values + values.std() * np.sqrt(1 / variation**2 - 1))
+
+
+@pytest.mark.parametrize("variation", [0.1, 0.3, 0.85])
+def test_the_precision_tells_the_members_variation_for_the_yearly_profile(variation):
     basis, config = federation(DAILY, 800, yearly=True)
-    members = [[replace(one := series(DAILY, 800, seed), target=one.target - 14)] for seed in range(4)]
-    run = trained(config, members)
-    assert len(run.sums) == 2
-    assert _mean_variation(basis, run.models[-1]) == pytest.approx(1.4 / np.hypot(1.4, 6), rel=0.3)
+    model = trained(config, [[swinging(variation, seed)] for seed in range(4)]).models[-1]
+    assert _mean_variation(basis, model) == pytest.approx(variation, rel=0.05)
+
+
+def test_a_study_under_rules_12_keeps_the_terms_and_the_update_of_its_release():
+    settings = Decisions(
+        name="sums", members=4, target="y", unit="", step=DAY, columns=(), flags=(), rows=800, horizon=7,
+        every=DAY, yearly=True, privacy=SecureSettings(), rules=12,
+    )  # fmt: skip
+    config = settings.configuration(4, 1.0)
+    assert (config.privacy.rows, sum(config.privacy.start)) == (335, pytest.approx(4_139_612, abs=50))
+    values = summands([swinging(0.85, 0)], config)[0].values
+    assert values[:3] == pytest.approx((1_432_948, -336_040, -408_245), rel=1e-4)
 
 
 @pytest.mark.slow_after_first

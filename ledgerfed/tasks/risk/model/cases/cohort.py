@@ -133,6 +133,11 @@ class Cohort:
         return np.array([first_spelling[unit] for unit in self.cases.units], dtype=object)
 
     @cached_property
+    def distinct_patients(self) -> tuple[str, ...]:
+        """Each of the `patients` once."""
+        return tuple(dict.fromkeys(self.patients))
+
+    @cached_property
     def subject(self) -> npt.NDArray[np.int64]:
         """The number of each case's subject for a least number, also where each row has an id of its own."""
         return number_patients(self.cases.clusters)

@@ -179,18 +179,21 @@ def _estimate_information(cohort: Cohort, rows: RiskRows, weights: Floats, chose
 def _estimate_reliability(scaled: Floats, unit: Codes) -> float:
     """Return the share of the squared correlations of `scaled` [n, p] that different units agree on."""
     order = np.argsort(unit, kind="stable")
-    rows_by_unit = np.split(scaled[order], np.flatnonzero(np.diff(unit[order])) + 1)
-    units = len(rows_by_unit)
+    _, starts, sizes = np.unique(unit[order], return_index=True, return_counts=True)
+    units = len(sizes)
     if units < 2:
         return 0.0
-    within_units = sum(_sum_off_diagonal_squares(rows) for rows in rows_by_unit)
+    within_units = 0.0
+    for size in np.unique(sizes):  # all units with equally many rows in one call, since most have one row
+        rows = order[starts[sizes == size, None] + np.arange(size)]
+        within_units += _sum_off_diagonal_squares(scaled[rows])
     total = _sum_off_diagonal_squares(scaled)
     between_share = 1 - within_units / max(total, _LEAST_SUM)
     return float(np.clip(between_share * units / (units - 1), 0, 1))
 
 
 def _sum_off_diagonal_squares(X: Floats) -> float:
-    """Return the sum of the squares of X'X outside its diagonal."""
+    """Return the sum of the squares of X'X outside its diagonal, over a stack X [..., n, p]."""
     # XX' has the same sum of squares as X'X, so the smaller of the two serves.
-    gram = X @ X.T if len(X) < X.shape[1] else X.T @ X
-    return float(np.sum(gram**2) - np.sum(np.sum(X**2, 0) ** 2))
+    gram = X @ X.mT if X.shape[-2] < X.shape[-1] else X.mT @ X
+    return float(np.sum(gram**2) - np.sum(np.sum(X**2, -2) ** 2))

@@ -15,6 +15,7 @@ from __future__ import annotations
 import hmac
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from typing import Generic, TypeVar
 
 import numpy as np
 
@@ -46,6 +47,21 @@ from ledgerfed.tasks.risk.model.secure.sketch import is_correlated
 from ledgerfed.tasks.risk.model.secure.sum_task import cases_of
 from ledgerfed.tasks.risk.model.secure.totals import in_units, totals_lacks, totals_summand
 
+_T = TypeVar("_T")
+
+
+class _Newest(Generic[_T]):
+    """Keeps one value for the next sum, since a fit asks about the same patients again and again."""
+
+    _kept: tuple[object, _T] | None = None
+
+    def get(self, key: object, make: Callable[[], _T]) -> _T:
+        """Return what `make` gives; it is called only if the key differs from the last one."""
+        kept = self._kept
+        if kept is None or kept[0] != key:
+            kept = self._kept = key, make()
+        return kept[1]
+
 
 @dataclass(frozen=True, eq=False)
 class DescentSums:
@@ -54,9 +70,8 @@ class DescentSums:
     read: Callable[[], Cohort]
     basis: RiskBasis
     secret: bytes = field(repr=False)
-    _converted: dict[tuple[Cohort, tuple[int, ...]], tuple[RiskBasis, Cohort]] = field(
-        default_factory=dict, init=False, repr=False
-    )
+    _chosen: _Newest[tuple[str, ...]] = field(default_factory=_Newest, init=False, repr=False)
+    _cases: _Newest[tuple[Cohort, RiskBasis]] = field(default_factory=_Newest, init=False, repr=False)
 
     def lacks(self, start: SumStart) -> str | None:
         """Return why the member has no answer now; None if it has one."""
@@ -87,8 +102,9 @@ class DescentSums:
         if patients.answers >= MOST_ANSWERS:
             return f"this member has answered {patients.answers} sums of one fit, and answers no more"
         min_cases = start.before.privacy.min_cases
-        if len(patients.chosen) < min_cases:
-            usable = f"{counted(len(patients.chosen), 'unit')} with outcomes may be used"
+        chosen = self._find_chosen(patients)
+        if len(chosen) < min_cases:
+            usable = f"{counted(len(chosen), 'unit')} with outcomes may be used"
             return Awaited(f"{usable}, and a fit needs {min_cases}: this member receives the model")
         return None
 
@@ -108,10 +124,8 @@ class DescentSums:
         # From here on, only the cases of this fit's patients are used.
         descent = standing(before)
         patients = self.patients(start)
-        basis, converted = self._convert_units(cohort, before.sums.totals)
-        in_fit = converted[cases_of(cohort, patients.chosen)]
-        if descent.limit:
-            in_fit, basis = with_needed_limit(in_fit, basis, descent.limit)
+        inputs = cohort, self._find_chosen(patients), self.basis, before.sums.totals, descent.limit
+        in_fit, basis = self._cases.get(inputs, lambda: _prepare_cases(*inputs))
         seed = self._derive_seed(descent, patients)
 
         if descent.stage is Stage.DIRECTIONS:
@@ -138,21 +152,20 @@ class DescentSums:
 
     def everything(self) -> tuple[Span, ...]:
         """Return what a journal in doubt notes: that it is, and each of the member's subjects."""
-        patients = sorted(set(self.read().patients))
+        patients = sorted(self.read().distinct_patients)
         return Span(DOUBTS), *(Span(patient) for patient in patients)
 
     def patients(self, start: SumStart) -> FitPatients:
         """Return the member's patients in the fit that the next sum belongs to."""
-        present = tuple(set(self.read().patients))
+        present = self.read().distinct_patients
         return FitPatients(present=present, spent=start.spent, fit=standing(start.before).number)
 
-    def _convert_units(self, cohort: Cohort, totals: tuple[int, ...]) -> tuple[RiskBasis, Cohort]:
-        """Return the basis in force and the cohort in its units; the newest is kept for the next sum."""
-        if (cohort, totals) not in self._converted:
-            basis = refined(self.basis, totals)
-            self._converted.clear()
-            self._converted[cohort, totals] = basis, in_units(cohort, basis)
-        return self._converted[cohort, totals]
+    def _find_chosen(self, patients: FitPatients) -> tuple[str, ...]:
+        """Return `patients.chosen`. After a fit's first answer, only other rows or a doubt change them."""
+        if not patients.answers:
+            return patients.chosen
+        key = patients.present, patients.fit, patients.doubts
+        return self._chosen.get(key, lambda: patients.chosen)
 
     def _derive_seed(self, descent: Descent, patients: FitPatients) -> bytes:
         """Return the secret seed of the next answer's noise."""
@@ -162,6 +175,17 @@ class DescentSums:
         if patients.doubts:
             question.append(patients.doubts)
         return hmac.digest(self.secret, b"noise " + canonical_json({"question": question}), "sha256")
+
+
+def _prepare_cases(
+    cohort: Cohort, chosen: tuple[str, ...], founding: RiskBasis, totals: tuple[int, ...], limit: int
+) -> tuple[Cohort, RiskBasis]:
+    """Return the cases of the `chosen` patients in the units in force, and the basis with these units."""
+    basis = refined(founding, totals)
+    in_fit = in_units(cohort, basis)[cases_of(cohort, chosen)]
+    if limit:
+        return with_needed_limit(in_fit, basis, limit)
+    return in_fit, basis
 
 
 def _answer_step(
