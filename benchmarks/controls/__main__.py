@@ -24,12 +24,14 @@ from benchmarks.controls.draws import Mapper
 from benchmarks.limits import Check, exit_status
 
 PARTS: dict[str, Callable[[int, Mapper], Iterator[Check]]] = {
-    "noise": partial(noise.checks, "open"),
     "secure": partial(noise.checks, "secure-sum"),
+    "noise": partial(noise.checks, "open"),
     "claims": claims.checks,
     **{way: partial(other_models.checks, way) for way in other_models.WAYS},
-    "logs": logs.checks,
-    "alike": alike.checks,
+    "logs": partial(logs.checks, None),
+    "logs-open": partial(logs.checks, "open"),
+    "alike": partial(alike.checks, "secure-sum"),
+    "alike-open": partial(alike.checks, "open"),
     "intervals": intervals.checks,
 }
 

@@ -20,26 +20,26 @@ DRAWS_EACH: Final = 3
 SLOPES: Final = np.array([1.0, -0.7, 0.5, 0.3, 0, 0])
 
 
-def generated(sites: int, patients: int, seed: int) -> pd.DataFrame:
+def generated(sites: int, patients: int, seed: int, privacy: str) -> pd.DataFrame:
     """Return `cases()` of a federation whose sites have one logistic model."""
     rng = np.random.default_rng([seed, sites, patients])
     x = rng.normal(size=(sites * patients, len(SLOPES))).round(2)
     table = pd.DataFrame(x).add_prefix("x")
     table = table.assign(y=rng.binomial(1, expit(x @ SLOPES - 0.5)), member=table.index % sites)
-    return lf.simulate_risk(table).cases()
+    return lf.simulate_risk(table, privacy=privacy).cases()
 
 
-def liver_trial(seed: int) -> pd.DataFrame:
+def liver_trial(seed: int, privacy: str) -> pd.DataFrame:
     """Return the same for the shipped trial's patients at eight sites; real rows have heavier tails."""
     log, modalities = lf.load_liver(event_log=True)
     labs = modalities["labs"].query("ds == 0").pivot(index="unique_id", columns="variable", values="value")
     signs = modalities["signs"].query("ds == 0").drop(columns="ds")
     table = modalities["patients"].join(labs, on="unique_id").merge(signs).merge(log.drop(columns="clinic"))
     members = np.random.default_rng(seed).permutation(len(table)) % 8
-    return lf.simulate_risk(table.assign(member=members), horizon=1826).cases()
+    return lf.simulate_risk(table.assign(member=members), horizon=1826, privacy=privacy).cases()
 
 
-CONSORTIA: Final[dict[str, Callable[[int], pd.DataFrame]]] = {
+CONSORTIA: Final[dict[str, Callable[..., pd.DataFrame]]] = {
     "4 × 100": partial(generated, 4, 100),
     "8 × 40": partial(generated, 8, 40),
     "8 × 200": partial(generated, 8, 200),
@@ -48,11 +48,11 @@ CONSORTIA: Final[dict[str, Callable[[int], pd.DataFrame]]] = {
 }
 
 
-def checks(draws: int, mapper: Mapper) -> Iterator[Check]:
+def checks(privacy: str, draws: int, mapper: Mapper) -> Iterator[Check]:
     """Print how many sites are called unlike, and yield the checks."""
-    head("sites × patients", "called unlike", "lose any weight", "cases that count")
+    head(f"sites × patients, {privacy}", "called unlike", "lose any weight", "cases that count")
     for name, draw in CONSORTIA.items():
-        members = pd.concat(mapper(draw, range(DRAWS_EACH * draws)))
+        members = pd.concat(mapper(partial(draw, privacy=privacy), range(DRAWS_EACH * draws)))
         is_unlike, kept = members.why.str.contains("unlike"), members.counted / members.sent.astype(float)
         say(name, *(f"{share:.1%}" for share in (is_unlike.mean(), (kept < 1).mean(), kept.mean())))
-        yield share_at_most(f"{name}: the share called unlike", [*is_unlike], MOST_UNLIKE)
+        yield share_at_most(f"{privacy}, {name}: the share called unlike", [*is_unlike], MOST_UNLIKE)

@@ -99,7 +99,7 @@ def short_follow_up(rng: Generator, sites: Sites) -> dict[str, Covered]:
     return validation(rng, replace(sites, risk=0 * sites.risk), longest=(0.5, 0.9, 2, 3))
 
 
-def risk_model(rng: Generator, sites: Sites, privacy: str = "open") -> dict[str, Covered]:
+def risk_model(rng: Generator, sites: Sites, privacy: str) -> dict[str, Covered]:
     """A fit with its ridge and `site_intercepts`; nothing of a risk model is rounded for a release."""
     table = sites.patients(rng, (100,) * 4)
     table = table.assign(y=rng.binomial(1, expit(EFFECT * table.a + sites.risk[table.index] - 0.5)))
@@ -124,9 +124,10 @@ DESIGNS: Final[dict[str, Callable[[Generator, Sites], dict[str, Covered]]]] = {
     "thin tail": thin_tail,
     "validation": validation,
     "validation, short follow-up": short_follow_up,
-    "risk model": risk_model,
+    "risk model, open": partial(risk_model, privacy="open"),
     "risk model, secure": partial(risk_model, privacy="secure-sum"),
 }
+"""A design's place seeds its draws."""
 
 
 def draw(design: str, seed: int) -> dict[str, Covered]:

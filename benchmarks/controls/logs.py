@@ -43,7 +43,7 @@ def machine_log(rng: Generator, alarms: int = 5, warning: float = 0.0) -> pd.Dat
     return log.assign(timestamp=pd.date_range("2026-01-05", periods=hours, freq="h"), alarm=alarm)
 
 
-def draw(layout: str, alarms: int, seed: int) -> dict[str, float]:
+def draw(layout: str, alarms: int, seed: int, privacy: str | None) -> dict[str, float]:
     """Return whether one generated log is refused, and the figures of the command that is then printed."""
     rng = np.random.default_rng([seed, alarms, len(layout)])
     log = machine_log(rng, alarms, warning=10.0 if layout == WARNED else 0.0)
@@ -52,6 +52,8 @@ def draw(layout: str, alarms: int, seed: int) -> dict[str, float]:
     with TemporaryDirectory() as folder:
         log.to_csv(path := Path(folder) / "log.csv", index=False)
         words = ["simulate", str(path), "--task", "risk", "--target", "alarm", "--members", "4", "--json"]
+        if privacy is not None:
+            words += ["--privacy", privacy]
         try:
             return {REFUSED: False} | figures_of(words)
         except RuntimeError as refusal:
@@ -59,13 +61,14 @@ def draw(layout: str, alarms: int, seed: int) -> dict[str, float]:
         return {REFUSED: True} | figures_of(printed)
 
 
-def checks(draws: int, mapper: Mapper) -> Iterator[Check]:
+def checks(privacy: str | None, draws: int, mapper: Mapper) -> Iterator[Check]:
     """Print how often each log is refused, with the figures of its printed command, and yield the checks."""
-    head("log", "alarms", f"{REFUSED}, of {draws}", "AUROC above chance", f'"{PAYS}"')
+    mode = privacy or "default"  # which is open where the printed command has two members
+    head(f"log, {mode}", "alarms", f"{REFUSED}, of {draws}", "AUROC above chance", f'"{PAYS}"')
     for layout, alarms in LOGS:
-        figures = pd.DataFrame(mapper(partial(draw, layout, alarms), range(draws)))
+        figures = pd.DataFrame(mapper(partial(draw, layout, alarms, privacy=privacy), range(draws)))
         say(layout, alarms, figures[REFUSED].sum(), f"{figures[COMMAND].mean():+z.3f}", figures[PAYS].sum())
-        name = f"log, {layout}, {alarms} alarms"
+        name = f"{mode}, log, {layout}, {alarms} alarms"
         yield share_at_least(f"{name}: the share that is refused", [*figures[REFUSED]], 1.0)
         if layout == WARNED:
             yield share_at_least(f"{name}: the share that finds it", [*figures[COMMAND].gt(FOUND)], 0.95)

@@ -50,7 +50,7 @@ def above_chance(compared: pd.DataFrame) -> float:
     return float((compared["auroc"].astype(float) - chance).mean())
 
 
-def by_command(study: Study, folder: Path, privacy: str = "open") -> dict[str, float]:
+def by_command(study: Study, folder: Path, privacy: str) -> dict[str, float]:
     """Return the figures of `ledgerfed simulate --json`."""
     study.outcomes.to_csv(folder / "outcomes.csv", index=False)
     words = ["simulate", str(folder / "outcomes.csv"), "--task", "risk", "--event", "1", "--json"]
@@ -74,7 +74,7 @@ def figures_of(words: list[str]) -> dict[str, float]:
     return {COMMAND: above_chance(pd.DataFrame(document["compare"])), PAYS: pays}
 
 
-def by_python(study: Study, new: Study, folder: Path, privacy: str = "open") -> dict[str, float]:
+def by_python(study: Study, new: Study, folder: Path, privacy: str) -> dict[str, float]:
     """Return the figures on `new` patients, those that members' nodes compute, and those of the export."""
     fed = lf.simulate_risk(study.outcomes, study.modalities or None, horizon=study.horizon, privacy=privacy)
     on_new = fed.compare(new.outcomes, new.modalities or None)

@@ -16,6 +16,7 @@ import sys
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -52,11 +53,11 @@ def histories(members: Federation) -> pd.DataFrame:
     )
 
 
-def federated(members: Federation) -> Outcome:
+def federated(members: Federation, privacy: str | None = None) -> Outcome:
     """Return ledgerfed's forecasts of the rows after the histories; a refusal is an outcome, too."""
     df, started = histories(members), time.process_time()
     try:
-        simulation = lf.simulate(df, len(members[0].truth))
+        simulation = lf.simulate(df, len(members[0].truth), privacy=privacy)
         made = simulation.forecasts(level=[LEVEL])
     except lf.LedgerFedError as error:
         return Outcome({}, (str(error),), Rounds(0, 0, 0, 0), time.process_time() - started)
@@ -122,6 +123,7 @@ def arguments() -> argparse.Namespace:
     )
     parser.add_argument("--every", type=positive, default=1, metavar="N", help="take every N-th federation")
     parser.add_argument("--cache", type=Path, metavar="FILE", help="keeps the rivals' forecasts")
+    parser.add_argument("--privacy", choices=["secure-sum", "open"], help="by default that of `simulate`")
     parser.add_argument("--rivals-only", action="store_true", help="fill the cache, and measure nothing")
     parser.add_argument("--jobs", type=positive, default=1, help="how many processes")
     return parser.parse_args()
@@ -143,7 +145,8 @@ def main() -> None:
             sys.stderr.write(f"{name}: {sum(map(len, groups))} cases\n")
             fill(cache, SETS[name].rivals, groups, run)
             if not asked.rivals_only:
-                results.append(result(name, groups, [*run(federated, groups)], cache))
+                outcomes = run(partial(federated, privacy=asked.privacy), groups)
+                results.append(result(name, groups, [*outcomes], cache))
     if results:
         sys.stdout.write(
             f"Part `{asked.part}`; 95 % confidence intervals in brackets.\n\n{report(results)}\n"

@@ -2,7 +2,8 @@
 
     python -m benchmarks.forecast.conformance DIRECTORY [--parts panels weekends sales shifts]
 
-The module of each part defines its figures and limits, and names its files in the directory.
+The module of each part defines its figures and limits, and names its files in the directory. Each measures
+hidden updates, the default, and then open ones.
 The exit status is 1 if a figure is beyond its limit, unless it is among the KNOWN_MISSES.
 """
 
@@ -19,13 +20,20 @@ from benchmarks.limits import exit_status
 from ledgerfed.tasks.forecast.model.parallel import one_thread
 
 PARTS = {"panels": panels.checks, "weekends": weekends.checks, "sales": sales.checks, "shifts": shifts.checks}
+_OF_SHIFTS = {
+    ("a rise, with a flatter week", "over last week's value"): 0.97,
+    ("no shift", "over last week's value"): 0.87,
+    ("a fall's first two weeks", "over last week's value"): 0.86,
+    ("the lockdown's first two weeks", "coverage"): 0.395,
+    ("a fall's first two weeks", "coverage"): 0.575,
+    ("a rise's first two weeks", "coverage"): 0.515,
+}
 KNOWN_MISSES = {
-    "a rise, with a flatter week, over last week's value": 0.97,
-    "no shift, over last week's value": 0.87,
-    "a fall's first two weeks, over last week's value": 0.86,
-    "the lockdown's first two weeks, coverage": 0.395,
-    "a fall's first two weeks, coverage": 0.575,
-    "a rise's first two weeks, coverage": 0.515,
+    **{
+        f"{kind}, {mode}, {check}": worst
+        for (kind, check), worst in _OF_SHIFTS.items()
+        for mode in panels.MODES
+    },
     "influenza, weeks, young, open / naive": 1.11,
     "influenza, weeks, young, hidden / naive": 1.15,
 }

@@ -141,7 +141,7 @@ SETS = {
 def forecasts(case: Case) -> dict[str, Forecast]:
     """Return each member's forecast; no selection of an earlier run is taken over."""
     with mock.patch.object(selection, "_FOR_UPDATES", Handover(64 << 20)):
-        made = lf.simulate(long(case.rows[: -case.h]), case.h).forecasts(level=[LEVEL])
+        made = lf.simulate(long(case.rows[: -case.h]), case.h, privacy="open").forecasts(level=[LEVEL])
     return {forecast.series: forecast for forecast in made.found}
 
 

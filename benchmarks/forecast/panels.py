@@ -8,8 +8,8 @@ data/los_speed.csv in github.com/lehaifeng/T-GCN, which states no licence. All b
 The last third of the members are young. A federation trains once, and its members forecast from every later
 row. A figure is a ratio of RMSE: the geometric mean over members, horizons and periods. Its 95 % interval is
 Student's t over the periods, which do not overlap. *Partners* is the share of the gain that is lost if the
-global model knows no other member. The limits are on the mean; *worst* is the largest ratio of open updates
-to the local forecast, for one member in one period.
+global model knows no other member. The limits are on the mean; *worst* is the largest ratio to the local
+forecast, for one member in one period. Both are of hidden updates, the default.
 """
 
 from __future__ import annotations
@@ -33,9 +33,10 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.tasks.forecast.model.forecaster import Forecaster, OwnModels
 from ledgerfed.tasks.forecast.model.last_season import earlier_seasons
 
-MODES = ("open", "secure-sum")
+MODES = {"hidden": "secure-sum", "open": "open"}
+"""The value of `privacy` by its name in the tables, the default first."""
 GROUPS = ("established", "young")
-LIMITS = {"open / local": 1.03, "hidden / local": 1.03, "open / naive": 1.0, "hidden / naive": 1.0}
+LIMITS = {"hidden / local": 1.03, "open / local": 1.03, "hidden / naive": 1.0, "open / naive": 1.0}
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +103,7 @@ def measured(case: Case, rows: pd.DataFrame) -> Floats:
     The models are the local one, the naive one, those of the MODES, and the one `without_partners`.
     """
     steps, found = max(case.horizons), []
-    played = [lf.simulate(long(rows[: -case.tested]), steps, privacy=mode).played for mode in MODES]
+    played = [lf.simulate(long(rows[: -case.tested]), steps, privacy=mode).played for mode in MODES.values()]
     basis = played[0].basis
     models = [one.shared for one in played] + [without_partners(basis) if basis.units else played[0].shared]
     panels = {panel.name: panel for panel in read_series(long(rows), 0).panels}
@@ -129,10 +130,10 @@ def interval(logarithms: Floats) -> tuple[float, float, float]:
 def judged(name: str, case: Case, errors: Floats) -> Iterator[Check]:
     """Write the table's row for each group, and yield its checks, from `measured` errors."""
     for group, members in zip(GROUPS, np.split(errors, [-(case.members // 3)], axis=1), strict=True):
-        alone, naive, shown, hidden, lonely = members.mean(axis=1).T
-        ratios = [interval(one) for one in (shown - alone, hidden - alone, shown - naive, hidden - naive)]
-        has_share = (lonely != shown).any() and ratios[0][2] < 1
-        partners = f"{(shown - lonely).mean() / (shown - alone).mean():.0%}" if has_share else ""
+        alone, naive, hidden, shown, lonely = members.mean(axis=1).T
+        ratios = [interval(one) for one in (hidden - alone, shown - alone, hidden - naive, shown - naive)]
+        has_share = (lonely != hidden).any() and ratios[0][2] < 1
+        partners = f"{(hidden - lonely).mean() / (hidden - alone).mean():.0%}" if has_share else ""
         worst = f"{np.exp((members[..., 2] - members[..., 0]).max()):.2f}"
         say(name, group, *("{:.3f} ({:.2f} to {:.2f})".format(*ratio) for ratio in ratios), partners, worst)
         for (heading, limit), (estimate, _, _) in zip(LIMITS.items(), ratios, strict=True):

@@ -48,8 +48,8 @@ def scored(past: pd.DataFrame, future: pd.DataFrame) -> Iterator[Scored]:
     known = future.drop(columns="y") if "promo" in future else None
     steps = future["ds"].nunique()
     with mock.patch.dict(os.environ, {VARIABLE: ""}):
-        plain = lf.simulate(past, steps, X_df=known).forecasts().found
-    mixed = lf.simulate(past, steps, X_df=known).forecasts(level=[LEVEL]).found
+        plain = lf.simulate(past, steps, X_df=known, privacy="open").forecasts().found
+    mixed = lf.simulate(past, steps, X_df=known, privacy="open").forecasts(level=[LEVEL]).found
     for without, made in zip(plain, mixed, strict=True):
         y, truth = (rows[rows["unique_id"] == made.series].set_index("ds")["y"] for rows in (past, future))
         is_open, (lower, upper) = np.isin(made.times, truth.index), made.bands[LEVEL]

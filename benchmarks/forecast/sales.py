@@ -21,6 +21,7 @@ import ledgerfed as lf
 from benchmarks.forecast import accuracy, accuracy_rivals
 from benchmarks.forecast.accuracy_data import DAY, MEMBERS, PARTS, Case, federations
 from benchmarks.forecast.accuracy_report import TOGETHER, Scored, coverage, errors, geometric_ratio
+from benchmarks.forecast.panels import MODES
 from benchmarks.forecast.shifts import LEAST_COVERED, MOST_LOST, without_the_rule
 from benchmarks.limits import Check, head, say
 
@@ -52,9 +53,9 @@ def pasta(directory: Path, part: str) -> Iterator[tuple[pd.DataFrame, pd.DataFra
             yield table[table["ds"] < origin], table[table["ds"] >= origin]
 
 
-def pasta_scored(past: pd.DataFrame, future: pd.DataFrame) -> Iterator[Scored]:
+def pasta_scored(past: pd.DataFrame, future: pd.DataFrame, privacy: str) -> Iterator[Scored]:
     """Yield each product's forecasts, among them which days are PROMOTED."""
-    federation = lf.simulate(past, HORIZON, X_df=future.drop(columns="y"))
+    federation = lf.simulate(past, HORIZON, X_df=future.drop(columns="y"), privacy=privacy)
     with without_the_rule():
         plain = federation.forecasts().found
     for made, other in zip(federation.forecasts(level=[LEVEL]).found, plain, strict=True):
@@ -73,13 +74,14 @@ def pasta_scored(past: pd.DataFrame, future: pd.DataFrame) -> Iterator[Scored]:
         yield Scored(case, str(made.after), forecasts, (lower[is_open], upper[is_open]))
 
 
-def scored(name: str, directory: Path, part: str) -> list[Scored]:
+def scored(name: str, directory: Path, part: str, privacy: str) -> list[Scored]:
     """Return the cases of one of the RIVALS' sets, with their forecasts."""
     if name == "pasta":
-        return [one for past, future in pasta(directory, part) for one in pasta_scored(past, future)]
+        return [one for past, future in pasta(directory, part) for one in pasta_scored(past, future, privacy)]
     groups, cache = federations(name, directory, part), accuracy_rivals.Cache(None)
     accuracy.fill(cache, [RIVALS[name]], groups, map)
-    found = accuracy.result(name, groups, [*map(accuracy.federated, groups)], cache, [RIVALS[name]])
+    outcomes = [accuracy.federated(members, privacy) for members in groups]
+    found = accuracy.result(name, groups, outcomes, cache, [RIVALS[name]])
     if found.missing:
         raise lf.LedgerFedError(f"no forecast of {found.missing[0]}")
     return [*found.scored]
@@ -92,27 +94,35 @@ def covered(cases: list[Scored], *, promoted: bool) -> float:
     return float(np.concatenate(inside)[is_promoted == promoted].mean())
 
 
-def judged(name: str, cases: list[Scored]) -> Iterator[Check]:
+def judged(name: str, mode: str, cases: list[Scored]) -> Iterator[Check]:
     """Write the row of a set, and yield its checks."""
     clusters, ours, share = [one.federation for one in cases], errors(cases, TOGETHER), coverage(cases).value
     ratio, more = geometric_ratio(ours, errors(cases, RIVALS[name]), clusters), ["", ""]
-    yield Check(f"{name}, over {RIVALS[name]}", ratio.value, MOST_ERROR)
-    yield Check(f"{name}, coverage", share, LEAST_COVERED, is_least=True)
+    yield Check(f"{name}, {mode}, over {RIVALS[name]}", ratio.value, MOST_ERROR)
+    yield Check(f"{name}, {mode}, coverage", share, LEAST_COVERED, is_least=True)
     if PROMOTED in cases[0].forecasts:
         lost, promoted = (
             geometric_ratio(ours, errors(cases, NO_RULE), clusters),
             covered(cases, promoted=True),
         )
         more = [f"{promoted:.0%}, others {covered(cases, promoted=False):.0%}", f"{lost.value:.3f}"]
-        yield Check(f"{name}, coverage of promoted days", promoted, LEAST_COVERED, is_least=True)
-        yield Check(f"{name}, over having no rule", lost.value, MOST_LOST)
-    say(name, len(cases), RIVALS[name], ratio.text(".3f"), f"{share:.0%}", *more)
+        yield Check(f"{name}, {mode}, coverage of promoted days", promoted, LEAST_COVERED, is_least=True)
+        yield Check(f"{name}, {mode}, over having no rule", lost.value, MOST_LOST)
+    say(name, mode, len(cases), RIVALS[name], ratio.text(".3f"), f"{share:.0%}", *more)
 
 
 def checks(directory: Path, part: str = "report") -> Iterator[Check]:
     """Write the table of all sets, and yield its checks."""
     head(
-        "set", "cases", "baseline", "RMSE over it", "80 % interval covers", "of promoted days", "over no rule"
+        "set",
+        "updates",
+        "cases",
+        "baseline",
+        "RMSE over it",
+        "80 % interval covers",
+        "of promoted days",
+        "over no rule",
     )
-    for name in RIVALS:
-        yield from judged(name, scored(name, directory, part))
+    for mode, privacy in MODES.items():
+        for name in RIVALS:
+            yield from judged(name, mode, scored(name, directory, part, privacy))

@@ -22,6 +22,7 @@ import numpy as np
 import pandas as pd
 
 import ledgerfed as lf
+from benchmarks.forecast.panels import MODES
 from benchmarks.forecast.yearly_seasons import long, railway
 from benchmarks.limits import Check, head, say
 from ledgerfed.data.series.arrays import Floats
@@ -102,12 +103,12 @@ def without_the_rule() -> AbstractContextManager[object]:
     return mock.patch.object(forecaster, "with_last_season", lambda together, alone, *_: (together, alone))
 
 
-def measured(case: Case) -> Floats:
+def measured(case: Case, privacy: str) -> Floats:
     """Return the errors of the forecast and of last week's value, the coverage, and a calm week's log ratio.
 
     That is the logarithm of the RMSE over that `without_the_rule`. All are means over members.
     """
-    federation, found = lf.simulate(long(case.rows[:-WEEK]), WEEK), []
+    federation, found = lf.simulate(long(case.rows[:-WEEK]), WEEK, privacy=privacy), []
     made = plain = federation.forecasts(level=[LEVEL]).found
     if case.kind == NO_SHIFT:
         with without_the_rule():
@@ -121,22 +122,33 @@ def measured(case: Case) -> Floats:
     return np.asarray(np.mean(found, axis=0))
 
 
-def judged(kind: str, figures: Floats) -> Iterator[Check]:
+def judged(kind: str, mode: str, figures: Floats) -> Iterator[Check]:
     """Write the row of a table for the `measured` figures [cases, 4], and yield its checks."""
     ours, naive, covered, lost = figures.mean(axis=0)
     drawn = figures[np.random.default_rng(0).integers(len(figures), size=(1000, len(figures)))].mean(axis=1)
     low, high = np.percentile(drawn[:, 0] / drawn[:, 1], [2.5, 97.5])
     to_plain = f"{np.exp(lost):.3f}" if kind == NO_SHIFT else ""
-    say(kind, len(figures), f"{ours / naive:.3f} ({low:.2f} to {high:.2f})", f"{covered:.0%}", to_plain)
-    yield Check(f"{kind}, over last week's value", ours / naive, round(MOST_WORSE * RELEASED[kind], 3))
-    yield Check(f"{kind}, coverage", covered, LEAST_COVERED, is_least=True)
+    say(kind, mode, len(figures), f"{ours / naive:.3f} ({low:.2f} to {high:.2f})", f"{covered:.0%}", to_plain)
+    yield Check(
+        f"{kind}, {mode}, over last week's value", ours / naive, round(MOST_WORSE * RELEASED[kind], 3)
+    )
+    yield Check(f"{kind}, {mode}, coverage", covered, LEAST_COVERED, is_least=True)
     if kind == NO_SHIFT:
-        yield Check(f"{kind}, over having no rule", np.exp(lost), MOST_LOST)
+        yield Check(f"{kind}, {mode}, over having no rule", np.exp(lost), MOST_LOST)
 
 
 def checks(directory: Path, part: str = "report") -> Iterator[Check]:
     """Write the table of all shifts, and yield its checks."""
     cases = [*lockdown(directory)] * (part == "report") + [*generated(part)]
-    head("weeks after", "cases", "error over last week's value", "80 % interval covers", "RMSE over no rule")
-    for kind in dict.fromkeys(case.kind for case in cases):
-        yield from judged(kind, np.array([measured(case) for case in cases if case.kind == kind]))
+    head(
+        "weeks after",
+        "updates",
+        "cases",
+        "error over last week's value",
+        "80 % interval covers",
+        "RMSE over no rule",
+    )
+    for mode, privacy in MODES.items():
+        for kind in dict.fromkeys(case.kind for case in cases):
+            figures = [measured(case, privacy) for case in cases if case.kind == kind]
+            yield from judged(kind, mode, np.array(figures))

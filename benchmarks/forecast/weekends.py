@@ -18,7 +18,7 @@ import pandas as pd
 from scipy.signal import lfilter
 
 import ledgerfed as lf
-from benchmarks.forecast.panels import interval
+from benchmarks.forecast.panels import MODES, interval
 from benchmarks.forecast.yearly_seasons import long
 from benchmarks.limits import Check, head, say
 from ledgerfed.data.series.arrays import Floats
@@ -49,9 +49,9 @@ def counts(days: int, rng: np.random.Generator, members: int = MEMBERS) -> pd.Da
     return pd.DataFrame(columns, times)
 
 
-def measured(rows: pd.DataFrame) -> Floats:
+def measured(rows: pd.DataFrame, privacy: str) -> Floats:
     """Return the logarithms of the RMSE in the last week, [members, DAYS, federated and local]."""
-    played = lf.simulate(long(rows[:-WEEK]), HORIZON).played
+    played = lf.simulate(long(rows[:-WEEK]), HORIZON, privacy=privacy).played
     tested = np.arange(len(rows)) >= len(rows) - WEEK + HORIZON
     is_weekend = np.asarray(rows.index.day_of_week >= 5)
     errors = []
@@ -64,10 +64,12 @@ def measured(rows: pd.DataFrame) -> Floats:
 
 def checks(_: Path) -> Iterator[Check]:
     """Write the table, and yield its checks; no file is read."""
-    head("15 to 20 days known", "federated / local", "worst member")
-    errors = np.array([measured(counts(days + 7, np.random.default_rng(days))) for days in HISTORIES])
-    for place, name in enumerate(DAYS):
-        lost = errors[:, :, place, 0] - errors[:, :, place, 1]
-        ratio = interval(lost.mean(axis=1))
-        say(name, "{:.3f} ({:.2f} to {:.2f})".format(*ratio), f"{np.exp(lost.max()):.2f}")
-        yield Check(f"15 to 20 days, {name}, open / local", ratio[0], MOST_ERROR)
+    head("15 to 20 days known", "updates", "federated / local", "worst member")
+    tables = [counts(days + 7, np.random.default_rng(days)) for days in HISTORIES]
+    for mode, privacy in MODES.items():
+        errors = np.array([measured(rows, privacy) for rows in tables])
+        for place, name in enumerate(DAYS):
+            lost = errors[:, :, place, 0] - errors[:, :, place, 1]
+            ratio = interval(lost.mean(axis=1))
+            say(name, mode, "{:.3f} ({:.2f} to {:.2f})".format(*ratio), f"{np.exp(lost.max()):.2f}")
+            yield Check(f"15 to 20 days, {name}, {mode} / local", ratio[0], MOST_ERROR)

@@ -61,9 +61,9 @@ def covered(rows: pd.DataFrame) -> float:
     return float(rows["y"].between(rows[f"ledgerfed-lo-{LEVEL}"], rows[f"ledgerfed-hi-{LEVEL}"]).mean())
 
 
-def against_earlier_years(wide: pd.DataFrame, h: int, year: int, **windows: Any) -> str:
+def against_earlier_years(wide: pd.DataFrame, h: int, year: int, privacy: str, **windows: Any) -> str:
     """Return a line on the errors beside the mean of the same weekday in the three previous years."""
-    rows = lf.simulate(long(wide), h).cross_validation(level=[LEVEL], **windows)
+    rows = lf.simulate(long(wide), h, privacy=privacy).cross_validation(level=[LEVEL], **windows)
     rows = rows.merge(long(sum(wide.shift(year * back) for back in YEARS) / len(YEARS), "earlier"))
     ahead = rows["ds"] - rows["cutoff"]
     return (
@@ -72,7 +72,9 @@ def against_earlier_years(wide: pd.DataFrame, h: int, year: int, **windows: Any)
     )
 
 
-def with_six_months(wide: pd.DataFrame, h: int, half_year: int, stride: int, origins: int) -> str:
+def with_six_months(
+    wide: pd.DataFrame, h: int, half_year: int, privacy: str, stride: int, origins: int
+) -> str:
     """Return a line on the errors of members with six months of rows, over their errors alone.
 
     At each origin another quarter of the series is cut to six months; the others keep their years.
@@ -82,7 +84,8 @@ def with_six_months(wide: pd.DataFrame, h: int, half_year: int, stride: int, ori
         known = wide.iloc[: len(wide) - h - stride * number].copy()
         short = list(wide.columns[number % 4 :: 4])
         known.loc[known.index[:-half_year], short] = np.nan
-        for one in lf.simulate(long(known), h).forecasts(df=long(known[short]), level=[LEVEL]).found:
+        federation = lf.simulate(long(known), h, privacy=privacy)
+        for one in federation.forecasts(df=long(known[short]), level=[LEVEL]).found:
             lower, upper = one.bands[LEVEL]
             columns = {"unique_id": one.series, "ds": one.times, "ledgerfed": one.mean, "alone": one.alone}
             band = {f"ledgerfed-lo-{LEVEL}": lower, f"ledgerfed-hi-{LEVEL}": upper}
@@ -101,15 +104,19 @@ def main() -> None:
     """Print the four figures."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("rki", help="the table of consultations")
-    illness = pd.read_csv(parser.parse_args().rki, parse_dates=["ds"], index_col="ds")
+    parser.add_argument("--privacy", choices=["secure-sum", "open"], default="secure-sum")
+    asked = parser.parse_args()
+    privacy = asked.privacy
+    illness = pd.read_csv(asked.rki, parse_dates=["ds"], index_col="ds")
     warnings.simplefilter("ignore", UserWarning)  # notes on single forecasts
     weeks = len(illness) - 52 * len(YEARS) - 6
     say("over the mean of the three previous years")
-    say(f"  illness: {against_earlier_years(illness, 7, 52, n_windows=weeks, step_size=1)}")
-    say(f"  railway: {against_earlier_years(railway().iloc[-2557:], 30, 364, n_windows=25, step_size=29)}")
+    say(f"  illness: {against_earlier_years(illness, 7, 52, privacy, n_windows=weeks, step_size=1)}")
+    seven_years = railway().iloc[-2557:]
+    say(f"  railway: {against_earlier_years(seven_years, 30, 364, privacy, n_windows=25, step_size=29)}")
     say("with six months of rows, over the local forecast")
-    say(f"  illness: {with_six_months(illness, 7, 26, stride=2, origins=26)}")
-    say(f"  railway: {with_six_months(railway().iloc[-1826:], 30, 182, stride=30, origins=12)}")
+    say(f"  illness: {with_six_months(illness, 7, 26, privacy, stride=2, origins=26)}")
+    say(f"  railway: {with_six_months(railway().iloc[-1826:], 30, 182, privacy, stride=30, origins=12)}")
 
 
 if __name__ == "__main__":

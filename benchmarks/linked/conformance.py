@@ -72,7 +72,7 @@ def measure_whole_run(draw: Draw, table: Table) -> None:
             "the same with scores": ({"score": scores}, {"score": new_scores}),
         }
         for row, (trained, tested) in studies.items():
-            federation = lf.simulate_risk(linked, {**data.own, **trained})
+            federation = lf.simulate_risk(linked, {**data.own, **trained}, privacy="open")
             risks = federation.predict(cases, {**data.own, **tested}).risk.to_numpy()
             table.add(row, "AUROC", auroc(y, risks))
             table.add(row, "calibration slope", calibration(y, risks)[1])

@@ -1,4 +1,4 @@
-"""Measures the Transformer's forecasts beside the linear task's, with the defaults of `ledgerfed.simulate`.
+"""Measures the Transformer's forecasts beside the linear task's, both with open updates.
 
     python benchmarks/network/network_forecasts.py DIRECTORY [NAME ...] [--scoring-loss plain] [--shuffle]
 

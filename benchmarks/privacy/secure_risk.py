@@ -111,7 +111,7 @@ def compared(trial: Trial, *, with_open: bool = True) -> Figures:
     yield from mean_measures("one pass", on_test_cases(one_pass, tests).table())
     if with_open:
         scenario = trial.scenario
-        fed = trained(scenario, **trial.options)
+        fed = trained(scenario, privacy="open", **trial.options)
         yield from mean_measures("open", fed.compare(scenario.test, scenario.tested))
     yield from honest_failures("", trial.fed.trained)
     yield "sums", len(trial.fed.rounds())

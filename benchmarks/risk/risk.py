@@ -12,6 +12,7 @@ import sys
 import warnings
 from collections import defaultdict
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -61,9 +62,9 @@ def federated(fed: lf.RiskSimulation, found: pd.DataFrame) -> Figures:
     yield "honest updates rejected", refused(fed, [])
 
 
-def against_rivals(scenario: data.Scenario) -> Figures:
+def against_rivals(scenario: data.Scenario, privacy: str) -> Figures:
     """Yield the federation's figures beside the best of 15 local models and of 6 pooled LightGBM models."""
-    fed, train = trained(scenario), scenario.train
+    fed, train = trained(scenario, privacy=privacy), scenario.train
     found = by_member(fed, scenario)
     yield from federated(fed, found)
     X, y, tests, truth = (
@@ -88,10 +89,10 @@ def plainly(scenario: data.Scenario, **options: Any) -> Figures:
     yield from federated(fed, by_member(fed, scenario))
 
 
-def without_labs(folder: Path, seed: int) -> Figures:
+def without_labs(folder: Path, seed: int, privacy: str) -> Figures:
     scenario, lacking = data.icu(folder, seed), [f"m{k:02}" for k in range(1, 20, 2)]
-    whole = by_member(trained(scenario), scenario)["auroc", "federated"].drop(lacking)
-    fed = trained(scenario.lacking("labs", lacking))
+    whole = by_member(trained(scenario, privacy=privacy), scenario)["auroc", "federated"].drop(lacking)
+    fed = trained(scenario.lacking("labs", lacking), privacy=privacy)
     found = by_member(fed, scenario)["auroc"]
     yield "without labs: auroc", found.federated[lacking].mean()
     yield "without labs, local: auroc", found.local[lacking].mean()
@@ -102,9 +103,11 @@ def without_labs(folder: Path, seed: int) -> Figures:
 
 def attacked(folder: Path, seed: int, kinds: dict[str, Any]) -> Figures:
     scenario = data.icu(folder, seed)
-    clean = by_member(trained(scenario), scenario)["log_loss", "federated"].drop(BYZANTINE).mean()
+    clean = (
+        by_member(trained(scenario, privacy="open"), scenario)["log_loss", "federated"].drop(BYZANTINE).mean()
+    )
     for name, attack in kinds.items():
-        fed = trained(scenario, byzantine=dict.fromkeys(BYZANTINE, attack))
+        fed = trained(scenario, byzantine=dict.fromkeys(BYZANTINE, attack), privacy="open")
         loss, verdicts = (
             by_member(fed, scenario)["log_loss", "federated"].drop(BYZANTINE).mean(),
             fed.verdicts(),
@@ -115,9 +118,9 @@ def attacked(folder: Path, seed: int, kinds: dict[str, Any]) -> Figures:
         yield f"{name}: rounds", len(fed.rounds())
 
 
-def natural(scenario: data.Scenario) -> Figures:
+def natural(scenario: data.Scenario, privacy: str) -> Figures:
     """Yield each site's log loss, beside that of its own cross-validated logistic model in its own units."""
-    fed, train, test = trained(scenario), scenario.train, scenario.test
+    fed, train, test = trained(scenario, privacy=privacy), scenario.train, scenario.test
     found, X, tests = by_member(fed, scenario), features(fed, train), features(fed, test)
     for name, row in found.iterrows():
         ours, asked = (train.member == name).to_numpy(), (test.member == name).to_numpy()
@@ -132,7 +135,7 @@ def like_statsmodels(folder: Path, seed: int) -> Figures:
     """Yield the largest differences from statsmodels' fit of the pooled rows, in its standard errors."""
     scenario = data.icu(folder, seed)
     table = last_values(scenario)
-    fed = lf.simulate_risk(scenario.train, {"all": table}, "member", ridge=0)
+    fed = lf.simulate_risk(scenario.train, {"all": table}, "member", ridge=0, privacy="open")
     ours = fed.coefficients().set_index("feature")
     X = table.drop(columns="unique_id").assign(intercept=1.0)[ours.index]
     theirs = sm.Logit(scenario.train.y.to_numpy(), X).fit(disp=False)
@@ -156,7 +159,11 @@ def last_values(scenario: data.Scenario) -> pd.DataFrame:
 def disclosed(folder: Path, seed: int) -> Figures:
     """Yield what a partner that has a patient's record reads from a member's first update."""
     scenario, seen = data.icu(folder, seed), list[RiskTask]()
-    trained(scenario, byzantine={name: lambda task: seen.append(task) or task for name in ("m01", "m02")})
+    trained(
+        scenario,
+        privacy="open",
+        byzantine={name: lambda task: seen.append(task) or task for name in ("m01", "m02")},
+    )
     ours, theirs = (task.cohort for task in seen)
     config = risk_configuration("test", seen[0].basis, 20)
     step = Step.of(seen[0].update(RoundStart(config, 1, 0, config.genesis_model())))
@@ -168,10 +175,29 @@ def disclosed(folder: Path, seed: int) -> Figures:
     yield "the patient's outcome: auroc", auroc(ours.y, X[: len(ours)] @ inverse @ step.moment[common])
 
 
-STUDIES: dict[str, Callable[[Path, int], Figures]] = {
-    "icu": lambda folder, seed: against_rivals(data.icu(folder, seed)),
-    "icu-set-b": lambda folder, seed: against_rivals(data.icu(folder, seed, set_b=True)),
+def in_both_modes(studies: dict[str, Callable[..., Figures]]) -> dict[str, Callable[[Path, int], Figures]]:
+    """Return each study with hidden updates, the default, and as NAME-open with open ones."""
+    return {
+        name + suffix: partial(study, privacy=privacy)
+        for name, study in studies.items()
+        for suffix, privacy in (("", "secure-sum"), ("-open", "open"))
+    }
+
+
+_OF_ACCURACY: dict[str, Callable[..., Figures]] = {
+    "icu": lambda folder, seed, privacy: against_rivals(data.icu(folder, seed), privacy),
+    "icu-set-b": lambda folder, seed, privacy: against_rivals(data.icu(folder, seed, set_b=True), privacy),
     "labs": without_labs,
+    "engines": lambda folder, seed, privacy: against_rivals(data.engines(folder, seed), privacy),
+    "engine-log": lambda folder, seed, privacy: plainly(
+        data.engine_log(folder, seed), horizon=data.HORIZON, privacy=privacy
+    ),
+    "types-200": lambda folder, seed, privacy: natural(data.icu_types(folder, seed, 200), privacy),
+    "types": lambda folder, seed, privacy: natural(data.icu_types(folder, seed, None), privacy),
+    "heart": lambda folder, seed, privacy: natural(data.heart(folder, seed), privacy),
+}
+STUDIES: dict[str, Callable[[Path, int], Figures]] = {
+    **in_both_modes(_OF_ACCURACY),
     "attacks": lambda folder, seed: attacked(
         folder,
         seed,
@@ -180,11 +206,6 @@ STUDIES: dict[str, Callable[[Path, int], Figures]] = {
     "claims": lambda folder, seed: attacked(
         folder, seed, {"one is large": Ring(large=1), "all large, freezing": Ring(True, large=4)}
     ),
-    "engines": lambda folder, seed: against_rivals(data.engines(folder, seed)),
-    "engine-log": lambda folder, seed: plainly(data.engine_log(folder, seed), horizon=data.HORIZON),
-    "types-200": lambda folder, seed: natural(data.icu_types(folder, seed, 200)),
-    "types": lambda folder, seed: natural(data.icu_types(folder, seed, None)),
-    "heart": lambda folder, seed: natural(data.heart(folder, seed)),
     "statsmodels": like_statsmodels,
     "disclosure": disclosed,
 }

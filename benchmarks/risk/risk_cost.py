@@ -25,7 +25,7 @@ from pathlib import Path
 import ledgerfed as lf
 folder = Path(sys.argv[1])
 tables = {name: folder / f"{name}.parquet" for name in ("vitals", "labs", "bedside", "patients")}
-fed = lf.simulate_risk(folder / "train.parquet", tables, "member")
+fed = lf.simulate_risk(folder / "train.parquet", tables, "member", privacy="open")
 fed.predict(folder / "test.parquet", tables)
 peak = [line.split()[1] for line in open("/proc/self/status") if line.startswith("VmHWM")]
 print(time.process_time(), peak[0])

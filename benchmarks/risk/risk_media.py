@@ -110,7 +110,9 @@ def measured(scenario: Scenario, seed: int, cache: Path) -> pd.DataFrame | None:
     (train, test), tables = dealt(scenario, seed), scenario.tables
     with warnings.catch_warnings(action="ignore"):  # of members with too few events, which is the scenario
         try:
-            fed = lf.simulate_risk(train, modalities=tables(train), member_col="site", cache=cache)
+            fed = lf.simulate_risk(
+                train, modalities=tables(train), member_col="site", cache=cache, privacy="open"
+            )
         except InvalidValueError as error:
             sys.stderr.write(f"{scenario.name}, seed {seed}: {error}\n")
             return None

@@ -19,7 +19,7 @@ import statsmodels.api as sm
 
 import ledgerfed as lf
 from benchmarks.risk import risk_data as data
-from benchmarks.risk.risk import Figures, by_member, main, trained
+from benchmarks.risk.risk import Figures, by_member, in_both_modes, main, trained
 from benchmarks.risk.risk_attacks import shuffled_labels
 from ledgerfed.data.metrics import log_loss
 
@@ -81,7 +81,7 @@ def pooled(folder: Path) -> pd.DataFrame:
 
 def counted(folder: Path, _seed: int) -> Figures:
     """Yield the share of rows that count, and the log odds' distance from the pooled, in its errors."""
-    for privacy in ("open", "secure-sum"):
+    for privacy in ("secure-sum", "open"):
         fed, truth = countries(folder, privacy), pooled(folder)
         cases, ours = fed.cases().set_index("member"), terms(fed).reindex(truth.index)
         off = (ours.coefficient - truth.coefficient).abs() / truth.std_error
@@ -110,7 +110,7 @@ def hiding(folder: Path, seed: int) -> Figures:
     honest, error = terms(countries(folder, "open")).loc["aspirin"], pooled(folder).std_error.aspirin
     yield "honest: odds ratio", honest.odds_ratio
     for name, scenario in lies.items():
-        fed = trained(scenario)
+        fed = trained(scenario, privacy="open")
         lied = terms(fed).loc["aspirin"]
         yield from ((f"{name}: its weight", largest_weight(fed)), (f"{name}: odds ratio", lied.odds_ratio))
         yield f"{name}: move in pooled errors", (lied.coefficient - honest.coefficient) / error
@@ -129,16 +129,16 @@ def lying(folder: Path, seed: int) -> Figures:
     def loss(fed: lf.RiskSimulation) -> float:
         return log_loss(test.y.to_numpy(float), fed.predict(test[["unique_id"]]).risk.to_numpy())
 
-    clean = loss(trained(scenario))
+    clean = loss(trained(scenario, privacy="open"))
     for name, attack in {"flipped": "flip", "shuffled": shuffled_labels}.items():
-        fed = trained(scenario, byzantine={LARGEST: attack})
+        fed = trained(scenario, byzantine={LARGEST: attack}, privacy="open")
         yield f"{name}: log loss over clean", loss(fed) / clean
         yield f"{name}: its weight", largest_weight(fed)
 
 
-def gains(scenario: data.Scenario) -> Figures:
+def gains(scenario: data.Scenario, privacy: str) -> Figures:
     """Yield means over the sites whose test patients have both outcomes."""
-    found = by_member(trained(scenario), scenario)
+    found = by_member(trained(scenario, privacy=privacy), scenario)
     found = found[found["auroc"].notna().all(axis=1)]
     for measure in ("auroc", "log_loss"):
         yield from ((f"{model}: {measure}", value) for model, value in found[measure].mean().items())
@@ -150,8 +150,14 @@ STUDIES: dict[str, Callable[[Path, int], Figures]] = {
     "counted": counted,
     "hiding": hiding,
     "lying": lying,
-    "countries": lambda folder, seed: gains(split(sites(folder, "COUNTRY"), seed)),
-    "hospitals": lambda folder, seed: gains(split(sites(folder, "HOSPNUM", MID_SIZED), seed)),
+    **in_both_modes(
+        {
+            "countries": lambda folder, seed, privacy: gains(split(sites(folder, "COUNTRY"), seed), privacy),
+            "hospitals": lambda folder, seed, privacy: gains(
+                split(sites(folder, "HOSPNUM", MID_SIZED), seed), privacy
+            ),
+        }
+    ),
 }
 
 if __name__ == "__main__":

@@ -25,7 +25,11 @@ import ledgerfed as lf
 from ledgerfed.data.censoring import censoring_weights, concordance
 from ledgerfed.data.metrics import all_measures
 
-MODES = {"open": {}, "secure aggregation": {"privacy": "secure-sum"}, "epsilon 3": {"epsilon": 3}}
+MODES = {
+    "secure aggregation": {"privacy": "secure-sum"},
+    "open": {"privacy": "open"},
+    "epsilon 3": {"epsilon": 3},
+}
 BASELINE = "AGE,SEX,RCONSC,RSBP,RDELAY,RATRIAL,STYPE,RXASP"
 HAZARDS = {"falling": (0.35, 0.22), "constant": (1.0, 0.15), "rising": (4.0, 0.002)}
 """The Weibull shape, and the usual risk in the first horizon."""

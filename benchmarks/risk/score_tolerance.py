@@ -55,7 +55,12 @@ def rounds() -> Iterator[ScoreInputs]:
         ):
             warnings.simplefilter("ignore")
             lf.simulate_risk(
-                outcomes, {"table": table}, "site", ridge=ridge, byzantine={"0": "flip"} if flips else {}
+                outcomes,
+                {"table": table},
+                "site",
+                ridge=ridge,
+                privacy="open",
+                byzantine={"0": "flip"} if flips else {},
             )
         yield from (call.args[0] for call in asked.call_args_list)
 

@@ -49,7 +49,7 @@ def in_the_open(folder: Path, seed: int) -> Figures:
     by_events = scenario.train.groupby("member").y.sum()[TINY]
     for count in LIARS:
         attacks = dict.fromkeys(by_events.nlargest(count).index, tiny_ring(count, SENDABLE, HOSPITAL))
-        yield from of_global(f"{count} liars", trained(scenario, byzantine=attacks), scenario)
+        yield from of_global(f"{count} liars", trained(scenario, byzantine=attacks, privacy="open"), scenario)
 
 
 def hidden(folder: Path, seed: int, stays: int = 1) -> Figures:
@@ -65,7 +65,7 @@ def hidden(folder: Path, seed: int, stays: int = 1) -> Figures:
 def event_rate(folder: Path, seed: int) -> Figures:
     scenario = bedside(folder, seed)
     for count in LIARS:
-        fed = trained(scenario, byzantine=dict.fromkeys(BYZANTINE[:count], false_event_rate))
+        fed = trained(scenario, byzantine=dict.fromkeys(BYZANTINE[:count], false_event_rate), privacy="open")
         yield from of_global(f"{count} liars", fed, scenario)
 
 

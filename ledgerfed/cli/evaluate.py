@@ -44,8 +44,8 @@ def evaluate(
     """Benchmark ledgerfed on the public data that it ships.
 
     For forecasts and risks it measures the rounds to converge, the bytes sent, federated errors against the
-    local and centralized baselines, and fairness. It takes some minutes, and goes on where it was
-    interrupted.
+    local and centralized baselines, and fairness: first with hidden updates, as in a study, then with open
+    ones. It takes some minutes, and goes on where it was interrupted.
 
     It reads none of your data. `ledgerfed compare` measures on your tables, and `ledgerfed accuracy` scores
     a real node's past forecasts.

@@ -205,7 +205,9 @@ def test_the_commands_audit_a_hazard_that_real_nodes_fitted_on_a_chain(tmp_path)
     log["plant"] = [f"plant {machine % 4}" for machine in range(machines)]
     sensors = pd.DataFrame({"unique_id": range(machines), "ds": 0, "wear": wear})
     chosen = {"horizon": 20, "every": 20, "encoders": {"sensors": {"statistics": ["last"]}}, "ridge": 1}
-    fitted = lf.simulate_risk(log, {"sensors": sensors}, "plant", workspace=workspace, **chosen)
+    fitted = lf.simulate_risk(
+        log, {"sensors": sensors}, "plant", workspace=workspace, privacy="open", **chosen
+    )
     bundle, page = tmp_path / "bundle.zip", tmp_path / "report.html"
     assert called("audit", "export", "--dir", workspace, "-o", str(bundle)).code == 0
     verified = called("audit", "verify", str(bundle), "--report", str(page), "--json")

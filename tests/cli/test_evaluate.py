@@ -32,12 +32,14 @@ def test_a_quick_trial_measures_forecasts_beside_every_rival_and_is_kept(tmp_pat
         assert 0.2 < min(ratios) <= found["ratio"] <= max(ratios) == found["worst"] < 5
     assert json.loads((tmp_path / "results.json").read_text("utf-8"))["series"] == series
     assert (tmp_path / "errors.png").read_bytes().startswith(b"\x89PNG")
-    (measures,) = ended.document["measures"]
-    assert json.loads((tmp_path / "results.json").read_text("utf-8"))["measures"] == [measures]
+    measures, with_open = ended.document["measures"]
+    assert (measures["privacy"], with_open["privacy"]) == ("secure-sum", "open")
+    assert measures["to_alone"] != with_open["to_alone"]
+    assert json.loads((tmp_path / "results.json").read_text("utf-8"))["measures"] == [measures, with_open]
     assert measures["to_centralized"]["ratio"] == rivals["pooled"]["ratio"]
     assert measures["worst_member"] == rivals["alone"]["worst"]
     assert 1 <= measures["rounds_to_converge"] <= 5
-    assert measures["bytes_per_round"] > 100
+    assert with_open["bytes_per_round"] > 100
     written = {kept: kept.stat().st_mtime_ns for kept in (tmp_path / "parts").iterdir()}
     assert len(written) == 2  # ledgerfed's part and the rivals'
     again = quick(tmp_path)
@@ -52,7 +54,10 @@ def test_a_quick_trial_measures_forecasts_beside_every_rival_and_is_kept(tmp_pat
 def test_the_risk_task_has_the_four_measures_too(tmp_path: Path) -> None:
     ended = called("evaluate", "risk", "--json", "--dir", str(tmp_path), "--workers", "1")
     assert ended.code == 0, ended.err
-    (found,), (rounds,) = ended.document["measures"], ended.document["convergence"]
+    (hidden, found), (sums, rounds) = ended.document["measures"], ended.document["convergence"]
+    assert (hidden["privacy"], hidden["bytes_per_round"]) == ("secure-sum", None)
+    assert hidden["to_alone"]["high"] < 1
+    assert hidden["rounds_to_converge"] == len(sums["errors"])
     assert found["to_alone"]["low"] < found["to_alone"]["ratio"] < found["to_alone"]["high"] < 1
     assert found["to_centralized"]["ratio"] == pytest.approx(1, abs=0.05)
     assert 1 < found["rounds_to_converge"] <= len(rounds["errors"])

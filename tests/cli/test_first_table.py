@@ -167,7 +167,7 @@ def test_unclear_roles_are_asked_for_with_the_likely_answers(table, command, lis
 
 def test_a_follow_up_time_among_the_predictors_is_named_above_the_verdict():
     ended = simulated(BASE.assign(hospital=ROW % 2, time=TIMES, died=Y), f"{RISK} died --member-col hospital")
-    heading, alarm, _, answer, *_ = ended.out.splitlines()
+    heading, _mode, alarm, _, answer, *_ = ended.out.splitlines()
     assert f"died = 1 ({Y.sum()} events) in 160 subjects" in heading
     assert heading.endswith("age, cholesterol, time.")
     assert alarm.startswith("warning: t.csv: the predictor 'time' seems to be the follow-up time")

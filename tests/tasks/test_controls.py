@@ -31,7 +31,7 @@ def survival():
 
 def test_noise_with_early_deaths_is_at_chance_in_every_way(survival, tmp_path):
     study, new = (early_deaths(np.random.default_rng(seed)) for seed in (0, 1))
-    figures = noise.by_python(study, new, tmp_path)
+    figures = noise.by_python(study, new, tmp_path, "open")
     figures["cross-validated"] = noise.above_chance(survival[1].compare())
     ways = noise.PYTHON, noise.NODE, noise.EXPORT, "cross-validated"
     assert max(figures[way] for way in ways) < 0.08
@@ -65,14 +65,14 @@ def test_machines_that_wear_out_show_what_elapsed_time_achieves():
 @pytest.mark.slow
 @pytest.mark.parametrize("layout", ["plain", "repeated timestamps"])
 def test_a_log_of_unrelated_sensors_is_refused_and_its_printed_command_claims_nothing(layout):
-    figures = logs.draw(layout, 5, 0)
+    figures = logs.draw(layout, 5, 0, "open")
     assert figures[logs.REFUSED]
     assert not figures[noise.PAYS]
 
 
 @pytest.mark.slow
 def test_the_printed_command_finds_a_sensor_that_rises_before_the_alarms():
-    assert logs.draw(logs.WARNED, 40, 0)[noise.COMMAND] > 0.2
+    assert logs.draw(logs.WARNED, 40, 0, "open")[noise.COMMAND] > 0.2
 
 
 def test_the_strongest_single_predictors_begin_with_a_planted_leak():
@@ -162,7 +162,7 @@ def test_a_hospitals_linked_scores_do_not_give_its_outcomes_back(monkeypatch):
 
 
 def test_alike_sites_keep_their_weights_and_an_unlike_one_alone_is_called_so():
-    assert not alike.generated(8, 40, 3).why.str.contains("unlike").any()
+    assert not alike.generated(8, 40, 3, "open").why.str.contains("unlike").any()
     rng = np.random.default_rng(0)
     table = (
         pd.DataFrame(rng.normal(size=(1600, 3)).round(2)).add_prefix("x").assign(member=np.arange(1600) % 8)

@@ -10,7 +10,7 @@ import pandas as pd
 
 from benchmarks.risk.conformance.fits import LIGHTGBM, LOCAL, LOGISTIC, MODES, Row
 
-BELOW_LIGHTGBM = {"open": 0.025, "secure": 0.03}
+BELOW_LIGHTGBM = {"secure": 0.03, "open": 0.025}
 MOST_ROUNDS = 20
 ABOVE_SCIKIT_LEARN = 0.01
 """The share of the log loss by which two equally good ridges differ on a few splits."""

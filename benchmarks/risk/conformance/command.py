@@ -1,4 +1,4 @@
-"""Holds `simulate_risk` to pooled models on public data, with open updates and under secure aggregation.
+"""Holds `simulate_risk` to pooled models on public data, under secure aggregation and with open updates.
 
     python -m benchmarks.risk.conformance FOLDER [NAME ...] [--jobs 2]
 

@@ -24,7 +24,8 @@ from benchmarks.risk.machine_data import KEYS, MachineSet
 from ledgerfed.data.metrics import log_loss
 from ledgerfed.data.series.arrays import Floats
 
-MODES = {"open": "open", "secure": "secure-sum"}
+MODES = {"secure": "secure-sum", "open": "open"}
+"""The default first."""
 LOGISTIC, LIGHTGBM, ALONE = "pooled logistic", "pooled LightGBM", "alone"
 LOCAL = ("local, few cases", "local, all cases")
 FEW, FEWEST_OF_EACH = 100, 3
@@ -170,7 +171,9 @@ def _local_losses(data: MachineSet) -> dict[str, float]:
         )
         for cases in (data.train, data.test)
     )
-    compared = lf.simulate_risk(*train, min_events=1, on_progress=lambda _: None).compare(*test)
+    compared = lf.simulate_risk(*train, privacy="open", min_events=1, on_progress=lambda _: None).compare(
+        *test
+    )
     return dict(compared.loc[compared.model == "local", ["member", "log_loss"]].itertuples(index=False))
 
 

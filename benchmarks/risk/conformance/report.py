@@ -53,13 +53,13 @@ def _defaults(results: Results) -> Cells:
 
 def _layout(results: Results) -> Cells:
     own = ", ".join(_cell(results[f"{mode}, own kind"].auroc) for mode in MODES)
-    return {"own kind: open, secure": own, **_defaults(results)}
+    return {"own kind: secure, open": own, **_defaults(results)}
 
 
 def _rules(results: Results) -> Cells:
     models = [f"{mode}, rules" for mode in MODES]
     return {
-        "no rules: open, secure": ", ".join(_cell(results[mode].auroc) for mode in MODES),
+        "no rules: secure, open": ", ".join(_cell(results[mode].auroc) for mode in MODES),
         **_accuracy(results, [*models, LIGHTGBM]),
         "most rounds": ", ".join(str(results[model].rounds.max()) for model in models),
     }

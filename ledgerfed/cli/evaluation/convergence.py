@@ -5,10 +5,11 @@ Rules:
   the last round. A round that is aborted counts, and leaves the model as it was;
 - its error is measured on the members' own rows: the one-step RMSE of forecasts, as a geometric mean over
   series, and the mean log loss of risks;
-- a forecast federation has no end, so it plays ROUNDS rounds on the same rows. A risk federation plays until
-  the protocol declares the fit converged;
+- a forecast federation has no end. With open updates it plays ROUNDS rounds on the same rows, and with hidden
+  ones a sum for each batch. A risk federation plays until the protocol declares the fit converged;
 - the bytes are those of the payload that a member reveals, counted once. Signatures, scores, the network's
-  envelopes and copies to further peers are not counted.
+  envelopes and copies to further peers are not counted. A hidden update has none, since a simulation makes
+  no shares or proofs.
 """
 
 from __future__ import annotations

@@ -13,15 +13,20 @@ from ledgerfed.cli.evaluation.baselines import of_rivals, of_table, rival_errors
 from ledgerfed.cli.evaluation.federated import forecast_errors, known_at
 from ledgerfed.cli.evaluation.four_measures import forecast_measures, risk_measures
 from ledgerfed.cli.evaluation.pieces import Piece, fingerprint
+from ledgerfed.cli.evaluation.ratios import WITH_OPEN
 from ledgerfed.cli.evaluation.tables import RISK, Case, Table, find_cases
 from ledgerfed.data.datasets import liver
 from ledgerfed.data.series import Panel
+from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.tasks.forecast.model.plugins import model_files
 from ledgerfed.tasks.forecast.model.zero_shot import place
 from ledgerfed.tasks.forecast.simulation.backtest import most_tested, places
+from ledgerfed.tasks.forecast.simulation.comparison import TOGETHER
 
 FEW: Final = 4
 """How many series a quick trial has."""
+_MODES: Final = (SECURE_SUM, OPEN)
+"""The default first."""
 Trial = tuple[str, str, int, int | None]
 """A trial's name, that of the case, the number of the table, and how many series it has at most."""
 
@@ -40,12 +45,17 @@ class Plan:
         return (*self.risk, *self.rivals, *self.own)
 
     def results(self, found: Mapping[Piece, Mapping[str, Any]]) -> dict[str, Any]:
-        """Return results.json: errors by `series`, `convergence` by trial, `measures` and `notes`."""
+        """Return results.json: errors by `series`, `convergence` and `measures` by mode, and `notes`."""
         own, risk = ([found[piece] for piece in pieces] for pieces in (self.own, self.risk))
         rivals = [found[piece] for piece in self.rivals] or [{}] * len(own)
         series = [one for pair in zip(own, rivals, strict=True) for one in _series(*pair)]
-        rounds = [one["rounds"] for one in (*own, *risk)]
-        measures = [*map(asdict, forecast_measures(series, rounds)), *(one["measures"] for one in risk)]
+        rounds: list[Mapping[str, Any]] = []
+        measures: list[Mapping[str, Any]] = []
+        for mode in _MODES:
+            of_forecasts = [one["rounds"][mode] for one in own]
+            rounds += [*of_forecasts, *(one["rounds"][mode] for one in risk)]
+            measures += map(asdict, forecast_measures(series, of_forecasts, mode))
+            measures += [one["measures"][mode] for one in risk]
         notes = [note for one in own for note in one["notes"]]
         return {"series": series, "convergence": rounds, "measures": measures, "notes": notes}
 
@@ -84,7 +94,7 @@ def _risk_trial() -> Piece:
 
 
 def do(trial: Trial) -> dict[str, Any]:
-    """Return ledgerfed's errors for each series of a table, with its line, and how the rounds went."""
+    """Return ledgerfed's errors for each series of a table, with its line, and the rounds by mode."""
     from ledgerfed.data.tables.grid.regular import CounterWarning
     from ledgerfed.sdk.simulate import simulate
 
@@ -94,14 +104,22 @@ def do(trial: Trial) -> dict[str, Any]:
     notes: list[str] = []
     # A dryer that heats up rises as a counter does, and `evaluate` has no --agg.
     with warnings.catch_warnings(action="ignore", category=CounterWarning):
-        errors = forecast_errors(panels, cutoffs, h, lambda note: notes.append(f"{trial[0]}: {note}"))
-        played = simulate(known_at(panels, cutoffs[0]), h, rounds=convergence.ROUNDS).played
+        hidden, shown = (forecast_errors(panels, cutoffs, h, notes.append, mode) for mode in _MODES)
+        known = known_at(panels, cutoffs[0])
+        played = {
+            SECURE_SUM: simulate(known, h, privacy=SECURE_SUM).played,
+            OPEN: simulate(known, h, privacy=OPEN, rounds=convergence.ROUNDS).played,
+        }
+    errors = {name: own | {WITH_OPEN: shown[name][TOGETHER]} for name, own in hidden.items() if name in shown}
     return {
         "series": [
             {"line": lines[name], "trial": trial[0], "series": name, **e} for name, e in errors.items()
         ],
-        "rounds": {"trial": trial[0], **convergence.of_forecasts(played)},
-        "notes": notes,
+        "rounds": {
+            mode: {"trial": trial[0], "privacy": mode, **convergence.of_forecasts(played[mode])}
+            for mode in _MODES
+        },
+        "notes": [f"{trial[0]}: {note}" for note in dict.fromkeys(notes)],
     }
 
 
@@ -112,12 +130,15 @@ def do_rivals(trial: Trial) -> dict[str, Any]:
 
 
 def do_risk(_: None) -> dict[str, Any]:
-    """Return the four measures of the liver trial's clinics, cross-validated by patient."""
+    """Return the four measures of the liver trial's clinics by mode, cross-validated by patient."""
     from ledgerfed.tasks.risk.simulation.simulate import simulate_risk
 
-    federation = simulate_risk(*liver.load_liver(), "clinic")
-    rounds = {"trial": RISK, **convergence.of_risks(federation.trained)}
-    return {"measures": asdict(risk_measures(federation.held_out(), rounds)), "rounds": rounds}
+    measures, rounds = {}, {}
+    for mode in _MODES:
+        federation = simulate_risk(*liver.load_liver(), "clinic", privacy=mode)
+        rounds[mode] = {"trial": RISK, "privacy": mode, **convergence.of_risks(federation.trained)}
+        measures[mode] = asdict(risk_measures(federation.held_out(), rounds[mode], mode))
+    return {"measures": measures, "rounds": rounds}
 
 
 def _series(own: Mapping[str, Any], rivals: Mapping[str, Any]) -> list[dict[str, Any]]:

@@ -36,15 +36,20 @@ def known_at(panels: Sequence[Panel], cutoff: int) -> pd.DataFrame:
 
 
 def forecast_errors(
-    panels: Sequence[Panel], cutoffs: Sequence[int], h: int, on_left_out: Callable[[str], None]
+    panels: Sequence[Panel],
+    cutoffs: Sequence[int],
+    h: int,
+    on_left_out: Callable[[str], None],
+    privacy: str | None = None,
 ) -> dict[str, dict[str, float]]:
     """Return by series and method the RMSE of forecasts of `h` rows from each cutoff, the oldest first.
 
-    A series with a value that was not forecast is left out, and `on_left_out` is told why.
+    A series with a value that was not forecast is left out, and `on_left_out` is told why. `privacy` is as in
+    `simulate`.
     """
     from ledgerfed.sdk.simulate import simulate
 
-    federation = simulate(known_at(panels, cutoffs[0]), h)
+    federation = simulate(known_at(panels, cutoffs[0]), h, privacy=privacy)
     made = [federation.forecasts(df=known_at(panels, cutoff)) for cutoff in cutoffs]
     found = {}
     for panel in panels:

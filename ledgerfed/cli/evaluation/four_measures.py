@@ -19,19 +19,28 @@ from statistics import fmean, median_high
 from typing import Any, Final
 
 from ledgerfed.cli.evaluation.convergence import SETTLED
-from ledgerfed.cli.evaluation.ratios import by_line, markdown, over_trials, ratio_cell
+from ledgerfed.cli.evaluation.ratios import WITH_OPEN, by_line, markdown, over_trials, ratio_cell
 from ledgerfed.data.gain import Gain
+from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.tasks.forecast.simulation.comparison import ALONE, OWN, POOLED, TOGETHER
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut
 from ledgerfed.tasks.risk.simulation.federation import CENTRALIZED, FEDERATED, LOCAL
 
 HEAD: Final = (
-    *("scenario", "rounds to converge", "bytes a member and round", "error / local", "error / centralized"),
+    *(
+        "scenario",
+        "updates",
+        "rounds to converge",
+        "bytes a member and round",
+        "error / local",
+        "error / centralized",
+    ),
     *("error / best local model", "members that gain", "worst member"),
 )
 LEGEND: Final = (
+    "updates: hidden (secure-sum) is the default, as in a study; `federated` in other tables is that mode",
     f"rounds: until the global model's error stays within {100 * SETTLED:g} % of its last value; "
-    "bytes: the payload of a member's update",
+    "bytes: the payload of a member's open update",
     "error: RMSE of forecasts, log loss of risks; the 95 % confidence interval is in brackets, and bold "
     "excludes 1; one table gives none",
     "members that gain, worst member: the share whose measured error is smaller than their local one, and "
@@ -59,10 +68,11 @@ class Measures:
 
     task: str
     scenario: str
+    privacy: str
     members: int
     rounds_to_converge: int | None
     most_rounds: int | None
-    bytes_per_round: int
+    bytes_per_round: int | None
     to_alone: Relative
     to_centralized: Relative | None
     to_best_local: Relative | None
@@ -71,9 +81,11 @@ class Measures:
 
 
 def forecast_measures(
-    series: Sequence[Mapping[str, Any]], rounds: Sequence[Mapping[str, Any]]
+    series: Sequence[Mapping[str, Any]], rounds: Sequence[Mapping[str, Any]], privacy: str
 ) -> Iterator[Measures]:
     """Yield a row for each line, from the errors by series and each trial's `convergence.of_forecasts`."""
+    if privacy == OPEN:
+        series = [{**one, TOGETHER: one[WITH_OPEN]} for one in series]
     by_trial = {one["trial"]: one for one in rounds}
     for line, own in by_line(series).items():
         played = [by_trial[trial] for trial in dict.fromkeys(one["trial"] for one in own)]
@@ -82,29 +94,35 @@ def forecast_measures(
             Relative.of(over_trials(own, rival)) if rival in own[0] else None for rival in (POOLED, OWN)
         )
         accuracy = Relative.of(over_trials(own, ALONE)), next(rivals), next(rivals)
-        yield _row("forecast", line, played, sent, accuracy, [one[TOGETHER] / one[ALONE] for one in own])
+        yield _row(
+            "forecast", line, privacy, played, sent, accuracy, [one[TOGETHER] / one[ALONE] for one in own]
+        )
 
 
-def risk_measures(held_out: HeldOut, rounds: Mapping[str, Any]) -> Measures:
+def risk_measures(held_out: HeldOut, rounds: Mapping[str, Any], privacy: str) -> Measures:
     """Return the row of the liver trial, from its held-out risks and its `convergence.of_risks`."""
     errors = [losses.errors() for losses in held_out.losses().values()]
     accuracy = Relative.of(held_out.gain()), Relative.of(held_out.gain(CENTRALIZED)), None
     name, ratios = f"liver patients in {len(errors)} clinics", [own[FEDERATED] / own[LOCAL] for own in errors]
-    return _row("risk", name, [rounds], [*rounds["bytes"].values()], accuracy, ratios)
+    return _row("risk", name, privacy, [rounds], [*rounds["bytes"].values()], accuracy, ratios)
 
 
 def _row(
     task: str,
     scenario: str,
+    privacy: str,
     played: Sequence[Mapping[str, Any]],
     sent: Sequence[float],
     accuracy: tuple[Relative, Relative | None, Relative | None],
     ratios: Sequence[float],
 ) -> Measures:
     rounds = [one["rounds"] for one in played if one["rounds"] is not None]
-    usual, size = median_high(rounds) if rounds else None, round(fmean(sent or [0]))
+    usual = median_high(rounds) if rounds else None
+    size = round(fmean(sent or [0])) if privacy == OPEN else None
     fairness = fmean(ratio < 1 for ratio in ratios), max(ratios)
-    return Measures(task, scenario, len(ratios), usual, max(rounds, default=None), size, *accuracy, *fairness)
+    return Measures(
+        task, scenario, privacy, len(ratios), usual, max(rounds, default=None), size, *accuracy, *fairness
+    )
 
 
 def table(measures: Sequence[Mapping[str, Any]]) -> Iterator[str]:
@@ -120,8 +138,9 @@ def _cells(row: Mapping[str, Any]) -> list[str]:
     accuracy = (row[name] for name in ("to_alone", "to_centralized", "to_best_local"))
     return [
         f"{row['task']}: {row['scenario']}",
+        "open" if row["privacy"] == OPEN else "hidden",
         rounds,
-        f"{row['bytes_per_round']:,}",
+        "-" if row["bytes_per_round"] is None else f"{row['bytes_per_round']:,}",
         *("-" if ratio is None else ratio_cell(**ratio) for ratio in accuracy),
         f"{row['share_that_gain']:.0%} of {row['members']}",
         f"{row['worst_member']:.2f}",

@@ -15,11 +15,14 @@ from matplotlib.figure import Figure
 from ledgerfed.data.gain import Gain, gain_over_trials
 from ledgerfed.tasks.forecast.simulation.comparison import ALONE, NAIVE, OWN, POOLED, PRETRAINED, TOGETHER
 
+WITH_OPEN: Final = "open"
+"""The method that is the same federation with open updates; `together` is the default, which hides them."""
 RIVALS: Final = {
     OWN: "best local model",
     ALONE: "local ensemble",
     POOLED: "centralized LightGBM",
     NAIVE: "seasonal naive",
+    WITH_OPEN: "open updates",
     PRETRAINED: "Chronos-2",
 }
 """What the federation's errors are divided by, and its name in tables; the last where the machine has it."""

@@ -30,21 +30,23 @@ def test_the_model_has_converged_once_its_error_stays_near_the_last(rounds, erro
 
 def test_a_line_has_the_rounds_of_its_trials_the_bytes_of_its_members_and_who_gains():
     def one(trial, line, name, together):
-        return {"trial": trial, "line": line, "series": name, "together": together, "alone": 1.0}
+        return {"trial": trial, "line": line, "series": name, "together": 9.0, "open": together, "alone": 1.0}
 
     series = [one(t, "old", "north", error) for t, error in zip("abc", (0.8, 1.0, 1.25), strict=True)]
     rounds = [
         {"trial": trial, "rounds": count, "bytes": {"north": size}}
         for trial, count, size in (("a", 1, 1000), ("b", 1, 1200), ("c", 3, 1400))
     ]
-    old, new = map(asdict, forecast_measures([*series, one("a", "new", "south", 0.5)], rounds))
+    old, new = map(asdict, forecast_measures([*series, one("a", "new", "south", 0.5)], rounds, "open"))
     assert (old["to_alone"]["ratio"], old["share_that_gain"]) == pytest.approx((1, 1 / 3))
     assert (new["bytes_per_round"], new["to_alone"]["low"]) == (0, None)
     cells = [cell.strip() for cell in [*table([old])][2].split("|")[1:-1]]
     assert cells == [
-        *("forecast: old", "1 (at most 3)", "1,200", "1.00 (0.57 to 1.74)"),
+        *("forecast: old", "open", "1 (at most 3)", "1,200", "1.00 (0.57 to 1.74)"),
         *("-", "-", "33% of 3", "1.25"),
     ]
+    (hidden,) = forecast_measures(series, rounds, "secure-sum")
+    assert (hidden.worst_member, hidden.bytes_per_round) == (9.0, None)
 
 
 def test_a_value_that_looks_mistyped_is_scored_and_a_series_without_a_forecast_is_named():

@@ -25,8 +25,10 @@ def test_no_group_of_stations_is_much_worse_than_alone_or_worse_than_last_week()
 
 
 @pytest.mark.slow
-def test_joining_costs_at_most_three_per_cent_on_the_members_third_weekend():
-    errors = weekends.measured(weekends.counts(18 + 7, np.random.default_rng(7)))  # known up to a Friday
+@pytest.mark.parametrize("privacy", ["secure-sum", "open"])
+def test_joining_costs_at_most_three_per_cent_on_the_members_third_weekend(privacy):
+    counts = weekends.counts(18 + 7, np.random.default_rng(7))  # known up to a Friday
+    errors = weekends.measured(counts, privacy)
     federated, local = np.exp(errors.mean(axis=0)).T
     assert (federated / local <= 1.03).all()
     assert local[0] < 11.5  # the ratio must not come from a poor local forecast of the weekend
@@ -34,9 +36,12 @@ def test_joining_costs_at_most_three_per_cent_on_the_members_third_weekend():
 
 @pytest.mark.parametrize("kind", shifts.RELEASED)
 def test_every_kind_of_shift_fails_once_its_intervals_cover_too_little(kind):
-    least = KNOWN_MISSES.get(f"{kind}, coverage", shifts.LEAST_COVERED)
+    least = KNOWN_MISSES.get(f"{kind}, hidden, coverage", shifts.LEAST_COVERED)
     for covered, status in ((least, 0), (least - 0.01, 1)):
-        assert exit_status(shifts.judged(kind, np.array([[0.5, 1, covered, 0]])), KNOWN_MISSES) == status
+        assert (
+            exit_status(shifts.judged(kind, "hidden", np.array([[0.5, 1, covered, 0]])), KNOWN_MISSES)
+            == status
+        )
 
 
 @pytest.mark.parametrize(("figure", "status"), [(0.7, 0), (0.65, 0), (0.55, 1), (np.nan, 1)])

@@ -23,7 +23,7 @@ from ledgerfed.tasks.risk.model.features.options import RiskOptions
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 TRIAL = trial()
 PLAIN = TRIAL[["SITE", *BASELINE, "DIED"]]
-ROLES = {"outcome": "DIED", "member_col": "SITE"}
+ROLES = {"outcome": "DIED", "member_col": "SITE", "privacy": "open"}
 
 
 @pytest.fixture(scope="module")

@@ -25,7 +25,8 @@ DAY_0 = pd.Timestamp("2024-01-01")
 
 
 def trained(log, modalities, horizon=HORIZON, **options):
-    return lf.simulate_risk(log, modalities, horizon=horizon, **{"privacy": "open", **options})
+    mode = {} if "epsilon" in options else {"privacy": "open"}
+    return lf.simulate_risk(log, modalities, horizon=horizon, **mode | options)
 
 
 @cache

@@ -17,12 +17,12 @@ from ledgerfed.tasks.risk.model.privacy.minimum import least_subjects
 
 def require_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> None:
     """Raise InvalidValueError if too few members may send; it names the settings with which enough may."""
-    if _are_enough(basis, cohorts):
+    if have_senders(basis, cohorts):
         return
     short = [name for name, cohort in cohorts.items() if shortage(cohort, basis)]
     least = max(least_subjects(basis, cohort.subject) for cohort in cohorts.values())
     remedy = "give more outcomes"
-    if laxer := next((one for one in _laxer(basis, 1, 1) if _are_enough(one, cohorts)), None):
+    if laxer := next((one for one in _laxer(basis, 1, 1) if have_senders(one, cohorts)), None):
         lower = f"--min-events {laxer.min_events} (min_events={laxer.min_events})"
         if laxer.min_units < basis.min_units:
             lower = f"min_events={laxer.min_events} and min_units={laxer.min_units} in Python"
@@ -38,7 +38,7 @@ def require_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> None:
 def for_fold(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> RiskBasis:
     """Return the basis for `cohorts` without a fold; if too few may send then, its limits shrink too."""
     events, units = (max(1, limit * (FOLDS - 1) // FOLDS) for limit in (basis.min_events, basis.min_units))
-    return next((one for one in _laxer(basis, events, units) if _are_enough(one, cohorts)), basis)
+    return next((one for one in _laxer(basis, events, units) if have_senders(one, cohorts)), basis)
 
 
 def _laxer(basis: RiskBasis, events: int, units: int) -> Iterator[RiskBasis]:
@@ -50,7 +50,8 @@ def _laxer(basis: RiskBasis, events: int, units: int) -> Iterator[RiskBasis]:
     yield replace(basis, min_events=events, min_units=units)
 
 
-def _are_enough(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> bool:
+def have_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> bool:
+    """Return whether enough members may send an open update."""
     return sum(shortage(cohort, basis) is None for cohort in cohorts.values()) >= senders_needed(len(cohorts))
 
 

@@ -114,7 +114,7 @@ def test_a_series_that_is_left_out_of_training_gets_a_note_with_the_cause(days, 
 @pytest.mark.slow
 @pytest.mark.integration
 def test_three_members_and_a_young_fourth_agree_on_a_chain_as_in_memory(tmp_path):
-    options = {"h": 2, "rounds": 1, "family": {FOUR[1]: "local_level"}}
+    options = {"h": 2, "rounds": 1, "family": {FOUR[1]: "local_level"}, "privacy": "open"}
     real = lf.simulate(young_fourth(), workspace=tmp_path / "chain", **options)
     assert real.trained_together
     assert real.model == lf.simulate(young_fourth(), **options).model

@@ -77,17 +77,14 @@ def test_with_too_few_batches_for_a_sum_each_series_is_forecast_alone(tmp_path):
     df = shops(*[600] * 4, *[300] * 3)  # with the waves of the year, a batch is a year
     fed = lf.simulate(df, 3, **SECURE)
     assert not fed.trained_together
-    assert (
-        fed.notes[-1]
-        == "too few members have a batch for secure aggregation: each series has only its local forecast"
-    )
-    with pytest.raises(InvalidValueError, match="needs 5 members with a batch, and 'shop 4' has none"):
-        lf.simulate(df, 3, workspace=tmp_path / "ledger", **SECURE)
+    assert "each series has only its local forecast, as in a study until 'shop 4'" in fed.notes[-1]
+    on_chain = lf.simulate(df, 3, workspace=tmp_path / "ledger", **SECURE)
+    assert (on_chain.trained_together, on_chain.notes[-1]) == (False, fed.notes[-1])
 
 
 @pytest.mark.parametrize(
     ("given", "said"),
-    [({"privacy": "secure"}, "got 'secure'"), ({**SECURE, "rounds": 65}, "from 0 to 64, got 65")],
+    [({"privacy": "secure"}, "got 'secure'"), ({**SECURE, "rounds": -1}, "from 0, got -1")],
 )
 def test_bad_settings_are_refused(given, said):
     with pytest.raises(InvalidValueError, match=said):
