@@ -30,6 +30,7 @@ def test_members_are_listed_by_version():
 @pytest.mark.parametrize(
     ("settings", "asked", "said"),
     [
+        ('{"rules": 13}', ["north", "east"], "east must upgrade to ledgerfed 0.6.0 to take part"),
         ('{"rules": 12}', [*VERSIONS], BOTH_MUST_UPGRADE),
         ('{"rules": 12}', ["north", "east"], "east must upgrade to ledgerfed 0.5.0 to take part"),
         ('{"rules": 12}', ["north", "west"], ""),
