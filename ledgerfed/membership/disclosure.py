@@ -20,12 +20,17 @@ PRICE_OF_HIDING: Final = (
     "member's error was up to 12 % larger"
 )
 """From docs/measurements/privacy.md."""
+UNCHECKED: Final = (
+    "a member that poisons the model is bounded, but nobody is rejected or named for its values"
+)
+"""The other price of hidden forecasts."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Disclosure:
     """`terms` returns the scheme's fields of `MemberTerms`, and `when_open` sentences on an open update.
 
+    `when_hidden` says what hiding costs all members.
     `cases` is what `min_cases` counts under secure sums. `holds` returns what leaves a member in any privacy
     mode, and `cohort` the least number of patients, rows or series that the rules put behind it. `at_worst`
     returns the most that its readers can learn without noise, and `weakened` the controls on what is
@@ -35,6 +40,7 @@ class Disclosure:
     terms: Callable[[FederationConfig], Mapping[str, int]]
     at_worst: Callable[[FederationConfig], str] = lambda _: "members can work out single patients"
     when_open: Callable[[FederationConfig], Iterable[str]] = lambda _: ()
+    when_hidden: tuple[str, ...] = ()
     cases: str = "rows"
     holds: Callable[[FederationConfig], Iterable[str]] = lambda _: ()
     cohort: Callable[[FederationConfig], int] = lambda _: 1
@@ -238,7 +244,11 @@ _OF_MESSAGES: Final = Disclosure(
     holds=_of_messages,
 )
 _OF_SERIES: Final = Disclosure(
-    terms=_least_series, at_worst=_worst_of_series, holds=_of_series, cohort=lambda config: config.min_series
+    terms=_least_series,
+    at_worst=_worst_of_series,
+    when_hidden=(UNCHECKED,),
+    holds=_of_series,
+    cohort=lambda config: config.min_series,
 )
 DISCLOSURES: Final[Mapping[Exchange, Disclosure]] = {
     Exchange.INFORMATION: _OF_SERIES,

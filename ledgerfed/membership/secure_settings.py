@@ -77,13 +77,12 @@ class SecureSettings(Record):
                 raise InvalidValueError(f"with epsilon, no count may shape a sum; remove {name}")
 
     @classmethod
-    def taken_from(cls, document: dict[str, Any], usual_mode: str = OPEN) -> SecureSettings | None:
-        """Return the settings in a founder's file, None if updates are open; remove their keys."""
-        mode = require_mode(document.pop("privacy", usual_mode))
+    def taken_from(cls, document: dict[str, Any], mode: object) -> SecureSettings | None:
+        """Return the settings in a founder's file, None if the `mode` is open; remove their keys."""
         given = {name: document.pop(name) for name in field_names(cls) if name in document}
         chosen = {name: value for name, value in given.items() if value != AUTO}
         chosen |= {name: str(chosen[name]) for name in ("epsilon", "delta") if name in chosen}
-        if mode == SECURE_SUM:
+        if require_mode(mode) == SECURE_SUM:
             return cls(**chosen)
         for name in chosen:
             raise InvalidValueError(f'{name} needs privacy = "{SECURE_SUM}"; set that, or remove {name}')
@@ -161,6 +160,7 @@ def promises(config: FederationConfig) -> Iterator[str]:
         learned = f", and {summed}"
     yield f"secure aggregation: no update is published. Others learn who took part{learned}"
     yield _about_holders(config)
+    yield from disclosure.when_hidden
     if config.has_descent:
         yield (
             f"a fit uses the same {disclosure.cases} in {config.privacy.steps} steps, whose gradients have a "

@@ -17,17 +17,20 @@ from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from ledgerfed.errors import ConflictError, InvalidValueError, LedgerFedError, NotFoundError, StoreError
 from ledgerfed.files import write_whole
+from ledgerfed.membership.default_privacy import SUM_OF_TWO
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import settings_of as study_settings
 from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
+from ledgerfed.node.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.node.runtime.studies.mail import DRAFTS
 from ledgerfed.node.runtime.studies.proposals.answering import Offer, invited_to
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.options import Scope, Setting, settings_of
+from ledgerfed.protocol.quorum import PAIR
 from ledgerfed.protocol.task import FORECAST, LINKED, RISK, STATISTICS
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.mappings import MappedColumn
@@ -40,7 +43,7 @@ APPROVED_IN_A_BROWSER: Final = (*TASKS, LINKED)
 """A hospital may approve a linked study there too; its service proposes it in a terminal."""
 ROLES_OF_COLUMNS: Final = ("target", "time", "series")
 MOST_DRAFTS: Final = 200
-_LATER_FIELDS: Final = ("event", "returned", "times_returned")
+_LATER_FIELDS: Final = ("event", "privacy", "returned", "times_returned")
 _SURROGATE: Final = re.compile(r"[\ud800-\udfff]")
 
 
@@ -69,6 +72,14 @@ def offered_settings(task: str) -> dict[str, Setting]:
     return settings_of(found.settings, *found.SETTING_GROUPS, scope=Scope.FOUNDING)
 
 
+def can_be_pair(home: Path, invite: Sequence[str], least: int | None) -> bool:
+    """Return whether two sites alone can start a study that asks those of `invite`, or else all."""
+    file, own = require_founded(home), own_signer(home).address
+    others = {name for name, place in file.places.items() if file.addresses[place] != own}
+    partners = others.intersection(invite) if invite else others
+    return least == PAIR or len(partners) == 1
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Return:
     """The `comment` with which a `person` has returned a draft at a Unix `time`."""
@@ -86,6 +97,7 @@ class SavedDraft:
         plan: the TOML of a statistics plan.
         settings: a task's declared ones, and ROLES_OF_COLUMNS.
         event: the level of a risk study's target that is the event; empty if the target says that itself.
+        privacy: the mode; None for the default, which a study that two sites can start does not have.
         revision: tells a draft that was changed and put back from the first; release 0.2.0 has stored none.
         returned: why it waits for its author; None while it waits for a custodian.
         times_returned: how often that has happened.
@@ -101,6 +113,7 @@ class SavedDraft:
     predecessor: str | None = None
     invite: Sequence[str] = ()
     least: int | None = None
+    privacy: Literal["secure-sum", "open"] | None = None
     days: float = 14.0
     author: str = ""
     time: int = 0
@@ -153,6 +166,12 @@ class SavedDraft:
         with about_field("plan"):
             return task_named(self.task).drafted_columns(self.plan, earlier, options)
 
+    def require_privacy(self, home: Path) -> None:
+        """Raise FieldError if the draft must state its privacy mode, and does not."""
+        is_stated = self.privacy is not None or "epsilon" in self.settings
+        if not is_stated and can_be_pair(home, self.invite, self.least):
+            raise FieldError(f"{SUM_OF_TWO}; to accept that, choose a privacy mode", "privacy")
+
     def counts(self, data: SiteData, mapping: Sequence[MappedColumn]) -> tuple[ColumnCount, ...]:
         """Return a custodian's counts, also of rows that do not fit; only a plan names columns beforehand."""
         if self.task != STATISTICS:
@@ -174,7 +193,8 @@ class SavedDraft:
         if self.returned is not None:
             raise ConflictError("the draft was returned to its author, who must send it again first")
         roles = {name: self.settings[name] for name in ROLES_OF_COLUMNS if name in self.settings}
-        given = {key: getattr(self, key) for key in ("task", "predecessor", "invite", "least", "days")}
+        terms = ("task", "privacy", "predecessor", "invite", "least", "days")
+        given = {key: getattr(self, key) for key in terms}
         with TemporaryDirectory() as scratch:
             (plan := Path(scratch, "plan.toml")).write_text(self.plan, "utf-8")
             yield given | roles | self.options() | ({"options": {"plan": str(plan)}} if self.plan else {})
@@ -230,6 +250,7 @@ class Drafts:
         """
         require_whole_characters(asdict(draft))
         draft.wanted(self._home)
+        draft.require_privacy(self._home)
         others = {other.name: other for other in self.all()}
         earlier = others.pop((replaces or draft).name, None)
         if draft.name in others:

@@ -15,6 +15,10 @@ from ledgerfed.options import Scope
 from ledgerfed.sdk.signature import Option
 
 Place = str | os.PathLike[str]
+_PRIVACY: Final = Option(
+    "secure-sum (default): secure aggregation opens only the sum of the updates; open: members read each "
+    "other's. A network, and a study or federation of two members, must state it."
+)
 _REPEATED: Final = list[str] | None
 _of_table: Final = partial(Option, heading="Tables")
 _of_client: Final = partial(Option, heading="Your client")
@@ -267,13 +271,7 @@ class InitKeywords(ModelKeywords, total=False):
             'a `client`; "statistics": Table 1, survival curves and regressions. Plug-ins add names.',
         ),
     ]
-    privacy: Annotated[
-        str | None,
-        Option(
-            "open (default): members read each other's updates; secure-sum (statistics' default): "
-            "secure aggregation opens only their sum."
-        ),
-    ]
+    privacy: Annotated[str | None, _PRIVACY]
 
 
 class ProposeKeywords(ModelKeywords, total=False):
@@ -283,13 +281,7 @@ class ProposeKeywords(ModelKeywords, total=False):
         str | None,
         Option("forecast (default), risk, statistics, network, or a plug-in's name; as for `init`."),
     ]
-    privacy: Annotated[
-        str | None,
-        Option(
-            "secure-sum (default where the task has it): secure aggregation opens only the sum of the "
-            "updates; open: members read each other's."
-        ),
-    ]
+    privacy: Annotated[str | None, _PRIVACY]
     predecessor: Annotated[
         str | None,
         Option(

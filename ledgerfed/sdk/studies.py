@@ -113,12 +113,11 @@ class Draft:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PreparedProposal:
-    """What was `asked` for, as the arguments of `propose_study`; it starts with at `least` so many."""
+    """What was `asked` for, as the arguments of `propose_study`."""
 
     asked: Asked
     offer: Offer
     founder: Founder
-    least: int
     notes: Notes
 
     @property
@@ -128,7 +127,7 @@ class PreparedProposal:
 
     def describe(self, settings: Settings) -> Draft:
         """Return what the proposal says with its finished settings."""
-        return _described(self.asked, settings, self.least, self.notes)
+        return _described(self.asked, settings, self.notes)
 
 
 def draft(
@@ -137,7 +136,7 @@ def draft(
     """Return what `propose` would sign, and `write` its settings into a new file; raises as `propose`."""
     if write is not None:
         require_spared(node_inputs(directory), [write])
-    asked, least = _asked(directory, name, table, "a draft", given, tell)[:2]
+    asked, _ = _asked(directory, name, table, "a draft", given, tell)
     if write is None:
         founder, notes = _founder(asked)
     elif given["file"] is not None:
@@ -145,13 +144,13 @@ def draft(
     else:
         notes = write_study_settings(asked, write, write)
         try:
-            founder = read_study_settings(write, name, asked.members)
+            founder = read_study_settings(write, name, asked.members, asked.least)
         except ConfigurationError as error:  # a template is there to be filled in
             return Draft(name=name, settings={}, notes=(*notes, str(error)), file=write)
     require_fit_for_study(founder.decisions, name)
     with TemporaryDirectory() as scratch, column_naming(given):
         settings, _ = task_named(founder.task_name).preview(Path(scratch), founder, _besides(notes, tell))
-    return replace(_described(asked, settings, least, notes), file=write)
+    return replace(_described(asked, settings, notes), file=write)
 
 
 def prepare_proposal(
@@ -167,13 +166,13 @@ def prepare_proposal(
     """Return a proposal's offer and settings; if it `watches`, the data are hashed before they are read."""
     if not purpose.strip():
         raise InvalidValueError('a study needs a purpose; add --purpose "what it is to find out"')
-    asked, least, offer = _asked(directory, name, table, purpose, given, tell)
+    asked, offer = _asked(directory, name, table, purpose, given, tell)
     if watches:
         data_hash(source_of(asked.table, asked.given), as_places(asked.given["modalities"]))
     founder, notes = _founder(asked)
     if watches:  # a predecessor or a file of settings may have named more
         data_hash(founder.source, founder.places)
-    return PreparedProposal(asked=asked, offer=offer, founder=founder, least=least, notes=notes)
+    return PreparedProposal(asked=asked, offer=offer, founder=founder, notes=notes)
 
 
 @contextmanager
@@ -281,8 +280,8 @@ def contribution_of(
 
 def _asked(
     directory: Path, name: str, table: Place, purpose: str, given: Mapping[str, Any], tell: Reporter
-) -> tuple[Asked, int, Offer]:
-    """Check the offer before any file is read; return also the fewest members with which it starts."""
+) -> tuple[Asked, Offer]:
+    """Check the offer before any file is read."""
     home, (table, given) = consortium_home(directory), with_data_set(directory, table, given)
     offer = Offer(
         name=name,
@@ -293,17 +292,16 @@ def _asked(
         predecessor=given["predecessor"],
     )
     invited, least = invited_to(home, offer)
-    return (
-        Asked(home=home, name=name, members=len(invited), table=table, given=given, tell=tell),
-        least,
-        offer,
+    asked = Asked(
+        home=home, name=name, members=len(invited), least=least, table=table, given=given, tell=tell
     )
+    return asked, offer
 
 
 def _founder(asked: Asked) -> tuple[Founder, Notes]:
     if (file := asked.given["file"]) is not None:
         require_only_file(asked.table, asked.given)
-        founder = read_study_settings(Path(file), asked.name, asked.members)
+        founder = read_study_settings(Path(file), asked.name, asked.members, asked.least)
         source = through_codebooks(
             asked.home, founder.source, founder.places, is_series=founder.product == FORECAST
         )
@@ -312,7 +310,7 @@ def _founder(asked: Asked) -> tuple[Founder, Notes]:
         path = Path(scratch, _SCRATCH)
         notes = write_study_settings(asked, path, UNWRITTEN)
         try:
-            return read_study_settings(path, asked.name, asked.members), notes
+            return read_study_settings(path, asked.name, asked.members, asked.least), notes
         except ConfigurationError as error:
             why = str(error).removeprefix(f"{path}: ")
             raise ConfigurationError(
@@ -330,7 +328,7 @@ def _besides(notes: Notes, tell: Reporter) -> Reporter:
     return CallbackReporter(hear)
 
 
-def _described(asked: Asked, settings: Settings, least: int, notes: Notes) -> Draft:
+def _described(asked: Asked, settings: Settings, notes: Notes) -> Draft:
     task, words, predecessor = (
         task_named(settings.task_name()),
         settings_in_words(settings),
@@ -338,7 +336,7 @@ def _described(asked: Asked, settings: Settings, least: int, notes: Notes) -> Dr
     )
     if settings.privacy is not None:
         mode = f"secure aggregation hides the updates: members learn only sums. --privacy {OPEN} changes that"
-    elif task.usual_privacy(hidden=True) == OPEN:
+    elif task.usual_privacy() is None:
         mode = (
             f"updates are {OPEN}, as this task has no secure aggregation: the study's members read each one"
         )
@@ -348,7 +346,7 @@ def _described(asked: Asked, settings: Settings, least: int, notes: Notes) -> Dr
     if isinstance(settings, MessageSettings):
         modes = privacy_lines(settings.configuration(settings.members, BLOCK_SECONDS), is_proposer=True)
     caveats = planned_caveats(
-        least,
+        asked.least,
         has_noise=settings.privacy is not None and bool(settings.privacy.epsilon),
         is_open=settings.privacy is None,
     )
@@ -360,7 +358,12 @@ def _described(asked: Asked, settings: Settings, least: int, notes: Notes) -> Dr
     return Draft(
         name=asked.name,
         settings=words,
-        notes=(*notes, *(decisive(f"with {least} members, {line}") for line in caveats), *modes, public),
+        notes=(
+            *notes,
+            *(decisive(f"with {asked.least} members, {line}") for line in caveats),
+            *modes,
+            public,
+        ),
         predecessor=predecessor,
         differences=changes,
         in_short=(

@@ -48,11 +48,15 @@ WINDOW_SECONDS_WITHOUT_HOST: Final = 25
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Asked:
-    """The study `name` of so many `members`, as the site in `home` asks for it with its `table`."""
+    """The study `name` of so many `members`, as the site in `home` asks for it with its `table`.
+
+    It starts with at `least` so many members.
+    """
 
     home: Path
     name: str
     members: int
+    least: int
     table: Place
     given: Mapping[str, Any]
     tell: Reporter
@@ -86,7 +90,7 @@ def write_study_settings(asked: Asked, file: Path, called: Path) -> Notes:
         source = source_of(asked.table, given)
         source = through_codebooks(asked.home, source, wanted.modalities, is_series=wanted.task == FORECAST)
         task, request = task_request(
-            file, source, asked.name, asked.members, wanted, asked.tell, of_study=True
+            file, source, asked.name, asked.members, wanted, asked.tell, least=asked.least
         )
         propose: Callable[[Request], Proposal] = task.propose
     else:
@@ -133,7 +137,9 @@ def _successor(
             "settings; leave --task out, or give the other task's settings with --file"
         )
     source = through_codebooks(asked.home, files.source, files.modalities, is_series=wanted.task == FORECAST)
-    task, request = task_request(file, source, asked.name, asked.members, wanted, asked.tell, of_study=True)
+    task, request = task_request(
+        file, source, asked.name, asked.members, wanted, asked.tell, least=asked.least
+    )
     privacy = _privacy(earlier, request.privacy, asked.members)
     earlier = replace(
         earlier,

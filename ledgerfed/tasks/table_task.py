@@ -3,19 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from pathlib import Path
 
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.founder_file import FounderFile
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.secure_defaults import HOLDERS
 from ledgerfed.membership.secure_settings import PRICE, PRICE_OF_DESCENT, promises
 from ledgerfed.membership.settings import Settings
 from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.network.basis import NETWORK
-from ledgerfed.protocol.privacy import SECURE_SUM
 
 
 def require_no_client(file: FounderFile) -> None:
@@ -36,19 +33,14 @@ def require_table(federation: str, source: Source, client: OwnClient) -> None:
         )
 
 
-def about_privacy(settings: Settings, file: Path, *, of_people: bool) -> Iterator[str]:
-    """Yield what secure sums promise and cost; recommend them for data about people."""
-    if settings.privacy is not None:
-        config = settings.configuration(settings.members, BLOCK_SECONDS)
-        yield from promises(config)
+def about_privacy(settings: Settings) -> Iterator[str]:
+    """Yield who reads what of an update, and what secure sums cost."""
+    config = settings.configuration(settings.members, BLOCK_SECONDS)
+    yield from promises(config)
+    if config.privacy is None:
+        return
+    if config.risk is not None:  # the promises of a forecast have its price
         can_reject = config.has_descent and not config.is_unanimous  # a sum of all can do without nobody
         yield f"the price: {PRICE_OF_DESCENT if can_reject else PRICE}"
-        if config.min_updates < (half := settings.members // 2):
-            yield f"larger sums hide more: of {settings.members} members, set `min_members` to about {half}"
-    elif of_people:
-        is_risk = settings.configuration(settings.members, BLOCK_SECONDS).risk is not None
-        yield (
-            f"the other members can read your updates. For data about people we recommend --privacy "
-            f"{SECURE_SUM} (`privacy` in {file}), with {HOLDERS} members or more: only sums are opened. The "
-            f"price: {PRICE_OF_DESCENT if is_risk else PRICE}"
-        )
+    if config.min_updates < (half := settings.members // 2):
+        yield f"larger sums hide more: of {settings.members} members, set `min_members` to about {half}"

@@ -12,7 +12,7 @@ from ledgerfed.sdk.drafting.earlier_study import EarlierStudy, plan_document
 from ledgerfed.sdk.drafting.plan_faults import plain_words
 from ledgerfed.sdk.drafting.plan_words import Fact, PlanWords, describe_plan
 from ledgerfed.sdk.drafting.plan_writing import merge_plan
-from ledgerfed.sdk.drafting.task_questions import TASK_TITLES
+from ledgerfed.sdk.drafting.task_questions import PRIVACY_MODES, TASK_TITLES
 from ledgerfed.sdk.drafting.task_settings import describe_settings
 from ledgerfed.sdk.drafts import SavedDraft
 from ledgerfed_api.site.draft_desk import DraftDesk
@@ -33,7 +33,13 @@ def draft_facts(drafts: DraftDesk, draft: SavedDraft) -> dict[str, Any]:
             )
         except (InvalidValueError, NotFoundError) as error:
             trouble = plain_words(error, offered_columns(codebook))
-    return {"task_title": TASK_TITLES[draft.task], "plan": plan, "settings": settings, "trouble": trouble}
+    return {
+        "task_title": TASK_TITLES[draft.task],
+        "plan": plan,
+        "settings": settings,
+        "trouble": trouble,
+        "privacy_modes": PRIVACY_MODES,
+    }
 
 
 def earlier_facts(study: EarlierStudy | None, codebook: Codebook | None) -> dict[str, Any]:

@@ -30,6 +30,9 @@ class NewDraft(BaseModel):
     predecessor: Name | None = Field(None, description="The study whose settings it starts from")
     invite: Names = Field([], description="Default: all members")
     least: Least = None
+    privacy: Literal["secure-sum", "open"] | None = Field(
+        None, description="Default: secure-sum. A study that two sites can start must state it"
+    )
     days: float = Field(14.0, gt=0, le=366, description="How long it waits for answers")
 
 
@@ -78,6 +81,7 @@ class DraftItem(Schema):
     predecessor: str | None
     invite: list[str]
     least: int | None
+    privacy: str | None
     days: float
     author: str
     time: int
@@ -103,7 +107,7 @@ class DraftPreview(Schema):
 _DRAFT: Final = {
     **{"name": "relapse", "purpose": "Who relapses", "data": "stroke", "task": "risk", "plan": ""},
     **{"settings": {}, "predecessor": None, "invite": [], "least": None, "days": 14.0},
-    **{"event": "", "returned": None},
+    **{"event": "", "privacy": None, "returned": None},
     **{"author": "research-office", "time": 1_798_000_000, "digest": "0" * 64, "page": "/drafts/relapse"},
 }
 DRAFT_EXAMPLES: Final[dict[str, dict[str, Any]]] = {

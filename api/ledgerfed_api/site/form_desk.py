@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import Any, Final
 
@@ -16,7 +17,8 @@ from ledgerfed.sdk.drafting.choices import AnalysisChoices, DraftChoices, PlanCh
 from ledgerfed.sdk.drafting.earlier_study import EarlierStudy, data_set_used
 from ledgerfed.sdk.drafting.questions import METHODS
 from ledgerfed.sdk.drafting.sending import draft_to_preview, draft_to_send
-from ledgerfed.sdk.drafts import TASKS, FieldError, SavedDraft, require_whole_characters
+from ledgerfed.sdk.drafting.task_questions import PRIVACY_MODES
+from ledgerfed.sdk.drafts import TASKS, FieldError, SavedDraft, can_be_pair, require_whole_characters
 from ledgerfed_api.pages.draft_facts import earlier_facts
 from ledgerfed_api.pages.draft_form import DraftForm
 from ledgerfed_api.site.draft_desk import DraftDesk
@@ -88,10 +90,13 @@ class FormDesk:
         """Return the values of propose.html."""
         codebook, earlier = self.drafts.codebook(choices.data), self._earlier(choices.predecessor)
         edited = (draft for draft in self.drafts.store.all() if draft.name == choices.editing)
+        least = int(choices.least) if re.fullmatch(r"[0-9]{1,4}", choices.least.strip()) else None
         return {
             "form": DraftForm(choices, codebook, earlier),
             "data_sets": {name: name for name in sorted(self._site.datasets)},
             "members": {name: name for name in (*self._site.members, *choices.invite)},
+            "is_pair": can_be_pair(self.drafts.home, choices.invite, least),
+            "privacy_modes": PRIVACY_MODES,
             "studies": self._studies,
             "edited": next(edited, None) if choices.editing else None,
             **earlier_facts(earlier, codebook),
@@ -113,6 +118,8 @@ class FormDesk:
         except FieldError as error:
             if error.field == ("least",):  # its message is for a terminal
                 raise FieldError("Give at most the number of sites that are asked.", "least") from error
+            if error.field == ("privacy",):
+                raise FieldError("Choose a mode, or ask for more than two sites.", "privacy") from error
             raise
 
     def _data_set(self, name: str) -> str:

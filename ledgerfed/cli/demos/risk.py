@@ -1,7 +1,8 @@
 """The risk federation of `ledgerfed demo`, from its rounds to a verified bundle and a report.
 
-Six clinics fit a model of their liver patients' two-year risk, with open updates. One clinic, FLIPPER, is
-Byzantine and flips its labels; another, WITHOUT_LABS, has no laboratory values. `risk_part` does this:
+Six clinics fit a model of their liver patients' two-year risk, under secure aggregation. One clinic,
+FLIPPER, is Byzantine and flips its labels; another, WITHOUT_LABS, has no laboratory values.
+`risk_part` does this:
 
 1. It runs the rounds on a chain of their own, writes the audit bundle, an archive of the whole history, and
    replays that offline. A finished run in the same directory is used again.
@@ -20,12 +21,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.audit.bundle import open_archive, write_bundle
+from ledgerfed.audit.claims import in_rounds
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.cli import risk_text
 from ledgerfed.cli.audit import own_report
 from ledgerfed.cli.demos.member import record_patients
-from ledgerfed.cli.demos.text import proof, refusals
+from ledgerfed.cli.demos.text import proof, refusals, wrap
 from ledgerfed.cli.demos.workspace import RISK_REPORT, discard
 from ledgerfed.cli.evaluation.risk_demo import (
     FLIPPER,
@@ -167,14 +169,17 @@ def _describe_rounds(demo: RiskDemo, report: AuditReport) -> Iterator[str]:
     """Yield who takes part, and what the audit's replay says of the Byzantine clinic and of rejections."""
     members = demo.federation.members
     flipper, modalities = members.index(FLIPPER), ", ".join(demo.federation.basis.modalities)
-    yield f"{_describe_patients(demo)}. Updates are open."
+    yield f"{_describe_patients(demo)}."
+    yield "Their updates are hidden by secure aggregation, the default: only sums are opened."
     yield f"Outcome: {OUTCOME}. Modalities: {modalities}; {WITHOUT_LABS} has no labs."
-    admitted_in = ", ".join(str(entry.number) for entry in report.rounds if flipper in entry.admitted)
+    admitted_in = [entry.number for entry in report.rounds if flipper in entry.admitted]
     if admitted_in:
-        yield f"{FLIPPER} flips its labels on purpose, and was admitted in round {admitted_in}."
+        yield f"{FLIPPER} flips its labels on purpose, and was admitted in {in_rounds(admitted_in)}."
     else:
         yield f"{FLIPPER} flips its labels on purpose."
-    yield from (f"{line}." for line in refusals(report, members))
+    for line in refusals(report, members):
+        yield from wrap(f"{line}.")
+    yield f"No clinic's update was ever published, not even that of {FLIPPER}."
 
 
 def _describe_gain(demo: RiskDemo, compared: pd.DataFrame) -> Iterator[str]:

@@ -25,7 +25,8 @@ STEPS: Final = ("commit", "open", "score", "reveal", "certify")
 """What every node does in a round: it commits to its update and opens it, commits to its scores and reveals
 them, and signs the outcome. The progress bar counts these steps."""
 OPEN_UPDATES: Final = (
-    "Members keep their rows. Updates are open to members and auditors, and reveal statistics of the rows."
+    "Members keep their rows. Updates are hidden by default, but open here, so that the committee can check "
+    "each one and name a cheat. Open updates reveal statistics of the rows to members and auditors."
 )
 SECURE_AGGREGATION: Final = (
     "A clinic's sums are hidden unless two others collude. Totals are exact, without differential privacy."
@@ -58,18 +59,18 @@ def refusals(report: AuditReport, names: Sequence[str]) -> Iterator[str]:
 
     `names` are the members', by index.
     """
+    from ledgerfed.audit.claims import in_rounds
     from ledgerfed.protocol.manifest import Reason
     from ledgerfed.results.conduct import is_refusal
 
-    rounds_of: dict[tuple[int, Reason], list[str]] = {}
+    rounds_of: dict[tuple[int, Reason], list[int]] = {}
     for summary in report.rounds:
         for index, reason in summary.rejected:
-            rounds_of.setdefault((index, Reason(reason)), []).append(str(summary.number))
+            rounds_of.setdefault((index, Reason(reason)), []).append(summary.number)
     for (index, reason), numbers in sorted(rounds_of.items()):
-        noun = "round" if len(numbers) == 1 else "rounds"
         # An update that never came is not rejected.
         outcome = "rejected" if is_refusal(reason) else "left out"
-        yield f"{names[index]} was {outcome} in {noun} {', '.join(numbers)}: it {reason.words}"
+        yield f"{names[index]} was {outcome} in {in_rounds(numbers)}: it {reason.words}"
 
 
 def proof(report: AuditReport, bundle: str | Path | None = None) -> str:

@@ -8,6 +8,7 @@ from typing import Any, Final
 import pandas as pd
 
 from ledgerfed.data.datasets.liver import load_liver
+from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.tasks.statistics.results import RegressionResult
 from ledgerfed.tasks.statistics.study import simulate_statistics
 
@@ -36,5 +37,7 @@ def trial_table(seed: int) -> pd.DataFrame:
 
 def fit_cox(seed: int, directory: Path | None) -> RegressionResult:
     """Return the Cox model, fitted on a chain in an empty `directory`/cox, or without one in memory."""
-    study = simulate_statistics(trial_table(seed), "clinic", columns=CODEBOOK, workspace=directory)
+    study = simulate_statistics(
+        trial_table(seed), "clinic", columns=CODEBOOK, privacy=SECURE_SUM, workspace=directory
+    )
     return study.cox(FORMULA, event=EVENT)

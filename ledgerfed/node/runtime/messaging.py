@@ -20,6 +20,7 @@ from ledgerfed.node.runtime.summing import MODEL, RosterTask
 from ledgerfed.node.runtime.task import MessageSeat
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.messages import MAX_STEPS, MessageLog
+from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.store.blobs import BlobStore
 from ledgerfed.store.study_folders import is_study
 
@@ -36,6 +37,9 @@ class MessageTask(RosterTask):
 
     FOLDER: ClassVar[str] = "messages"
     DECLARES_EPSILON: ClassVar[bool] = True
+
+    def usual_privacy(self) -> str:
+        return OPEN  # there is no mode to choose: the task's own protocol protects its messages
 
     @abstractmethod
     def correspondent(self, site: Site, config: FederationConfig, seat: MessageSeat) -> Correspondent:

@@ -32,6 +32,7 @@ class Request:
     `name` is None unless the founder chose one. `source`, `modalities`, `client` and `options` are as in
     `runtime.site.Site`. `of_study`: the settings are those of a study in a consortium. With `window_seconds`,
     a task whose rounds go on without a lost machine begins from that time for each phase, not from its usual.
+    Unless it `allows_two`, the privacy is the default one, which does not hold between two members.
     """
 
     file: Path
@@ -45,6 +46,7 @@ class Request:
     tell: Reporter | None = None
     of_study: bool = False
     window_seconds: int | None = None
+    allows_two: bool = True
 
     def founder(self, settings: Settings, *, subject: str = "", **fields: Any) -> Founder:
         """Return a founder with these settings on free ports of this machine; `fields` are `Founder`'s.
@@ -102,7 +104,14 @@ def write_proposal(propose: Callable[[Request], Proposal], request: Request) -> 
     founder = proposal.founder
     if file.resolve().parent != Path.cwd():  # a relative path in the file starts at its folder
         founder = _with_absolute_paths(founder)
-    write_founder(file, founder, proposal.size, proposal.encodings, of_study=request.of_study)
+    write_founder(
+        file,
+        founder,
+        proposal.size,
+        proposal.encodings,
+        of_study=request.of_study,
+        allows_two=request.allows_two,
+    )
     if request.of_study:  # its members have their names, and their number is open
         return Written(founder, tuple(proposal.table_notes), tuple(proposal.choices))
     members, privacy = founder.decisions.members, founder.decisions.privacy

@@ -123,7 +123,7 @@ class SummingTask(RosterTask):
     directory.
     """
 
-    USUAL_PRIVACY: ClassVar[str] = SECURE_SUM
+    PRIVACY_WITHOUT_KEY: ClassVar[str] = SECURE_SUM
     OPTIONS: ClassVar[tuple[str, ...]] = (SIZE, ALLOW_RESTART, SAME_ROWS)
 
     @abstractmethod

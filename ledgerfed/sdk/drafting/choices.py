@@ -213,6 +213,7 @@ class DraftChoices:
     predecessor: str = ""
     invite: tuple[str, ...] = ()
     least: str = ""
+    privacy: Literal["", "secure-sum", "open"] = ""
     days: str = ""
     plan: PlanChoices = field(default_factory=PlanChoices)
     risk: TaskChoices = field(default_factory=TaskChoices)

@@ -28,6 +28,7 @@ def choices_of_draft(
         predecessor=draft.predecessor or "",
         invite=tuple(draft.invite),
         least="" if draft.least is None else str(draft.least),
+        privacy=draft.privacy or "",
         days=number_text(draft.days),
         editing=draft.name,
         digest=draft.digest,

@@ -49,7 +49,7 @@ def draft_to_send(
     choices: DraftChoices, codebook: Codebook | None, earlier: EarlierStudy | None, members: int
 ) -> SavedDraft:
     """Return the choices' draft, among so many `members`; FormError: they have mistakes."""
-    mistakes, offer = Mistakes(), dict[str, Any](invite=choices.invite)
+    mistakes, offer = Mistakes(), dict[str, Any](invite=choices.invite, privacy=choices.privacy or None)
     if not re.fullmatch(NAME, choices.name):
         mistakes.add(
             FieldError("Give a name of small letters, digits and hyphens, such as stroke-2.", "name")

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
+from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
 from ledgerfed.sdk.codebook.entries import ColumnKind
 from ledgerfed.sdk.drafting.questions import CATEGORIES, NUMBERS, Ask, Question
@@ -15,6 +16,10 @@ TASK_TITLES: Final = {
     STATISTICS: "Table 1, survival curves and regressions",
     RISK: "The risk of an event",
     FORECAST: "Forecasts of series",
+}
+PRIVACY_MODES: Final = {
+    SECURE_SUM: "Secure aggregation: only the sum is published",
+    OPEN: "Open updates: each site's own figures are published",
 }
 DURATION_UNITS: Final = {"": "days", "hours": "hours", "weeks": "weeks", "months": "months", "years": "years"}
 _YES_OR_NO: Final = {"": "Default", "true": "Yes", "false": "No"}

@@ -21,6 +21,7 @@ from ledgerfed.node.runtime.task import Recorder, Seat, Task
 from ledgerfed.node.training.task import RoundStart
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.protocol.task import CONSORTIUM
 
 _LATER: Final = "each study gets its own, with `ledgerfed study propose` or `approve`"
@@ -71,6 +72,9 @@ class Consortium(Task):
     """Members bring only their keys."""
 
     settings = ConsortiumSettings
+
+    def usual_privacy(self) -> str:
+        return OPEN  # there is no update to hide
 
     def read(self, file: FounderFile) -> Chosen:
         chosen = super().read(file)

@@ -52,7 +52,7 @@ def choices_of(planned: Decisions, found: Survey, request: Request) -> tuple[str
         *_about_calendar(planned, request.source.country, file),
         *_about_observed(planned, file),
         *_about_people(found, planned.min_series, file),
-        *about_privacy(planned, file, of_people=are_people(found)),
+        *about_privacy(planned),
         *_about_batches(planned),
     )
 

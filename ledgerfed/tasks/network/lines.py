@@ -13,6 +13,7 @@ from ledgerfed.membership.own_port import OwnPorts
 from ledgerfed.membership.table_options import OPTIONS
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.tasks.network.options import Rounds
 from ledgerfed.tasks.network.settings import NO_SECURE_SUMS, WINDOW_SECONDS, NetworkDecisions
 
@@ -50,6 +51,7 @@ def network_text(decisions: NetworkDecisions, inputs: str | None) -> str:
     """Return the lines on rounds; `inputs` is the task whose files the built-in Transformer reads."""
     text = setting_lines(decisions.CONSTANTS) + setting_lines(decisions.plan.as_written(), _OF_ROUNDS)
     text += setting_lines({name: getattr(decisions, name) for name in _OF_WINDOWS}, _OF_WINDOWS)
+    text += f'privacy = "{OPEN}"  # the only mode of this task: members read the updates of all others\n'
     if inputs is None:
         return text
     return f"{text}transformer = {spelled(inputs)}  # members train the built-in model for this task\n"

@@ -46,7 +46,7 @@ def proposal_of(founder: Founder, request: Request) -> Proposal:
     held = cohort_in_words(cohort, places, basis, hidden=request.privacy is not None)
     planned = replace(decisions_of(founder).settled(None), basis=basis)
     planned = planned.sized(len(cohort), cohort.units, cohort.events)
-    of_privacy = tuple(about_privacy(planned, request.file, of_people=True))  # it refuses what conflicts
+    of_privacy = tuple(about_privacy(planned))  # it refuses what conflicts
     choices = (*_about_features(basis), *_about_units(planned, founder.plan, request.file), *of_privacy)
     table_notes = tuple(dict.fromkeys((*held, *notes)))
     founder = replace(founder, modalities=only_needed(founder.modalities, basis, cohort.design))

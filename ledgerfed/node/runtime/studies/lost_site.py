@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING
 
 from ledgerfed.display.shell import shell_words
 from ledgerfed.display.wording import Wording, compose, join
+from ledgerfed.membership.default_privacy import SUM_OF_TWO
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.membership.studies.waiting import HOUR, Action, Awaits, Lack, Successor, Wait, Waiting, clock
@@ -31,6 +32,8 @@ from ledgerfed.node.runtime.studies.lacking import is_roster_bound
 from ledgerfed.node.runtime.studies.member_names import member_names
 from ledgerfed.protocol.charter import FEWEST_IN_STUDY, Stance
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.privacy import SECURE_SUM
+from ledgerfed.protocol.quorum import PAIR
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.store.names import read_names
 from ledgerfed.store.study_folders import consortium_home, is_study
@@ -140,10 +143,15 @@ def _proposing(record: StudyRecord, successor: Successor, without: str) -> Wordi
     """Return all steps to a successor, and what it shows of the sites that it is `without`."""
     name, staying = successor.name, successor.members
     purpose = f"The plan of {record.name}, without {without}"
-    options = "--from", record.name, "--invite", ",".join(staying), "--purpose", purpose
+    options = ["--from", record.name, "--invite", ",".join(staying), "--purpose", purpose]
+    of_two = ""
+    if len(staying) == PAIR:
+        options += ["--privacy", SECURE_SUM]
+        of_two = f" By that they accept that, {SUM_OF_TWO}."
     command = shell_words("ledgerfed", "study", "propose", name, *options)
     steps = Wording(
-        f"One of {', '.join(staying)} runs `{command}`, and each other `ledgerfed study approve {name}`.",
+        f"One of {', '.join(staying)} runs `{command}`, and each other `ledgerfed study approve {name}`."
+        f"{of_two}",
         f"One of {', '.join(staying)} drafts it with “Draft a successor”, and the others approve it.",
     )
     sight = read_sight(record.folder)

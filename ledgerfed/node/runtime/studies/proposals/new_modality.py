@@ -20,7 +20,8 @@ from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.default_paths import DEFAULT_NODE
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.review.wording import proposed_in_words
-from ledgerfed.protocol.privacy import OPEN
+from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
+from ledgerfed.protocol.quorum import PAIR
 
 _PLAIN: Final = re.compile(r"\w[\w ,.?-]{0,200}")
 """Another member's purpose is repeated only if it is harmless in any shell."""
@@ -42,14 +43,17 @@ def refusal_in_study(
     least = min(proposal.least, len(invited))
     if least != min(usual_least, len(invited)):
         terms += ["--least", str(least)]
-    arguments = _proposal(error, newest.name, settings_of(proposal), site, book.is_taken, proposal.purpose)
+    settings = settings_of(proposal)
+    arguments = _proposal(error, newest.name, settings, least, site, book.is_taken, proposal.purpose)
     command = study_command(book.home, *arguments, *terms)
     return ConfigurationError(f"{error.lack(name)}. {_or_rename(error)}To add yours, run `{command}`")
 
 
 def refusal_of_partner(error: UnknownModalityError, settings: Settings, site: Site) -> ConfigurationError:
     """Return the refusal of `join`; until the founding, the founder can still describe the modality."""
-    arguments = _proposal(error, settings.name, settings, site, lambda name: name == settings.name)
+    arguments = _proposal(
+        error, settings.name, settings, settings.members, site, lambda name: name == settings.name
+    )
     sooner = (
         f". Until the founding, the founder can also add [modalities.{toml_key(error.names[0])}] with your "
         "`variables` to its federation.toml, and start its node again"
@@ -87,11 +91,12 @@ def _proposal(
     error: UnknownModalityError,
     earlier: str,
     settings: Settings,
+    least: int,
     site: Site,
     is_taken: Callable[[str], bool],
     purpose: str = "",
 ) -> list[str]:
-    """Return the arguments of a successor in the same privacy mode."""
+    """Return the arguments of a successor in the same privacy mode, with at `least` so many members."""
     stem = re.sub(r"-\d\d?$", "", re.sub("[^a-z0-9]+", "-", earlier.lower()))[:_STEM].strip("-") or "study"
     name = next(f"{stem}-{k}" for k in count(2) if not is_taken(f"{stem}-{k}"))
     mode: list[str] = []
@@ -99,6 +104,8 @@ def _proposal(
         mode += ["--privacy", OPEN]
         if error.needs_units:
             mode.append("--publish-units")
+    elif least == PAIR:
+        mode += ["--privacy", SECURE_SUM]
     purpose = purpose if _PLAIN.fullmatch(purpose) else f"As {earlier}, with {' and '.join(error.names)}"
     return ["propose", name, *_files(site), "--from", earlier, *mode, "--purpose", purpose]
 

@@ -407,6 +407,8 @@ def _at_worst(outline: Outline, config: FederationConfig) -> Iterator[str]:
             "their noise, which nobody can check"
         )
         yield "that bound holds neither against members who work together, nor for a patient at two sites"
+    if config.privacy is not None:
+        yield from disclosure_for(config).when_hidden
 
 
 def _unknown(record: StudyRecord, counts: Sequence[tuple[str, int]], why: str) -> StudyDisclosure:
