@@ -86,7 +86,19 @@ def start_network(sites: Sites, study: str, rounds: int = 0) -> None:
     client = sites.root / "client.py"
     client.write_text(CLIENT)
     (host, *partners), own = sites.names, ("--client", f"{client}:Client")
-    sites.done(host, "study", "propose", study, *own, "--rounds", rounds, "--purpose", "To grow old.")
+    sites.done(
+        host,
+        "study",
+        "propose",
+        study,
+        *own,
+        "--privacy",
+        "open",
+        "--rounds",
+        rounds,
+        "--purpose",
+        "To grow old.",
+    )
     for name in partners:
         sites.hear(name, "proposed", study)
         sites.done(name, "study", "approve", study, *own, "--yes")

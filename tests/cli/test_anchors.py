@@ -14,7 +14,7 @@ SCRIPT = """
 ledgerfed devnet --in-memory --port PORT --block-time 1 > second.log &
 second=$!
 nodes=""
-ledgerfed init north.csv --target visits
+ledgerfed init north.csv --target visits --privacy open
 sed -i 's|^anchor_every = 0|anchor_every = 1|; s|^anchor_chain = ""|anchor_chain = "URL"|' federation.toml
 ledgerfed up 2> north.log &
 founder=$!

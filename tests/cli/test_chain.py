@@ -239,7 +239,7 @@ def test_a_founder_refuses_a_chain_whose_contracts_count_other_blocks(anvil, tmp
 
     monkeypatch.chdir(tmp_path)
     write_tables(tmp_path, ["north"])
-    assert called("init", "north.csv", "--target", "riders").code == 0
+    assert called("init", "north.csv", "--target", "riders", "--privacy", "open").code == 0
     with rewritten(anvil, as_arbitrum) as url:
         ended = called("up", "--rpc", url)
     assert ended.code == 2

@@ -34,7 +34,7 @@ rounds() { awk '/members trained together/ { last = $2 } END { print last + 0 }'
 until_rounds() { for home in ${@:2}; do until [ $(rounds $home) -ge $1 ]; do sleep 0.5; done; done; }
 another_round() { wanted=$(($1 + 1)); PYTHON day.py; until_rounds $wanted west; }
 until_said() { for home in ${@:2}; do until grep -q "$1" $home.log; do sleep 0.5; done; done; }
-ledgerfed init north.csv --target visits --members 5
+ledgerfed init north.csv --target visits --privacy open --members 5
 ledgerfed up --dir north 2> north.log &
 nodes=$!
 ledgerfed invite $partners --dir north > lines

@@ -20,7 +20,7 @@ from ledgerfed.node.runtime.storage.inputs import node_inputs
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
 FOUNDERS, PARTNERS = "k3yOfTheFounder", "k3yOfThePartners"
 SCRIPT = """
-ledgerfed init north.csv --target visits
+ledgerfed init north.csv --target visits --privacy open
 sed -i "s|^anchor_every = 0|anchor_every = 1|; s|^anchor_chain = ..|anchor_chain = '$own'|" federation.toml
 ledgerfed up --rpc $own --json > north.log 2>&1 &
 nodes=$!

@@ -23,7 +23,7 @@ def client(partition: int, rounds: int = ROUNDS) -> str:
 
 def test_an_app_keeps_its_state_and_its_schedule_over_a_restart_and_a_late_join(nodes) -> None:  # noqa: F811
     app = write_app(Path.cwd())
-    said = done(f"init {client(0, 3)} --rule median")
+    said = done(f"init {client(0, 3)} --rule median --privacy open")
     assert "Halving (a FedAvg) becomes rule = mean, rounds = 3" in said
     assert "rule = median as you chose, in place of the app's mean" in said
     assert not calls(app, "central")

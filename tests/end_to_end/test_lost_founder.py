@@ -25,7 +25,8 @@ def sites(request, tmp_path):
     """A federation with a certified round, in which only the founder listens."""
     sites, file = Sites(tmp_path, NAMES), tmp_path / "federation.toml"
     write_tables(tmp_path, NAMES)
-    assert called("init", str(tmp_path / "north.csv"), "--target", "riders", "--file", str(file)).code == 0
+    chosen = "--target", "riders", "--privacy", "open", "--file", str(file)
+    assert called("init", str(tmp_path / "north.csv"), *chosen).code == 0
     if request.param == 1:
         file.write_text(re.sub(r"(?m)^ports = \S+", "ports = 1", file.read_text()))
     try:

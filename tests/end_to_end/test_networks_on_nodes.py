@@ -105,7 +105,7 @@ def verified(home: str) -> None:
 
 @pytest.mark.ci
 def test_rounds_go_on_through_a_hang_a_kill_a_newcomer_and_new_rules(nodes: Nodes, monkeypatch) -> None:
-    done(f"init {tiny(0)} --top-k 0.5")
+    done(f"init {tiny(0)} --top-k 0.5 --privacy open")
     west = f"{tiny(3, 'HangsOnRequest')} --time-limit 5"
     nodes.found({"south": tiny(1), "east": tiny(2), "west": west})
     nodes.hear("south", "round", "^4 members trained together")
@@ -160,7 +160,7 @@ def test_rounds_go_on_through_a_hang_a_kill_a_newcomer_and_new_rules(nodes: Node
 
 def test_fedadams_state_reaches_a_newcomer_and_a_restored_member_and_is_audited(nodes: Nodes) -> None:
     own = [tiny(seed, "NeedsProximalWeight") for seed in range(4)]
-    done(f"init {own[0]} --members 3 --optimizer fedadam --proximal-mu 0.25")
+    done(f"init {own[0]} --members 3 --optimizer fedadam --proximal-mu 0.25 --privacy open")
     nodes.found({"south": own[1], "east": own[2]})
     nodes.hear("east", "round", "^3 members trained together")
     nodes.join("late", own[3])
@@ -190,7 +190,7 @@ def test_fedadams_state_reaches_a_newcomer_and_a_restored_member_and_is_audited(
 
 
 def test_neighbours_on_a_ring_gossip_between_rounds(nodes: Nodes) -> None:
-    done(f"init {tiny(0)} --gossip-steps 2")
+    done(f"init {tiny(0)} --gossip-steps 2 --privacy open")
     settle(topology="ring")
     nodes.found({name: tiny(seed) for seed, name in enumerate(PARTNERS, 1)})
     assert "no audit covers" in nodes.hear("east", "privacy")["detail"]
@@ -209,7 +209,7 @@ def test_four_architectures_distil_on_a_public_set_while_the_chain_moves(nodes: 
     def own(seed: int, file: str = "public.npy") -> str:
         return f"{tiny(seed, 'Distilling')} --option width={10 + 2 * seed} --public {file}"
 
-    done(f"init {own(0)}")
+    done(f"init {own(0)} --privacy open")
     partners = {name: own(seed) for seed, name in enumerate(PARTNERS, 1)}
     nodes.found(partners | {"south": f"{own(1)} --listen 127.0.0.1:{reserved_port()}"})
     line = done("invite late").removeprefix("ledgerfed ")

@@ -31,7 +31,7 @@ def test_both_members_forecast_from_their_own_modality(tmp_path, monkeypatch):
         pd.DataFrame({"ds": days, name: cause}).to_csv(f"{name}.csv", index=False)
         visits = 100 + 9 * np.roll(cause, 1) + random.normal(size=300)
         pd.DataFrame({"ds": days, "visits": visits}).to_csv(f"{member}.csv", index=False)
-    run("init north.csv --members 2 --modality weather=rain.csv")
+    run("init north.csv --members 2 --privacy open --modality weather=rain.csv")
     with Running(*PROGRAM, "up", "--json", "--dir", "north") as north:
         hears(north, "partners")
         join = "join", lf.invite("south", directory="north"), "south.csv", "--dir", "south"

@@ -41,7 +41,7 @@ def await_event(node: Running, event: str, number: int = 0, after: int = 0) -> N
 
 
 def found(plants: Plants, nodes: dict[str, Running]) -> None:
-    run("init", *plants.arguments(FOUNDER))
+    run("init", *plants.arguments(FOUNDER), "--privacy", "open")
     options = "--poll", "0.3", "--json", "--dir"
     nodes[FOUNDER] = Running(*PROGRAM, "up", *options, FOUNDER)
     await_event(nodes[FOUNDER], "partners")

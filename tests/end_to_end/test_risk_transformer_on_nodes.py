@@ -47,7 +47,8 @@ def started(line: str) -> Running:
 
 def test_members_train_on_their_recordings_and_predict_with_a_stated_weight(nodes) -> None:
     said = done(
-        "init north.csv --task risk --modality ecg=north-ecg.csv --client transformer --publish-units"
+        "init north.csv --task risk --modality ecg=north-ecg.csv --client transformer --publish-units "
+        "--privacy open"
     )
     assert "your rounded means and spreads" in " ".join(said.out.split())
     settings = Path("federation.toml")

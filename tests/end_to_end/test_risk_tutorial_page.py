@@ -98,7 +98,7 @@ def test_four_nodes_go_from_their_files_to_risks_and_their_bundle_verifies_offli
 @pytest.mark.slow
 def test_four_nodes_do_the_same_with_event_logs(clinics: Path) -> None:
     script = commands_of(PAGE).replace("/outcomes.csv", "/events.csv").replace("/later.csv", "/events.csv")
-    done = on_nodes(clinics, script.replace("--publish-units", "--publish-units --horizon 730"))
+    done = on_nodes(clinics, script.replace("--write risk.toml", "--write risk.toml --horizon 730"))
     assert "the risk of an event within 730" in done.out
     assert "this is no external validation" in done.out
     assert auroc_of(pd.concat(new_patients(clinics, clinic) for clinic in HOMES)) > 0.8

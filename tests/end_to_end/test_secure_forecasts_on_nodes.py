@@ -51,7 +51,7 @@ def test_members_forecast_after_each_sum_and_new_rows_make_a_further_one(
     plants = Plants(tmp_path, finer=True)
     for name in NAMES:
         plants.write(name, YOUNG if name == LACKS else DAYS)
-    run("init", *plants.arguments(FOUNDER), "--privacy", "secure-sum")
+    run("init", *plants.arguments(FOUNDER))
     options = "--poll", "0.3", "--json", "--dir"
     nodes[FOUNDER] = Running(*PROGRAM, "up", *options, FOUNDER)
     await_event(nodes[FOUNDER], "partners")

@@ -1,6 +1,6 @@
 """docs/how-to/single-task.md: from four tables to four members' forecasts, by the commands of the page.
 
-Then a week passes: the tables grow, nobody restarts anything, and the forecasts meet the truth.
+With open updates, a week then passes: the tables grow, nobody restarts anything, and the forecasts meet the truth.
 """
 
 from __future__ import annotations
@@ -43,11 +43,22 @@ def until_all_have(rounds: int) -> str:
 
 @pytest.mark.integration
 @pytest.mark.slow
-def test_the_commands_of_the_page_give_every_member_forecasts_that_follow_its_table(tmp_path: Path) -> None:
+def test_the_commands_of_the_page_give_every_member_forecasts_from_hidden_updates(tmp_path: Path) -> None:
+    clinics = Path(shutil.copytree(PAGE.parents[1] / "tutorial", tmp_path / "clinics"))
+    done = run_in_shell(commands_of(PAGE).replace(FORECAST, until_all_have(1) + FORECAST), clinics)
+    assert done.code == 0, done.out + done.err
+    assert re.search(r"^day +forecast +80 % from +80 % to\n2026-09-18 ", done.out, re.MULTILINE)
+    assert done.err.count("no update is published") >= len(MEMBERS)
+    assert "nobody is rejected or named for its values" in done.out
+
+
+@pytest.mark.integration
+@pytest.mark.slow
+def test_with_open_updates_the_forecasts_follow_each_table_week_by_week(tmp_path: Path) -> None:
     clinics = tmp_path / "clinics"
     shutil.copytree(PAGE.parents[1] / "tutorial", clinics)
     (clinics / "week.py").write_text(A_WEEK_PASSES)
-    script = commands_of(PAGE)
+    script = commands_of(PAGE).replace("--target visits", "--target visits --privacy open")
     assert len(re.findall(r"^(?:ledgerfed|\$\()", script, re.MULTILINE)) <= 8
     assert script.count(FORECAST) == 1
     script = script.replace(FORECAST, until_all_have(1) + FORECAST)

@@ -26,7 +26,7 @@ def require_replayed() -> None:
 
 
 def test_sizes_bound_founders_and_newcomers_and_a_quorum_exempts(nodes: Nodes) -> None:
-    done(f"init {tiny(0, 'Counting')} --option rows=600 --size 480")
+    done(f"init {tiny(0, 'Counting')} --option rows=600 --size 480 --privacy open")
     settle(member="north")
     nodes.found({"south": tiny(1, "Counting"), "east": tiny(2, "Counting"), "west": tiny(3)})
     nodes.hear("south", "size", "^you state the size 60,")
@@ -67,7 +67,7 @@ def test_sizes_bound_founders_and_newcomers_and_a_quorum_exempts(nodes: Nodes) -
 
 @pytest.mark.parametrize("partners", [("south", "east"), ("south", "east", "west")])
 def test_a_new_key_is_exempt_only_by_a_quorum(nodes: Nodes, partners: tuple[str, ...]) -> None:
-    done(f"init {tiny(0, 'Refitting')} --members {len(partners) + 1}")
+    done(f"init {tiny(0, 'Refitting')} --members {len(partners) + 1} --privacy open")
     settle(member="north", commit_seconds=15, score_seconds=20, certify_seconds=20)  # one round must time out
     nodes.found({name: tiny(seed, "Refitting") for seed, name in enumerate(partners, 1)})
     for name in nodes:
@@ -99,7 +99,9 @@ def test_a_new_key_is_exempt_only_by_a_quorum(nodes: Nodes, partners: tuple[str,
 
 def test_a_study_starts_with_the_approved_sizes_and_votes_on_its_scoring(tmp_path: Path) -> None:
     with running(tmp_path, ("north", "south", "east")) as sites:
-        done(f"study propose net {tiny(0, 'Refitting')} --option rows=480 --purpose Try --dir north")
+        done(
+            f"study propose net {tiny(0, 'Refitting')} --option rows=480 --privacy open --purpose Try --dir north"
+        )
         for seed, name in enumerate(("south", "east"), 1):
             sites.hear(name, "proposed", "net")
             done(f"study approve net {tiny(seed, 'Refitting')} --yes --dir {name}")

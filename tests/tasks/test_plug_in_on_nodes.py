@@ -59,7 +59,8 @@ def hear(node, event, number=None):
 @pytest.mark.slow
 def test_a_plug_in_is_founded_joined_run_and_audited(nodes, installed, monkeypatch):
     installed()
-    assert "the means of pulse, weight, age, height" in done("init north.csv --task means --option rate=0.5")
+    said = done("init north.csv --task means --option rate=0.5 --privacy open")
+    assert "the means of pulse, weight, age, height" in said
     nodes["north"] = started(f"up --dir north --rounds {ROUNDS}")
     joins = {name: done(f"invite {name} --dir north").removeprefix("ledgerfed ") for name in PARTNERS}
 

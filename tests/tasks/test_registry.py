@@ -31,7 +31,9 @@ def table(tmp_path, monkeypatch):
 def means(installed, tmp_path):
     """The configuration of the toy plug-in, as its founder's file gives it."""
     installed()
-    assert called("init", "north.csv", "--task", "means", "--option", "rate=0.25").code == 0
+    assert (
+        called("init", "north.csv", "--task", "means", "--option", "rate=0.25", "--privacy", "open").code == 0
+    )
     founder = read_founder(Path("federation.toml"))
     settings, _ = task_named("means").preview(tmp_path, founder, CallbackReporter(print))
     return settings.configuration(4, 1.0)

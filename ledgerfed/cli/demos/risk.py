@@ -127,7 +127,8 @@ def _train(seed: int, workspace: Path | None, on_progress: Callable[[str], None]
     with warnings.catch_warnings(record=True) as warned:
         demo = train_clinics(seed, workspace, on_progress)
     for warning in warned:
-        if kind_of(from_warning(warning)) != REJECTED:  # the story tells of every rejection
+        is_in_story = kind_of(from_warning(warning)) == REJECTED or FLIPPER in str(warning.message)
+        if not is_in_story:
             warnings.warn(warning.message, stacklevel=1)
     return demo
 
@@ -174,7 +175,7 @@ def _describe_rounds(demo: RiskDemo, report: AuditReport) -> Iterator[str]:
     yield f"Outcome: {OUTCOME}. Modalities: {modalities}; {WITHOUT_LABS} has no labs."
     admitted_in = [entry.number for entry in report.rounds if flipper in entry.admitted]
     if admitted_in:
-        yield f"{FLIPPER} flips its labels on purpose, and was admitted in {in_rounds(admitted_in)}."
+        yield f"{FLIPPER} flips its labels on purpose. Its hidden update entered the sums of {in_rounds(admitted_in)}."
     else:
         yield f"{FLIPPER} flips its labels on purpose."
     for line in refusals(report, members):

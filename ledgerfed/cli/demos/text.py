@@ -67,7 +67,7 @@ def refusals(report: AuditReport, names: Sequence[str]) -> Iterator[str]:
     for summary in report.rounds:
         for index, reason in summary.rejected:
             rounds_of.setdefault((index, Reason(reason)), []).append(summary.number)
-    for (index, reason), numbers in sorted(rounds_of.items()):
+    for (index, reason), numbers in sorted(rounds_of.items(), key=lambda item: (item[0][0], item[1])):
         # An update that never came is not rejected.
         outcome = "rejected" if is_refusal(reason) else "left out"
         yield f"{names[index]} was {outcome} in {in_rounds(numbers)}: it {reason.words}"

@@ -100,6 +100,31 @@ def sign(custodian, name):
     assert signed.is_success, signed.text
 
 
+@pytest.mark.parametrize("pair", [{"least": "2"}, {"invite": ["south"]}, {"invite": [HERE, "south"]}])
+def test_a_study_that_two_sites_can_start_is_drafted_only_with_its_mode(home, researcher, custodian, pair):
+    filled = ABOUT | {"plan": TABLE_ONE}
+    assert 'name="privacy"' not in researcher.post("/propose/form", json=filled).text
+    assert 'name="privacy"' in researcher.post("/propose/form", json=filled | pair).text
+    assert pointers(researcher.post("/propose/draft", json=filled | pair)) == ["privacy"]
+    assert pointers(researcher.post("/v1/drafts", json=DRAFT | {"least": 2})) == ["privacy"]
+    assert researcher.post("/propose/draft", json=filled | pair | {"privacy": "open"}).is_success
+    assert "Open updates" in custodian.get("/drafts/deaths").text
+    assert re.search(r"selected>Open updates", researcher.get("/propose?draft=deaths").text)
+
+
+def test_a_stored_draft_of_two_sites_is_signed_only_once_it_has_a_mode(home, researcher, custodian):
+    pair = DRAFT | {"least": 2, "privacy": "secure-sum"}
+    assert researcher.post("/v1/drafts", json=pair).is_success
+    as_released = {key: value for key, value in stored(home, "again").items() if key != "privacy"}
+    (home / "drafts" / "again.json").write_text(json.dumps(as_released))
+    digest = custodian.get("/v1/drafts/again").json()["digest"]
+    assert not custodian.post("/v1/studies", json={"draft": "again", "digest": digest}).is_success
+    assert "again" not in lf.consortium(home).studies
+    assert researcher.post("/v1/drafts", json=pair).is_success
+    sign(custodian, "again")
+    assert lf.consortium(home).studies["again"].show().summary.privacy == "secure-sum"
+
+
 def test_a_returned_draft_is_signed_only_after_it_is_sent_again(home, researcher, custodian):
     read = researcher.post("/v1/drafts", json=DRAFT).json()
     assert researcher.post("/v1/drafts/again/return", json={"comment": "No"}).status_code == 403
@@ -434,3 +459,24 @@ def test_risks_and_forecasts_are_drafted_and_edited(browser, home, tmp_path):
     look(browser, tmp_path / "forecast")
     form.send()
     assert stored(home, "admissions")["settings"].items() >= {"target": "admissions", "horizon": 7}.items()
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_the_form_asks_for_the_mode_once_two_sites_can_be_alone(browser, home, tmp_path):
+    browser.get(f"{browser.site}/propose")
+    form = DraftForm(browser)
+    form.answer({"Name": "deaths", "Purpose": "Who dies"})
+    form.analysis("Table 1", {"Columns to describe": ["Sex"]})
+    assert "Privacy mode" not in browser.find("#draft").text
+    form.answer({"Fewest sites": "2"})
+    browser.find("[name=days]").click()
+    browser.sees("each can then work out the other's figures", "#mode")
+    browser.press("Send it")
+    browser.sees("Nothing was changed", "output")
+    assert [*form.marked()] == ["privacy"]
+    look(browser, tmp_path / "mode")
+    form.answer({"Privacy mode": "Secure aggregation: only the sum is published"})
+    form.send()
+    assert stored(home, "deaths")["privacy"] == "secure-sum"
+    browser.sees("only the sum is published", "#facts")

@@ -47,7 +47,7 @@ def test_the_consortium_names_a_studys_harmful_site_and_its_exemption(tmp_path, 
         def status(options=""):
             return json.loads(typed("south", f"status --json {options}"))
 
-        typed("north", f"study propose net {own('north')} --rounds 6 --purpose Try")
+        typed("north", f"study propose net {own('north')} --rounds 6 --privacy open --purpose Try")
         for name in NAMES[1:]:
             until(lambda name=name: "net" in lf.consortium(sites.home(name)).studies, lambda: "the proposal")
             typed(name, f"study approve net {own(name)} --yes")

@@ -112,7 +112,7 @@ def test_a_light_member_takes_part_in_statistics_and_a_network(sites):
     source = f"import sys\nsys.path.insert(0, {str(TESTS)!r})\nfrom support.network.node_clients import *\n"
     Path("clients.py").write_text(source)
     client = "--client clients.py:TinyClient --option seed="
-    sites.run("digits", "--rounds 3", lambda name: f"{client}{sites.names.index(name)}")
+    sites.run("digits", "--rounds 3 --privacy open", lambda name: f"{client}{sites.names.index(name)}")
     studies.reaches(sites, "digits", "finished", sites.names, certified=3)
 
 
@@ -130,7 +130,7 @@ def test_a_light_member_takes_part_in_forecasts_and_a_risk_model(sites, privacy)
 @pytest.mark.torch
 def test_a_light_member_takes_part_in_a_transformer(sites):
     table = table_of(sites, "riders", "forecast")
-    sites.run("riders", "--target riders --client transformer --rounds 2", table)
+    sites.run("riders", "--target riders --client transformer --rounds 2 --privacy open", table)
     studies.reaches(sites, "riders", "finished", sites.names, certified=2, seconds=900)
     assert "riders" in sites.done(LIGHT, "forecast", "--study", "riders")
 

@@ -27,7 +27,7 @@ def test_the_founders_own_task_fails_and_a_study_goes_on(tmp_path):
     sites, file = consortium.Sites(tmp_path, ("north", "south")), tmp_path / "federation.toml"
     write_tables(tmp_path, sites.names)
     table, home = tmp_path / "north.csv", sites.home("north")
-    init(table, target="riders", members=2, file=file)
+    init(table, target="riders", members=2, privacy="open", file=file)
     assert read_founder(file).member == "north"
     try:
         sites.start("north")

@@ -83,7 +83,7 @@ def chosen(rows):
 @pytest.mark.integration
 @pytest.mark.slow
 def test_each_node_updates_and_forecasts_by_its_family_and_shows_it(start):
-    lf.init("north.csv", target="visits")
+    lf.init("north.csv", target="visits", privacy="open")
     nodes, families = {"north": start(lf.up, directory="north", poll=0.2)}, {}
     for name, family in (("south", "theta"), ("east", "ar"), ("west", None)):
         asked = lf.invite(name, directory="north"), f"{name}.csv"

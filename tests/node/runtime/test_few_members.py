@@ -51,7 +51,18 @@ def test_two_sites_get_the_pooled_fit_from_hidden_updates_and_are_told_once(tmp_
     for name, (_, own) in zip(("north", "south"), rows.groupby("hospital"), strict=True):
         own.to_csv(f"{name}.csv", index=False)
     Path("plan.toml").write_text(PLAN)
-    written = ok("init", "north.csv", "--task", "statistics", "--option", "plan=plan.toml", "--members", "2")
+    written = ok(
+        "init",
+        "north.csv",
+        "--task",
+        "statistics",
+        "--option",
+        "plan=plan.toml",
+        "--members",
+        "2",
+        "--privacy",
+        "secure-sum",
+    )
     assert (written.out + written.err).count("each can work out the other's update") == 1
     file = Path("federation.toml")
     file.write_text(

@@ -52,7 +52,7 @@ class Nodes:
 def test_a_partners_invitation_outlasts_its_node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(shutil.copytree(TABLES, tmp_path / "tutorial"))
     north, south, east, west, fifth = map(Path, ("north", "south", "east", "west", "fifth"))
-    lf.init("north.csv", target="visits")
+    lf.init("north.csv", target="visits", privacy="open")
     first = free_ports(6, Path("partners"))
     with ExitStack() as stack:
         nodes = Nodes(stack)

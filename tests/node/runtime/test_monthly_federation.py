@@ -34,7 +34,7 @@ def test_four_nodes_forecast_the_next_months_and_a_new_month_starts_a_round(
 ):
     monkeypatch.chdir(tmp_path)
     write_tables(60)
-    lf.init("north.csv")
+    lf.init("north.csv", privacy="open")
     nodes = {"north": start(lf.up, directory="north", poll=0.2)}
     for name in MEMBERS[1:]:
         invitation, agg = lf.invite(name, directory="north"), "sum" if name == "west" else None

@@ -49,7 +49,7 @@ def top(tmp_path_factory):
     top, stop = tmp_path_factory.mktemp("sites"), threading.Event()
     own = {"file": top / "federation.toml", "directory": top / "A"}
     outcomes, tables = save(top, "A", 0)
-    lf.init(outcomes, task="risk", modalities=tables, file=own["file"], publish_units=True)
+    lf.init(outcomes, task="risk", modalities=tables, file=own["file"], privacy="open", publish_units=True)
     run = {"rounds": 40, "poll": 0.2, "stop": stop}
     with ThreadPoolExecutor(4) as pool:
         try:

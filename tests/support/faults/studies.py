@@ -53,7 +53,7 @@ class Studies:
         return name not in self.lasting and any(site.reported("converged", name) for site in self._sites)
 
     def start_network(self) -> None:
-        self._start(NETWORK, self._sites[0], "--rounds", NETWORK_ROUNDS)
+        self._start(NETWORK, self._sites[0], "--rounds", NETWORK_ROUNDS, "--privacy", "open")
 
     def start_regression(self) -> None:
         """Start a further logistic regression; the sites take turns in proposing."""

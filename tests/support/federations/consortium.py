@@ -50,7 +50,13 @@ class Sites:
         return StudyBook(self.home(name)).named(study)
 
     def propose(self, name, study, table, offer=None, **keywords):
-        """Propose what `init` makes of a table and these keywords; `offer` has further fields of an Offer."""
+        """Propose what `init` makes of a table and these keywords; `offer` has further fields of an Offer.
+
+        Unless the keywords say otherwise, statistics and updates with noise are hidden, and all others open.
+        """
+        task = keywords.get("task")
+        is_hidden = task in ("statistics", "defect_rate") or (task == "risk" and "epsilon" in keywords)
+        keywords.setdefault("privacy", "secure-sum" if is_hidden else "open")
         file = self.root / f"{name}-{study}.toml"
         file.unlink(missing_ok=True)
         init(table, file=file, members=len(self.names), **keywords)

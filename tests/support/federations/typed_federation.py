@@ -1,4 +1,4 @@
-"""A federation of real processes with default settings, made and changed by the commands that people type."""
+"""A federation of real processes that is made and changed by the commands that people type."""
 
 from __future__ import annotations
 
@@ -42,8 +42,11 @@ class Consortium:
         self._days = 120
         write_tables(place, (*MEMBERS, NEWCOMER), self._days)
 
-    def found(self, names: Sequence[str] = MEMBERS, options: Sequence[str] = ()) -> None:
-        """Found it with further `options` of `init`, and wait for the first round."""
+    def found(self, names: Sequence[str] = MEMBERS, options: Sequence[str] = ("--privacy", "open")) -> None:
+        """Found it with further `options` of `init`, and wait for the first round.
+
+        Updates are open by default, since each new row then gives a round.
+        """
         file = self.place / "federation.toml"
         table = str(self.place / f"{FOUNDER}.csv")
         chosen = "--target", "riders", "--members", str(len(names)), *options

@@ -56,7 +56,7 @@ def start_network_study(
         arguments = {"values": values, "site": site.number, "seconds": training_seconds}
         return ["--client=client.py:Client", *(f"--option={key}={value}" for key, value in arguments.items())]
 
-    start_study(sites, name, ["--rounds", rounds, *options], inputs)
+    start_study(sites, name, ["--rounds", rounds, "--privacy", "open", *options], inputs)
 
 
 def start_statistics_study(sites: Sites, name: str, *options: object, analysis: str = COX) -> None:

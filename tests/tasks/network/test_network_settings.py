@@ -74,7 +74,9 @@ def refusal(line: str) -> str:
 def test_the_settings_that_init_writes_give_the_same_model_from_any_folder(monkeypatch) -> None:
     Path("elsewhere").mkdir()
     own = "--client client.py:Client --option data=rows.txt --config factor=3"
-    written = called(*f"init {own} --top-k 0.05 --gossip-steps 2 --file elsewhere/f.toml".split())
+    written = called(
+        *f"init {own} --top-k 0.05 --privacy open --gossip-steps 2 --file elsewhere/f.toml".split()
+    )
     assert "a model of 15 values" in written.out, written.err
     assert "reconstructed" in written.out
     assert "top_k = 0.05 " in Path("elsewhere/f.toml").read_text()
@@ -133,8 +135,8 @@ def test_a_wrong_setting_gets_one_line(above: str, own: str, words: str) -> None
         ("init north.csv --client client.py:Client", "reads its own data"),
         ("init --client client.py:Client --privacy secure-sum", "is not for networks"),
         ("init --client client.py:Client --option data", "KEY=VALUE"),
-        ("init --client client.py:Client --file client.py", "exists"),
-        ("init --client transformer", "trains on your table"),
+        ("init --client client.py:Client --file client.py --privacy open", "exists"),
+        ("init --client transformer --privacy open", "trains on your table"),
         ("up --time-limit 5", "under [own]"),
         ("simulate --task network", "simulate_network"),
         ("config propose", "name either"),
@@ -149,7 +151,7 @@ def test_options_that_do_not_go_together_get_one_line(line: str, words: str) -> 
 def test_without_pytorch_the_transformer_names_the_extra(monkeypatch) -> None:
     monkeypatch.setitem(sys.modules, "torch", None)
     write_tables(Path(), ["north"])
-    assert "the extra `torch`" in refusal("init north.csv --client transformer")
+    assert "the extra `torch`" in refusal("init north.csv --client transformer --privacy open")
 
 
 def test_a_partner_must_name_what_the_federation_trains() -> None:

@@ -60,7 +60,7 @@ def test_a_small_study_is_told_its_bytes_without_remedies():
 def test_a_large_proposal_names_the_remedies_and_has_longer_windows(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "client.py").write_text(CLIENT)
-    notes = " ".join(lf.init(client="client.py:Client", members=8, address="127.0.0.1:8443"))
+    notes = " ".join(lf.init(client="client.py:Client", privacy="open", members=8, address="127.0.0.1:8443"))
     assert all(part in notes for part in ("98 MB a round", "1.7 GB of disk", "--listen", "--top-k"))
     settings = tomllib.loads((tmp_path / "federation.toml").read_text())
     assert (settings["score_seconds"], settings["certify_seconds"]) == (509, 149)

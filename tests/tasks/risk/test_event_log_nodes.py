@@ -34,7 +34,15 @@ def top(tmp_path_factory):
         return top / f"{name}.csv", {"patients": top / f"{name}-patients.csv"}
 
     own, (log, tables) = {"file": top / "federation.toml", "directory": top / "m0"}, files("m0")
-    lf.init(log, task="risk", modalities=tables, horizon="100 days", publish_units=True, file=own["file"])
+    lf.init(
+        log,
+        task="risk",
+        modalities=tables,
+        horizon="100 days",
+        privacy="open",
+        publish_units=True,
+        file=own["file"],
+    )
     run = {"rounds": 40, "poll": 0.2, "stop": stop}
     with ThreadPoolExecutor(4) as pool:
         try:

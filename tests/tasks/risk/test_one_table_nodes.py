@@ -27,7 +27,7 @@ def top(tmp_path_factory):
         rows.to_csv(top / f"{name}.csv", index=False)
     own = {"file": top / "federation.toml", "directory": top / "A"}
     model = {"target": "DIED", "horizon": "180", "predictors": BASELINE, "publish_units": True}
-    lf.init(top / "A.csv", task="risk", time="TD", file=own["file"], **model)
+    lf.init(top / "A.csv", task="risk", time="TD", privacy="open", file=own["file"], **model)
     run = {"rounds": 40, "poll": 0.2, "stop": stop}
     with ThreadPoolExecutor(4) as pool:
         try:

@@ -32,6 +32,7 @@ def sites(tmp_path_factory) -> Path:
         top / "north" / "outcomes.csv",
         task="risk",
         modalities=places["north"],
+        privacy="open",
         publish_units=True,
         file=own["file"],
     )

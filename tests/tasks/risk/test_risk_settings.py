@@ -15,7 +15,9 @@ from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.tasks.risk.founding import settled_basis
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
-INIT = "init outcomes.csv --task risk --modality labs=labs.csv --modality patients=patients.csv"
+INIT = (
+    "init outcomes.csv --task risk --privacy open --modality labs=labs.csv --modality patients=patients.csv"
+)
 BY_HAND = """\
 name = "wards"
 task = "risk"

@@ -32,7 +32,7 @@ def described(task, modality, **options):
     )
     founder, encodings = transformer_founder(request)
     write_founder(file, founder, encodings=encodings, of_study=True)
-    founder = read_study_settings(file, "s", 4)
+    founder = read_study_settings(file, "s", 4, 4)
     linear = founder.inputs if task == "risk" else with_encodings(founder, founder.inputs)
     builtin = inputs_for(task).describe(Path(), replace(founder, decisions=linear), tell)
     inputs_for(task).check(Path(), builtin, MemberData(founder.source, modalities=used_places(founder)), tell)

@@ -70,7 +70,7 @@ def nodes(tmp_path, monkeypatch):
 
 
 def init(port, own):
-    line = f"init north.csv --target visits --members 3 --address 127.0.0.1:{port}"
+    line = f"init north.csv --target visits --members 3 --privacy open --address 127.0.0.1:{port}"
     assert finished([*PROGRAM, *line.split()]).returncode == 0
     file = Path("federation.toml")
     file.write_text(re.sub(r"(?m)^ports = .*", own, file.read_text()))

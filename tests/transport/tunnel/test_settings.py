@@ -66,7 +66,7 @@ def test_the_number_of_ports(written, lines, address, served):
 def test_init_of_a_task_writes_auto_and_reads_it_again(tmp_path):
     client = tmp_path / "client.py"
     client.write_text(CLIENT)
-    init(client=f"{client}:Own", file=tmp_path / "federation.toml")
+    init(client=f"{client}:Own", privacy="open", file=tmp_path / "federation.toml")
     founder = read_founder(tmp_path / "federation.toml")
     assert (founder.ports.ports, founder.is_one_port) == ("auto", False)
 

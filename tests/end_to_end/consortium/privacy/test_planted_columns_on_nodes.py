@@ -35,7 +35,7 @@ def test_no_planted_word_is_in_a_nodes_studies_results_or_bundles(tmp_path):
     (plan := tmp_path / "plan.toml").write_text(PLAN)
     studies = {
         "beds": ("ward", {"privacy": "open", "horizon": 7}),
-        "table": ("queried", {"task": "statistics", "options": {"plan": str(plan)}}),
+        "table": ("queried", {"task": "statistics", "privacy": "secure-sum", "options": {"plan": str(plan)}}),
         "risk": ("visits", {"task": "risk", "privacy": "open", "publish_units": True}),
         "linked": ("registry", {"task": "linked", "series": "patient_id", "epsilon": 8}),
     }

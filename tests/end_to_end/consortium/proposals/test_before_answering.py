@@ -135,5 +135,5 @@ def test_a_proposer_is_told_that_its_fraction_is_raised(sites, tmp_path):
         "    def fit(self, parameters, config): return parameters, 1, {}\n"
         "    def evaluate(self, parameters, config): return 1.0, 1, {}\n"
     )
-    options = ("--client", f"{client}:Client", "--fraction", "0.25", "--purpose", "Try")
+    options = ("--client", f"{client}:Client", "--fraction", "0.25", "--privacy", "open", "--purpose", "Try")
     assert "so it is raised" in sites.done("north", "study", "propose", "net", *options)

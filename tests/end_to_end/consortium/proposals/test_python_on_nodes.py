@@ -70,7 +70,7 @@ def test_a_consortium_without_tables_runs_a_study_that_its_partner_proposes():
 
 
 def test_a_federation_keeps_its_commands_beside_the_successor_of_its_root_study():
-    lf.init(TABLES / "north.csv", target="visits", members=2)
+    lf.init(TABLES / "north.csv", target="visits", members=2, privacy="open")
     with founded(TABLES / "south.csv") as (north, south):
         north.studies["visits"].wait(rounds=1, timeout=SECONDS)
         south.draft("next", predecessor="visits", privacy="open", write="next.toml")

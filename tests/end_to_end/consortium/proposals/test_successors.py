@@ -147,14 +147,24 @@ def plug_in(monkeypatch):
 @pytest.mark.usefixtures("plug_in")
 def test_a_plug_in_is_succeeded_only_by_a_member_that_names_it(sites, pair):
     north, south = pair
-    first = north.propose("first", "rows.csv", task="means", purpose="Average")
+    first = north.propose("first", "rows.csv", task="means", privacy="open", purpose="Average")
     assert first.status.privacy == "open"
     sites.share()
     with pytest.raises(ConfigurationError, match="name it with --task"):
         south.draft("second", "rows.csv", predecessor="first")
-    made = south.draft("second", "rows.csv", predecessor="first", task="means", gossip_steps=2)
+    made = south.draft(
+        "second", "rows.csv", predecessor="first", task="means", privacy="open", gossip_steps=2
+    )
     assert made.differences == ("adds gossip_steps: 2",)
-    south.propose("second", "rows.csv", predecessor="first", task="means", gossip_steps=2, purpose="Gossip")
+    south.propose(
+        "second",
+        "rows.csv",
+        predecessor="first",
+        task="means",
+        privacy="open",
+        gossip_steps=2,
+        purpose="Gossip",
+    )
     sites.share()
     unloaded = north.studies["second"].show()  # north has named the plug-in only for the first
     assert not unloaded.disclosure.is_complete
