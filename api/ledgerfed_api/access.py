@@ -3,7 +3,7 @@
 The first of these that is valid says who asks: a bearer key, a session's cookie, a key as the browser's
 password, the account of the connection. A browser sends the last three whatever page asks, so they open the
 member's own pages and sign only if the request names no other site as its origin. A site with a
-`site.toml` names its people, so there no account counts.
+`site.toml` names its people, so there no account counts. Neither does one that the system does not name.
 """
 
 from __future__ import annotations
@@ -21,11 +21,13 @@ from starlette.types import Scope
 
 from ledgerfed.display.wording import plain_of
 from ledgerfed.errors import NotFoundError
+from ledgerfed.node.runtime.storage.directory import KEY
+from ledgerfed.node.runtime.storage.showcase import SHOWCASE
 from ledgerfed.store.keyless_signing import is_signing_keyless
 from ledgerfed.store.privacy import is_private
 from ledgerfed.store.site_setup import has_setup
 from ledgerfed.store.study_folders import is_study
-from ledgerfed_api.accounts import TABLES, is_somebody_else
+from ledgerfed_api.accounts import accounts_behind, are_own
 from ledgerfed_api.person import Credential, Person
 from ledgerfed_api.problems import ForbiddenError, OutOfScopeError
 from ledgerfed_api.readers import KeyHolder, holder_of
@@ -104,6 +106,11 @@ def is_guarded(directory: Path) -> bool:
     return is_private(directory) or is_study(directory) or has_setup(directory)
 
 
+def is_demo(directory: Path) -> bool:
+    """Return whether a directory is one of the demo's workspaces, whose data are public or generated."""
+    return (directory / SHOWCASE).exists() and not (directory / KEY).exists() and not is_guarded(directory)
+
+
 def cookie_name(request: Request) -> str:
     """Return the name of the session's cookie; a browser has one set of cookies for all ports of a host."""
     setup = request.app.state.setup
@@ -147,7 +154,7 @@ def is_known_host(host: str, named: str) -> bool:
     return True
 
 
-def is_at_home(request: Request) -> bool:
+def _is_at_home(request: Request, directory: Path) -> bool:
     """Whether the node's account or root asks: on this machine, by no proxy, by no other site or name."""
     own_site = f"http://{request.headers.get('host')}"
     if not _FROM_ELSEWHERE.isdisjoint(request.headers) or request.headers.get("origin", own_site) != own_site:
@@ -158,21 +165,22 @@ def is_at_home(request: Request) -> bool:
             return False
     except ValueError:  # a test client, or a socket without an address
         return False
-    return server is None or not is_somebody_else(client.port, server[1])
+    accounts = [] if server is None else accounts_behind(client.port, server[1])
+    if not accounts:
+        return is_demo(directory)  # it has no secret, and shows its member's pages on every system
+    return are_own(accounts)
 
 
 def _identify(request: Request, directory: Path) -> Person:
     credential, holder = _secret_holder(request, directory)
     is_at_site = has_setup(directory)
-    is_account = not is_at_site and is_at_home(request)
     is_intended, may_sign = True, True
     if holder is not None:
         is_intended = credential is Credential.BEARER or not _is_cross_origin(request)
-    elif is_account:
+    elif not is_at_site and _is_at_home(request, directory):
         credential, holder = Credential.ACCOUNT, OPERATOR
-        is_account_known = Path(TABLES[0]).exists()
         has_wrong_key = "authorization" in request.headers
-        may_sign = is_signing_keyless(directory) and is_account_known and not has_wrong_key
+        may_sign = is_signing_keyless(directory) and not has_wrong_key
     else:
         return Person()
     return Person(
@@ -181,7 +189,6 @@ def _identify(request: Request, directory: Path) -> Person:
         credential=credential,
         scope=holder.scope,
         is_at_site=is_at_site,
-        is_account=is_account,
         is_intended=is_intended,
         needs_key_to_sign=not may_sign,
         subject=holder.identity if "#" in holder.identity else "",

@@ -4,8 +4,8 @@ The table of `rights` decides, whatever the credential. Three rules keep a perso
 - a browser sends its cookie or password whatever page asks. A request that names another site as its origin
   gets nothing that is the member's own, and neither drafts nor signs;
 - a service's key gives predictions to a program, which sends it as a bearer token, and never to a browser;
-- the node's own account is a custodian. It signs only where the directory allows that, since a forwarder of
-  that account, or of root, lends it to every caller.
+- the node's own account is a custodian, unless it sends a key: then it gets what that key gets. It signs only
+  where the directory allows that, since a forwarder of that account, or of root, lends it to every caller.
 """
 
 from __future__ import annotations
@@ -33,7 +33,6 @@ class Person:
 
     Attributes:
         is_at_site: the node has a `site.toml`.
-        is_account: the node's account or root has opened the connection, with or without a key.
         is_intended: no other site's page can have caused the request.
         needs_key_to_sign: it is that account without a key, where the directory asks for one.
         subject: what the site's provider calls the person.
@@ -44,7 +43,6 @@ class Person:
     credential: Credential | None = None
     scope: ReaderScope | None = None
     is_at_site: bool = False
-    is_account: bool = False
     is_intended: bool = True
     needs_key_to_sign: bool = False
     subject: str = ""
@@ -69,8 +67,6 @@ class Person:
     def may(self, content: Content) -> bool:
         """Return whether the person gets a kind of content, of the studies that it `reads`."""
         right, columns = RIGHTS[content], self.columns
-        if right.is_own and self.is_account:
-            return True
         if not right.is_public and not self.is_intended:
             return False
         if right.is_own and self.credential is not Credential.BEARER:

@@ -6,7 +6,8 @@ Rules:
 - the scope follows the hash in the same text. An earlier release compares the whole text, so it takes a key
   with a scope for none at all, and can still revoke it;
 - a prefix says what a key is for, so that an earlier release takes a newer kind of key for none, and no
-  earlier key gains a role. Up to version 0.2.0, every reader's key was a service's;
+  earlier key gains a role. Up to version 0.5.0, a reader's key was a service's by default, so nobody may
+  have meant it to get single patients. It keeps its rights, and is *unconfirmed*;
 - a study's folder has no keys: they are those of the consortium's directory.
 """
 
@@ -72,11 +73,14 @@ _KINDS: Final = {
     "researcher:": _Kind(Role.RESEARCHER, is_exact=False, is_service=False),
     "reader:": _Kind(Role.READER, is_exact=False, is_service=False),
     "exact:": _Kind(Role.READER, is_exact=True, is_service=False),
+    "service:": _Kind(Role.READER, is_exact=False, is_service=True),
+    "exact-service:": _Kind(Role.READER, is_exact=True, is_service=True),
     "released:": _Kind(Role.READER, is_exact=False, is_service=True),
     "": _Kind(Role.READER, is_exact=True, is_service=True),
 }
 """The kinds of keys, by the prefix of their stored hashes."""
-_PREFIXES: Final = {kind: prefix for prefix, kind in _KINDS.items()}
+_UNCONFIRMED: Final = ("released:", "")
+_PREFIXES: Final = {kind: prefix for prefix, kind in _KINDS.items() if prefix not in _UNCONFIRMED}
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,6 +123,18 @@ def dismiss(directory: Path, name: str) -> None:
     _write(directory, {other: known for other, known in readers.items() if other != name})
 
 
+def unconfirmed_services(directory: Path) -> list[str]:
+    """Return the names of the earlier releases' keys that get single patients, which was their default."""
+    return [name for name, stored in _readers(directory).items() if _prefix_of(stored) in _UNCONFIRMED]
+
+
+def confirm_service(directory: Path, name: str) -> None:
+    """Note that one of the `unconfirmed_services` is meant to be one; its key and its rights stay."""
+    readers = _readers(directory)
+    earlier = _prefix_of(readers[name])
+    _write(directory, {**readers, name: _PREFIXES[_KINDS[earlier]] + readers[name].removeprefix(earlier)})
+
+
 def holder_of(directory: Path, key: str) -> KeyHolder | None:
     """Return whose a key is; None if it is nobody's."""
     return holder_by_hash(directory, _hash(key))
@@ -147,11 +163,15 @@ def is_reader(directory: Path, key: str) -> bool:
 def key_holders(directory: Path) -> Iterator[KeyHolder]:
     """Yield the holder of each key, oldest first."""
     for name, stored in _readers(directory).items():
-        prefix = next(filter(stored.startswith, _KINDS))
+        prefix = _prefix_of(stored)
         known, is_limited, studies = stored.removeprefix(prefix).partition(" ")
         named = frozenset(studies.split(",") if is_limited else [ROOT])
         kind = _KINDS[prefix]
         yield KeyHolder(name, kind.role, ReaderScope(named, kind.is_exact, kind.is_service), known)
+
+
+def _prefix_of(stored: str) -> str:
+    return next(filter(stored.startswith, _KINDS))
 
 
 def _hash(key: str) -> str:

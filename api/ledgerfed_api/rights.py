@@ -49,8 +49,7 @@ class Right:
         holders: who gets it, for the studies of their scope.
         at_site: who also gets it where the node has a `site.toml`.
         is_public: a directory that is not private gives it to everybody.
-        is_own: it is made for the member. The node's account gets it whatever key it sends, and another
-            site's page never does.
+        is_own: it is made for the member, so a service's key gets it only as a bearer token.
         is_recorded: the site's record says who got it.
         shows_patients: single patients can be read or worked out from it, so no cache may keep it.
     """

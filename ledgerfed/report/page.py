@@ -80,11 +80,13 @@ class Authorship:
         author: who wrote it.
         day: when.
         check: the command with which its reader can verify the bundle again.
+        exports: the commands that take the bundles out of the author's node; none if they are in no node.
     """
 
     author: str
     day: date
     check: str
+    exports: tuple[str, ...] = ()
 
 
 def report_page(

@@ -9,7 +9,7 @@ from markupsafe import Markup
 
 _CODE: Final = re.compile(r"(?<!\w)`([a-z-][^`\n]*)`(?!\w)|(?<![\w-])(--[a-z][a-z-]+|0x[0-9a-f]{40,}\b)")
 """Group 1 is what stands in backticks, and group 2 an option or a hash."""
-_BEFORE_A_HASH: Final = re.compile(r" (?=(?:--[a-z-]+ 0x[0-9a-f]+ ?)+$|--validation )")
+_BEFORE_A_HASH: Final = re.compile(r" (?=(?:--[a-z-]+ 0x[0-9a-f]+ ?)+$|--validation |--sha256 |-o )")
 """The space before `--validation`, or before one of the options with hashes that end a command."""
 _HEADING: Final = re.compile(r"(</?h)([23])\b")
 
