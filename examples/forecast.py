@@ -14,7 +14,8 @@ df = pd.concat(
     for station in lf.load_transit()[:7]
 )
 
-fed = lf.simulate(df, h=7, byzantine={"Belmont": "sign flip"})  # each unique_id is a member
+# Each unique_id is a member. With `byzantine`, updates are open, since hidden ones cannot be rejected.
+fed = lf.simulate(df, h=7, byzantine={"Belmont": "sign flip"})
 
 forecasts = fed.forecast(level=[80])
 print("Addison's forecast, with its 80 % prediction interval:")

@@ -8,7 +8,7 @@ import ledgerfed as lf
 
 outcomes, modalities = lf.load_liver()  # an outcome for each visit; the tables labs, signs and patients
 
-# It warns that it masks values which few of a clinic's cases have; fed.notes lists all such changes.
+# Updates are hidden by secure aggregation, as in a study; fed.notes lists what changed the result.
 fed = lf.simulate_risk(outcomes, modalities=modalities, member_col="clinic")
 
 strongest = fed.coefficients().nlargest(5, "odds_ratio")

@@ -63,10 +63,10 @@ def measured(scenario: Scenario, seed: int, cache: Path) -> str:
     train, test = dealt(scenario, seed)
     ours, theirs, y = scenario.tables(train), scenario.tables(test), test.y.to_numpy(float)
     with warnings.catch_warnings(action="ignore"):  # of members with too few events, which is the scenario
-        fed = lf.simulate_risk_transformer(train, ours, "site", cache=cache, privacy="open")
+        fed = lf.simulate_risk_transformer(train, ours, "site", cache=cache)
         found = fed.compare(test, theirs, alone=True)
         shared = {
-            "linear federation": lf.simulate_risk(train, ours, "site", cache=cache)
+            "linear federation": lf.simulate_risk(train, ours, "site", cache=cache, privacy="open")
             .predict(test, theirs)
             .risk,
             "pooled transformer": pooled(fed.network, RiskData(train, ours), RiskData(test, theirs), cache),
