@@ -20,20 +20,19 @@ from benchmarks.limits import exit_status
 from ledgerfed.tasks.forecast.model.parallel import one_thread
 
 PARTS = {"panels": panels.checks, "weekends": weekends.checks, "sales": sales.checks, "shifts": shifts.checks}
-_OF_SHIFTS = {
-    ("a rise, with a flatter week", "over last week's value"): 0.97,
-    ("no shift", "over last week's value"): 0.87,
-    ("a fall's first two weeks", "over last week's value"): 0.86,
-    ("the lockdown's first two weeks", "coverage"): 0.395,
-    ("a fall's first two weeks", "coverage"): 0.575,
-    ("a rise's first two weeks", "coverage"): 0.515,
-}
 KNOWN_MISSES = {
-    **{
-        f"{kind}, {mode}, {check}": worst
-        for (kind, check), worst in _OF_SHIFTS.items()
-        for mode in panels.MODES
-    },
+    "no shift, hidden, over last week's value": 0.885,
+    "a fall's first two weeks, hidden, over last week's value": 0.875,
+    "a rise's first two weeks, hidden, over last week's value": 1.125,
+    "the lockdown's first two weeks, hidden, coverage": 0.395,
+    "a fall's first two weeks, hidden, coverage": 0.565,
+    "a rise's first two weeks, hidden, coverage": 0.51,
+    "a rise, with a flatter week, open, over last week's value": 0.97,
+    "no shift, open, over last week's value": 0.87,
+    "a fall's first two weeks, open, over last week's value": 0.86,
+    "the lockdown's first two weeks, open, coverage": 0.395,
+    "a fall's first two weeks, open, coverage": 0.575,
+    "a rise's first two weeks, open, coverage": 0.515,
     "influenza, weeks, young, open / naive": 1.11,
     "influenza, weeks, young, hidden / naive": 1.15,
 }

@@ -339,7 +339,7 @@ def test_the_verdict_claims_only_what_its_interval_shows(gain, answer):
 @pytest.mark.slow
 def test_the_verdict_is_followed_by_at_most_15_rows_and_then_the_notes():
     table = WALKS.assign(date=DAYS)
-    first, *tables, notes = simulated(table, "--family ar").out.split("\n\n")
+    _mode, first, *tables, notes = simulated(table, "--family ar").out.split("\n\n")
     assert "joining" in first.lower()
     assert 4 <= len(re.findall(r"(?m)^[abcd]  ", "\n".join(tables))) <= 15
     assert 1 <= sum(line.startswith("note: ") for line in notes.splitlines()) <= 3

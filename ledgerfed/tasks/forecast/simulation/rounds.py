@@ -155,7 +155,10 @@ def play(
         else:
             run = _open_run(config, tasks, seats)
             until = Until(rounds=training.rounds if is_possible else 0)
-        record = play_task(run, until, announcing(on_progress), workspace=workspace, names=seated)
+        check = partial(_require_a_sum, run.config, seated)
+        record = play_task(
+            run, until, announcing(on_progress), workspace=workspace, names=seated, check_rehearsal=check
+        )
 
     # 4. Note who was left out or skipped a round.
     sat_out = tuple(one for one in record.sat_out if one.index < len(names))  # the others are silent seats
@@ -193,6 +196,16 @@ def _sum_run(
     attacks = {index: one.attack for index, one in enumerate(trainers) if one.attack is not None}
     panels += [()] * (seats - len(trainers))
     return SumRun(secure, sum_tasks(panels, attacks))
+
+
+def _require_a_sum(config: FederationConfig, names: Sequence[str], rehearsal: PlayedRounds) -> None:
+    """Refuse a workspace that would hold no round, and so nothing to serve or audit."""
+    if not rehearsal.decided:
+        first = rehearsal.sat_out[0]
+        raise InvalidValueError(
+            f"secure aggregation needs {config.min_updates} members with a batch, and {names[first.index]!r} "
+            f'has none: {first.why}. Leave out the workspace for local forecasts, or give privacy="open"'
+        )
 
 
 def _given_up(record: PlayedRounds, *, on_chain: bool, is_secure: bool) -> tuple[str, ...]:

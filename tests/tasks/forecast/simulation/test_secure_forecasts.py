@@ -78,8 +78,8 @@ def test_with_too_few_batches_for_a_sum_each_series_is_forecast_alone(tmp_path):
     fed = lf.simulate(df, 3, **SECURE)
     assert not fed.trained_together
     assert "each series has only its local forecast, as in a study until 'shop 4'" in fed.notes[-1]
-    on_chain = lf.simulate(df, 3, workspace=tmp_path / "ledger", **SECURE)
-    assert (on_chain.trained_together, on_chain.notes[-1]) == (False, fed.notes[-1])
+    with pytest.raises(InvalidValueError, match=r"5 members with a batch, and 'shop 4' has none.*Leave out"):
+        lf.simulate(df, 3, workspace=tmp_path / "ledger")
 
 
 @pytest.mark.parametrize(
