@@ -1,4 +1,4 @@
-"""The CPU of `ledgerfed simulate --task risk` beside scikit-learn's cross-validation of the pooled table.
+"""The CPU of a risk simulation with open updates, beside scikit-learn's cross-validation of the table.
 
     python benchmarks/risk/simulation_cost.py
 
@@ -42,6 +42,8 @@ PROGRAMS = {
         "died",
         "--member-col",
         "site",
+        "--privacy",
+        "open",
     ),
     "scikit-learn": (SCIKIT_LEARN,),
     "scikit-learn, and each site": (SCIKIT_LEARN, "sites"),
