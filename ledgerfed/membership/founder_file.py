@@ -21,6 +21,7 @@ from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.table_options import OPTIONS
 from ledgerfed.options import settings_of
 from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.task import task_in_settings
 from ledgerfed.transport import Links
 from ledgerfed.transport.peer import is_loopback
@@ -33,6 +34,9 @@ min_cases = {min_cases}  # a member with fewer rows, or subjects, in a batch sit
 """
 _PRIVACY: Final = """\
 privacy = {privacy}  # "open": members read each other's updates; "secure-sum": only sums. It never changes
+"""
+_AUTO_PRIVACY: Final = """\
+privacy = "auto"  # "secure-sum", which opens only sums; two members must say so, or "open". It never changes
 """
 _SECURE: Final = """\
 holders = {holders}  # 4 to 13 hold shares, over a third can read updates; all of 2 or 3. "auto": 7, or all
@@ -143,6 +147,11 @@ def privacy_lines(
     values = {name: spelled(value or AUTO) for name, value in asdict(privacy).items()}
     decimals = {name: text for name in ("epsilon", "delta") if (text := getattr(privacy, name))}
     return mode + (_SECURE + ("" if sums_of_all else _LEAST_MEMBERS) + template).format_map(values | decimals)
+
+
+def with_auto_mode(lines: str) -> str:
+    """Return `privacy_lines` in which secure sums stand as the default, and not as somebody's choice."""
+    return lines.replace(_PRIVACY.format(privacy=spelled(SECURE_SUM)), _AUTO_PRIVACY)
 
 
 @dataclass(frozen=True, slots=True)

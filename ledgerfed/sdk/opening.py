@@ -41,7 +41,7 @@ def open_directory(directory: str | Path, study: str | None = None) -> Any:
     >>> for name, station in zip(("north", "south"), lf.load_transit()):
     ...     riders = pd.DataFrame({"day": station.times, "riders": station.target})
     ...     riders.tail(200).to_csv(f"{name}.csv", index=False)
-    >>> notes = lf.init("north.csv", target="riders", members=2)
+    >>> notes = lf.init("north.csv", target="riders", members=2, privacy="secure-sum")
     >>> keys, stop, pool = queue.SimpleQueue(), threading.Event(), ThreadPoolExecutor()
     >>> def note_key(event):
     ...     if event.name == "key":

@@ -75,15 +75,16 @@ def file_of(decisions: RiskDecisions) -> FederationFile:
     return FederationFile(Federation(1337, b"\x09" * 20), 1, bytes(32), config, peers)
 
 
-def test_updates_are_open_unless_the_founder_chooses_and_init_recommends_sums_for_people() -> None:
+def test_updates_are_hidden_unless_the_founder_chooses_and_init_names_the_price() -> None:
     said = run(INIT).out
-    assert "recommend --privacy secure-sum" in said
     assert "an adaptive poisoner, which passes that test, is limited and not named" in said
+    assert run("config show --json").document["privacy"]["mode"] == "secure-sum"
+    FILE.unlink()
+    assert "read each member's update" in run(f"{INIT} --privacy open").out
     assert "privacy" not in run("config show --json").document
     assert read_founder(FILE).decisions.document()["privacy"] is None
-    edit('privacy = "open"', 'privacy = "secure-sum"')
-    assert run("config show --json").document["privacy"]["mode"] == "secure-sum"
-    assert not any("recommend" in note for note in lf.init(TABLE, target="visits", file="shop.toml"))
+    notes = lf.init(TABLE, target="visits", file="shop.toml")
+    assert any("nobody is rejected or named for its values" in note for note in notes)
 
 
 @pytest.mark.slow_after_first

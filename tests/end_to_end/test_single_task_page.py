@@ -1,6 +1,6 @@
 """docs/how-to/single-task.md: from four tables to four members' forecasts, by the commands of the page.
 
-With open updates, a week then passes: the tables grow, nobody restarts anything, and the forecasts meet the truth.
+With open updates, a week then passes: the tables grow, nobody restarts, and the forecasts meet the truth.
 """
 
 from __future__ import annotations

@@ -99,9 +99,8 @@ def test_a_new_key_is_exempt_only_by_a_quorum(nodes: Nodes, partners: tuple[str,
 
 def test_a_study_starts_with_the_approved_sizes_and_votes_on_its_scoring(tmp_path: Path) -> None:
     with running(tmp_path, ("north", "south", "east")) as sites:
-        done(
-            f"study propose net {tiny(0, 'Refitting')} --option rows=480 --privacy open --purpose Try --dir north"
-        )
+        client = f"{tiny(0, 'Refitting')} --option rows=480"
+        done(f"study propose net {client} --privacy open --purpose Try --dir north")
         for seed, name in enumerate(("south", "east"), 1):
             sites.hear(name, "proposed", "net")
             done(f"study approve net {tiny(seed, 'Refitting')} --yes --dir {name}")

@@ -85,8 +85,8 @@ def test_a_file_that_is_edited_down_to_two_members_must_accept_that(task):
     lf.init(table, **keywords)
     edit(FILE, "members = ", "members = 2")
     ended = called("up")
-    assert (ended.code, f"{OF_TWO}, set allow_two = true" in ended.err) == (2, True)
-    edit(FILE, "allow_two = ", "allow_two = true")
+    assert (ended.code, f'{OF_TWO}, set privacy = "secure-sum"' in ended.err) == (2, True)
+    edit(FILE, "privacy = ", 'privacy = "secure-sum"')
     assert mode_in(FILE) == "secure-sum"
 
 
@@ -117,7 +117,7 @@ def test_neither_a_successor_nor_a_file_opens_a_networks_updates_unasked(sites):
     with pytest.raises(lf.ConfigurationError, match="add --privacy open"):
         north.draft("next", predecessor="net")
     edit(Path("net.toml"), "privacy = ", "")
-    with pytest.raises(lf.ConfigurationError, match='add privacy = "open"'):
+    with pytest.raises(lf.ConfigurationError, match='set privacy = "open"'):
         north.draft("next", file="net.toml")
 
 
@@ -129,7 +129,6 @@ def test_a_study_that_two_members_can_start_must_state_its_mode(sites, pair):
     north.draft("ages", table, write="ages.toml", **keywords)
     with pytest.raises(lf.ConfigurationError, match=OF_TWO):
         north.propose("ages", file="ages.toml", purpose="Describe", **pair)
-    edit(Path("ages.toml"), "allow_two = ", "")
     edit(Path("ages.toml"), "privacy = ", "")
     with pytest.raises(lf.ConfigurationError, match=OF_TWO):
         north.propose("ages", file="ages.toml", purpose="Describe", **pair)

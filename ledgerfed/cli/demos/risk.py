@@ -175,7 +175,7 @@ def _describe_rounds(demo: RiskDemo, report: AuditReport) -> Iterator[str]:
     yield f"Outcome: {OUTCOME}. Modalities: {modalities}; {WITHOUT_LABS} has no labs."
     admitted_in = [entry.number for entry in report.rounds if flipper in entry.admitted]
     if admitted_in:
-        yield f"{FLIPPER} flips its labels on purpose. Its hidden update entered the sums of {in_rounds(admitted_in)}."
+        yield f"{FLIPPER} flips its labels on purpose, and was admitted in {in_rounds(admitted_in)}."
     else:
         yield f"{FLIPPER} flips its labels on purpose."
     for line in refusals(report, members):

@@ -32,7 +32,7 @@ class Request:
     `name` is None unless the founder chose one. `source`, `modalities`, `client` and `options` are as in
     `runtime.site.Site`. `of_study`: the settings are those of a study in a consortium. With `window_seconds`,
     a task whose rounds go on without a lost machine begins from that time for each phase, not from its usual.
-    Unless it `allows_two`, the privacy is the default one, which does not hold between two members.
+    Unless `is_mode_stated`, the privacy is the default one, which does not hold between two members.
     """
 
     file: Path
@@ -46,7 +46,7 @@ class Request:
     tell: Reporter | None = None
     of_study: bool = False
     window_seconds: int | None = None
-    allows_two: bool = True
+    is_mode_stated: bool = True
 
     def founder(self, settings: Settings, *, subject: str = "", **fields: Any) -> Founder:
         """Return a founder with these settings on free ports of this machine; `fields` are `Founder`'s.
@@ -110,7 +110,7 @@ def write_proposal(propose: Callable[[Request], Proposal], request: Request) -> 
         proposal.size,
         proposal.encodings,
         of_study=request.of_study,
-        allows_two=request.allows_two,
+        is_mode_stated=request.is_mode_stated,
     )
     if request.of_study:  # its members have their names, and their number is open
         return Written(founder, tuple(proposal.table_notes), tuple(proposal.choices))

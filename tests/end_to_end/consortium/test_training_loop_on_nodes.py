@@ -64,7 +64,7 @@ def test_a_study_follows_its_schedule_ends_goes_on_by_vote_stops_early_and_is_cl
 
         plan = "--rounds 2 --patience 2 --fraction 0.5"
         proposal = f"study propose loop {own('north')} {plan} --privacy open --purpose Try"
-    assert "3 of the 4 train" in typed("north", proposal)
+        assert "3 of the 4 train" in typed("north", proposal)
         for name in NAMES[1:]:
             until(lambda name=name: "loop" in lf.consortium(sites.home(name)).studies, lambda: "the proposal")
             assert "until 2 are certified" in typed(name, "study show loop")
