@@ -61,18 +61,8 @@ def running_nodes(
         return ended.stdout
 
     try:
-        run(
-            "init",
-            "--name",
-            "benchmark",
-            "--members",
-            str(len(options)),
-            *client(0),
-            "--privacy",
-            "open",
-            "--file",
-            str(file),
-        )
+        settings = "--name", "benchmark", "--members", str(len(options)), "--privacy", "open"
+        run("init", *settings, *client(0), "--file", str(file))
         address = f'address = "127.0.0.1:{three_ports()}"'
         file.write_text(re.sub(r'(?m)^address = "\S+"', address, file.read_text()))
         nodes.append(Running(*program, "up", *founder, *flags, "--json", **code))

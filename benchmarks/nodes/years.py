@@ -86,19 +86,8 @@ def start_network(sites: Sites, study: str, rounds: int = 0) -> None:
     client = sites.root / "client.py"
     client.write_text(CLIENT)
     (host, *partners), own = sites.names, ("--client", f"{client}:Client")
-    sites.done(
-        host,
-        "study",
-        "propose",
-        study,
-        *own,
-        "--privacy",
-        "open",
-        "--rounds",
-        rounds,
-        "--purpose",
-        "To grow old.",
-    )
+    plan = "--privacy", "open", "--rounds", rounds
+    sites.done(host, "study", "propose", study, *own, *plan, "--purpose", "To grow old.")
     for name in partners:
         sites.hear(name, "proposed", study)
         sites.done(name, "study", "approve", study, *own, "--yes")

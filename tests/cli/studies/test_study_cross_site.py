@@ -16,6 +16,7 @@ from ledgerfed.data.safetensors import read_tensors
 from ledgerfed.store.site_record import entries
 
 pytestmark = pytest.mark.slow
+TERMS = ("--privacy", "open", "--purpose", "To try it")
 NAMES = ("north", "south", "east")
 
 
@@ -25,19 +26,7 @@ def client(name, fault=None, kind="Site"):
 
 
 def propose(sites, study="net"):
-    sites.done(
-        "north",
-        "study",
-        "propose",
-        study,
-        *client("north"),
-        "--rounds",
-        2,
-        "--privacy",
-        "open",
-        "--purpose",
-        "To try it",
-    )
+    sites.done("north", "study", "propose", study, *client("north"), "--rounds", 2, *TERMS)
 
 
 def cross_site(sites, name, *words, study="net", folder="exchange"):
@@ -239,19 +228,7 @@ def test_a_flower_app_takes_part_and_keeps_no_state(tmp_path):
     )
     sites, folder = on_paper(tmp_path, NAMES), flower_apps.write_app(tmp_path, app)
     words = ["--client", str(folder), "--python", str(flower_apps.flower_python())]
-    sites.done(
-        "north",
-        "study",
-        "propose",
-        "net",
-        *words,
-        "--option",
-        "partition-id=0",
-        "--privacy",
-        "open",
-        "--purpose",
-        "To try it",
-    )
+    sites.done("north", "study", "propose", "net", *words, "--option", "partition-id=0", *TERMS)
     sites.share()
     before = contents(sites.home("north") / "studies")
     for name in NAMES[:2]:
@@ -278,18 +255,7 @@ def test_the_transformer_finds_a_table_with_reversed_outcomes(tmp_path):
         table.drop(columns="dead").to_csv(labs, index=False)
         files[name] = str(outcomes), "--modality", f"labs={labs}"
     settings = "--task", "risk", "--target", "dead", "--client", "transformer", "--publish-units"
-    sites.done(
-        "north",
-        "study",
-        "propose",
-        "net",
-        *files["north"],
-        *settings,
-        "--privacy",
-        "open",
-        "--purpose",
-        "To try it",
-    )
+    sites.done("north", "study", "propose", "net", *files["north"], *settings, *TERMS)
     sites.share()
     for name in NAMES:
         ended = cross_site(sites, name, "--data", *files[name], "--yes", "--json")

@@ -109,19 +109,8 @@ def test_a_member_gets_model_and_bundle_after_all_have_moved_and_closed_a_traini
         nodes.done(name, "models", "--study", "tiny", "--export", path)
         return path.read_bytes()
 
-    nodes.done(
-        "north",
-        "study",
-        "propose",
-        "tiny",
-        *client("north"),
-        "--rounds",
-        2,
-        "--privacy",
-        "open",
-        "--purpose",
-        "Try",
-    )
+    plan = "--rounds", 2, "--privacy", "open"
+    nodes.done("north", "study", "propose", "tiny", *client("north"), *plan, "--purpose", "Try")
     start_without_west(
         nodes, "tiny", lambda name: nodes.done(name, "study", "approve", "tiny", *client(name), "--yes")
     )

@@ -25,20 +25,8 @@ def test_a_finished_training_holds_no_file_and_goes_on_by_vote_after_a_restart(t
     )
     with consortium.running(tmp_path, PAIR) as sites:
         client = "--client", f"{clients}:TinyClient", "--option"
-        sites.done(
-            "north",
-            "study",
-            "propose",
-            "tiny",
-            *client,
-            "seed=0",
-            "--rounds",
-            1,
-            "--privacy",
-            "open",
-            "--purpose",
-            "Try",
-        )
+        plan = "--rounds", 1, "--privacy", "open"
+        sites.done("north", "study", "propose", "tiny", *client, "seed=0", *plan, "--purpose", "Try")
         sites.hear("south", "proposed", "tiny")
         sites.done("south", "study", "approve", "tiny", *client, "seed=1", "--yes")
         studies.reaches(sites, "tiny", "finished", PAIR, certified=1)

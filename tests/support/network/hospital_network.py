@@ -108,17 +108,8 @@ class HospitalNetwork:
         """Start North behind a port forward, and return the words by which each partner joins its network."""
         shutil.copy(Path(__file__).with_name("million_client.py"), self.folder / "client.py")
         client = ("--client", "client.py:MillionClient", "--option")
-        self.run(
-            INTERNET,
-            *PROGRAM,
-            "init",
-            *client,
-            "seed=0",
-            "--privacy",
-            "open",
-            "--address",
-            "north.example:443",
-        )
+        settings = "--privacy", "open", "--address", "north.example:443"
+        self.run(INTERNET, *PROGRAM, "init", *client, "seed=0", *settings)
         certificate, key = self.public.issue("north.example")
         own = f'bind = "127.0.0.1:8443"\ncertificate = "{certificate.name}"\ncertificate_key = "{key.name}"\n'
         file = self.folder / "federation.toml"

@@ -23,6 +23,8 @@ def sites(tmp_path, monkeypatch):
 
 
 def run(sites, member, line, client):
+    if line.startswith("propose"):
+        line += " --privacy open"
     ended = called(*f"study {line} --client clients.py:{client} --option seed=1 --dir {member}".split())
     assert ended.code == 0, ended.err
     sites.share()

@@ -43,7 +43,8 @@ def refusal(sites, name, line):
 def start(sites, study, table, **keywords):
     """Start a study of the MEMBERS, and write what their nodes would take up."""
     north, south = (lf.consortium(sites.home(name)) for name in MEMBERS)
-    north.propose(study, table, purpose="To try it", invite=["south", "east"], least=2, **keywords)
+    offer = {"invite": ["south", "east"], "least": 2, "privacy": "secure-sum"}
+    north.propose(study, table, purpose="To try it", **offer, **keywords)
     sites.share()
     south.studies[study].approve(table)
     sites.start_on_paper("north", study)
