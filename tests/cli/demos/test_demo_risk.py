@@ -12,17 +12,22 @@ from support.harness.node_processes import called
 
 from ledgerfed.cli.demos.workspace import discard
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.node.runtime.storage.directory import require_founded
 
 Demonstration = tuple[Path, dict[str, Any]]
 RISK = ("demo", "--task", "risk", "--seed", "3", "--dir")
+TEST_ROUND = 3
+"""The round in which each hidden direction is tested against the sum of all."""
 
 
-def test_the_flipper_is_refused_in_every_round_and_no_honest_clinic(demonstration: Demonstration) -> None:
+def test_updates_are_hidden_and_the_flipper_is_named_but_no_honest_one(demonstration: Demonstration) -> None:
     risk = demonstration[1]["risk"]
+    assert require_founded(demonstration[0] / "risk").config.privacy is not None
     (flipper,) = map(risk["members"].index, risk["hostile"])
     assert risk["converged"] is True
-    assert len(risk["rounds"]) > 1
-    for entry in risk["rounds"]:
+    assert len(risk["rounds"]) > TEST_ROUND
+    assert not any(entry["rejected"] for entry in risk["rounds"][: TEST_ROUND - 1])
+    for entry in risk["rounds"][TEST_ROUND:]:
         assert [refused["node"] for refused in entry["rejected"]] == [flipper]
         assert len(entry["admitted"]) == len(risk["members"]) - 1
 
@@ -48,7 +53,9 @@ def test_a_second_run_tells_the_story_from_the_same_bundle(demonstration: Demons
     assert Path(risk["bundle"]).read_bytes() == before
     assert Path(risk["bundle"]).stat().st_mtime_ns == written
     for said in (
-        "clinic-6 was rejected in rounds 1, 2",
+        f"clinic-6 was rejected in round {TEST_ROUND}:",
+        f"clinic-6 was left out in rounds {TEST_ROUND + 1} to {len(risk['rounds'])}:",
+        "No clinic's update was ever published",
         f"VERIFIED: {len(risk['rounds'])} rounds",
         f"{len(risk['gain'])} of 5 honest clinics gain",
         f"{risk['risks']['risk'][0]:.1%}",
