@@ -110,6 +110,7 @@ def test_a_network_is_refused_in_one_line_until_its_mode_is_stated(sites, line):
         assert re.search("every member reads each update.*; to accept that, add --privacy open$", said)
 
 
+@pytest.mark.integration  # the client is tried in a process
 def test_neither_a_successor_nor_a_file_opens_a_networks_updates_unasked(sites):
     north = lf.consortium(sites.home("north"))
     north.draft("net", client="client.py:Client", privacy="open", write="net.toml")

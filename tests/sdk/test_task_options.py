@@ -20,6 +20,7 @@ from ledgerfed.sdk.task_options import HEADINGS, built_in
 
 COMMANDS = get_command(app).commands
 RISK = "init cases.csv --task risk --predictors age"
+OPEN_RISK = f"{RISK} --privacy open"
 
 
 @pytest.fixture(autouse=True)
@@ -71,10 +72,10 @@ def test_help_lists_options_under_their_task():
     ("line", "wanted"),
     [
         (
-            f"{RISK} --ridge 0.5 --site-intercepts --no-nonlinear --min-events 7 --min-units 3",
+            f"{OPEN_RISK} --ridge 0.5 --site-intercepts --no-nonlinear --min-events 7 --min-units 3",
             {"ridge": "0.5", "site_intercepts": True, "nonlinear": False, "min_events": 7, "min_units": 3},
         ),
-        (f"{RISK} --privacy secure-sum", {"fit": "descent", "batches": "auto"}),
+        (RISK, {"fit": "descent", "batches": "auto"}),
         (f"{RISK} --privacy secure-sum --fit one-pass", {"fit": "one-pass"}),
         (f"{RISK} --privacy secure-sum --batches 3", {"fit": "one-pass", "batches": 3}),
         (
@@ -98,9 +99,9 @@ def test_the_controls_of_a_plan_arrive_in_its_template():
     ("line", "said"),
     [
         (f"{RISK} --min-units 0", "min_units is a whole number from 1 on, got 0"),
-        (f"{RISK} --min-units 3 --privacy secure-sum", "--min-units concerns open updates"),
-        (f"{RISK} --batches 3", "--batches needs --privacy secure-sum"),
-        (f"{RISK} --fit one-pass", 'needs privacy "secure-sum"'),
+        (f"{RISK} --min-units 3", "--min-units concerns open updates"),
+        (f"{OPEN_RISK} --batches 3", "--batches needs --privacy secure-sum"),
+        (f"{OPEN_RISK} --fit one-pass", 'needs privacy "secure-sum"'),
         (f"{RISK} --privacy secure-sum --fit descent --batches 3", "leave one out"),
         (f"{RISK} --privacy secure-sum --fit newton", "got 'newton'"),
         (f"{RISK} --privacy secure-sum --delta 0.001", "delta needs epsilon"),
@@ -124,7 +125,7 @@ def test_the_flags_of_a_simulation_give_the_model_of_its_keywords():
     fed = lf.simulate_risk(
         "cases.csv", predictors="age", site_intercepts=True, nonlinear=False, ridge=2, privacy="open"
     )
-    assert called(*line.split()).document["rounds"]["model"][-1] == fed.model_hash
+    assert called(*line.split(), "--privacy", "open").document["rounds"]["model"][-1] == fed.model_hash
     assert fed.model_hash != lf.simulate_risk("cases.csv", predictors="age", privacy="open").model_hash
 
 

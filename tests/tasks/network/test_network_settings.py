@@ -132,7 +132,7 @@ def test_a_wrong_setting_gets_one_line(above: str, own: str, words: str) -> None
         ("init --task network", "need a client"),
         ("init north.csv --top-k 0.1", "need a client"),
         ("init --client client.py", "such as client.py:make_client"),
-        ("init north.csv --client client.py:Client", "reads its own data"),
+        ("init north.csv --client client.py:Client --privacy open", "reads its own data"),
         ("init --client client.py:Client --privacy secure-sum", "is not for networks"),
         ("init --client client.py:Client --option data", "KEY=VALUE"),
         ("init --client client.py:Client --file client.py --privacy open", "exists"),
