@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
@@ -25,6 +26,7 @@ from ledgerfed.cli.help_layout import SECTIONS, by_heading, summary_of
 from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import ModalitySettings, spelled
+from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.settings_file import write_founder
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.sdk.task_options import HEADINGS, built_in
@@ -201,7 +203,8 @@ def _decisions() -> str:
 def _written(founder: Founder, *encodings: Encoding) -> str:
     with TemporaryDirectory() as directory:
         path = Path(directory) / "federation.toml"
-        write_founder(path, founder, encodings=encodings)
+        hidden = replace(founder, decisions=replace(founder.decisions, privacy=SecureSettings()))
+        write_founder(path, hidden, encodings=encodings, is_mode_stated=False)
         return f"```toml\n{path.read_text('utf-8')}```\n"
 
 
