@@ -185,9 +185,10 @@ def _default(value: object) -> str:
 
 
 def _decisions() -> str:
-    forecast = Founder(DECISIONS, "north", Source("north.csv", DECISIONS.target), "localhost", 9100)
+    hidden = replace(DECISIONS, privacy=SecureSettings())
+    forecast = Founder(hidden, "north", Source("north.csv", DECISIONS.target), "localhost", 9100)
     risk = Founder(
-        RiskDecisions(name="wards", target="y", members=4),
+        RiskDecisions(name="wards", target="y", members=4, privacy=SecureSettings(), fit="descent"),
         member="north",
         source=Source("outcomes.csv"),
         host="localhost",
@@ -203,8 +204,7 @@ def _decisions() -> str:
 def _written(founder: Founder, *encodings: Encoding) -> str:
     with TemporaryDirectory() as directory:
         path = Path(directory) / "federation.toml"
-        hidden = replace(founder, decisions=replace(founder.decisions, privacy=SecureSettings()))
-        write_founder(path, hidden, encodings=encodings, is_mode_stated=False)
+        write_founder(path, founder, encodings=encodings, is_mode_stated=False)
         return f"```toml\n{path.read_text('utf-8')}```\n"
 
 
