@@ -28,7 +28,7 @@ EXPORTS: Final = {
     "backup": "backup",
     "audit export": "audit bundle",
     "audit move": "audit bundle",
-    "audit report": "report and audit bundle",
+    "audit report": "audit report",
     "audit verify": "audit report",
     "study close": "audit bundle",
 }

@@ -70,12 +70,8 @@ def validations_in(
     return ModelValidations(fitted=fitted, studies=tuple(studies.values()))
 
 
-def tie_validation(
-    risk: AuditReport, validation: AuditReport, bundle: Path, folder: Path | None = None
-) -> ValidationStudy:
+def tie_validation(risk: AuditReport, validation: AuditReport, bundle: Path) -> ValidationStudy:
     """Check rules 1 to 3 on the report of a `validation`, which is of the file `bundle`; return its results.
-
-    `folder` is that of the validation's study, if this site has written the bundle.
 
     Raises:
         VerificationError: it breaks one.
@@ -83,9 +79,8 @@ def tie_validation(
     if not validation.passed:
         raise VerificationError(f"the validation in {bundle.name} is {validation.verdict}")
     config, checkpoint = validation.config, validation.checkpoint
-    assert config is not None  # every report that passed has all three
+    assert config is not None  # every report that passed has both
     assert checkpoint is not None
-    assert validation.digest is not None
 
     # Rule 2. The `model` in the plan names the federation and the round that it claims to come from.
     model = validated_model(config)
@@ -119,8 +114,6 @@ def tie_validation(
     # What a reader needs to confirm the validation's history with one of its members.
     evidence = BundleEvidence(
         file=bundle.name,
-        sha256=validation.digest,
-        folder=folder,
         checkpoint=checkpoint,
         request=checkpoint.request(config),
         shared_keys=len(shared_keys),

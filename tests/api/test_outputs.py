@@ -132,7 +132,7 @@ def test_a_release_by_command_binds_what_was_read_and_survives_a_backup(home, tm
     assert "by the account" in called(*printed_command(home, "all")).out
 
     backup, restored = str(tmp_path / "backup.zip"), tmp_path / "restored"
-    assert called("backup", backup, "--dir", str(home)).code == 0
+    assert called("backup", backup, "--no-passphrase", "--dir", str(home)).code == 0
     assert called("restore", backup, "--dir", str(restored)).code == 0
     assert waiting(restored) == ["fewer", "fewer"]
     keep(restored, walk_of([ALL, FEWER], rows=trial().fillna({"age": 60}).iloc[1:]).finish())

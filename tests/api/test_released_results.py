@@ -1,5 +1,6 @@
 """A reader key gets statistics as they are released, and no path to an exact total, unless it says so."""
 
+import hashlib
 import json
 import re
 import shutil
@@ -7,7 +8,6 @@ import shutil
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
-from ledgerfed_api.readers import admit
 from support.harness.node_processes import called
 from support.statistics.shown_studies import ANALYSES, index, study_of, walk_of
 
@@ -48,9 +48,15 @@ def stage_four(client, path, key):
 def test_a_key_reads_released_tables_unless_it_is_issued_for_exact_totals_and_says_so(served, tmp_path):
     client, path, issued = served
     (outer, of_outer), (inner, of_inner) = issued("journal"), issued("auditor", "--exact")
-    assert ("only released tables" in of_outer, "is in the members' inner circle" in of_inner) == (True, True)
+    assert ("only released results" in of_outer, "is in the members' inner circle" in of_inner) == (
+        True,
+        True,
+    )
     assert stage_four(client, path, outer) == (True, ["stage", "IV", "all", None])
-    earlier = {"Authorization": f"Bearer {admit(tmp_path, 'as release 2e47c226 stores it')}"}
+    stored = json.loads((tmp_path / "readers.json").read_text())
+    stored["as release 2e47c226 stores it"] = hashlib.sha256(b"earlier").hexdigest()
+    (tmp_path / "readers.json").write_text(json.dumps(stored))
+    earlier = {"Authorization": "Bearer earlier"}
     for key in (inner, earlier):
         assert stage_four(client, path, key) == (False, ["stage", "IV", "all", 2])
         assert NOT_FOR_PUBLICATION in client.get("/results", headers=key).text.replace("&#39;", "'")
@@ -95,6 +101,6 @@ def test_no_route_gives_such_a_key_an_exact_total(served, walk):
     fixed = {"/docs", "/openapi.json"}  # their examples are of the same generated rows
     assert leaking(issued("journal")[0]) - fixed == set()
     assert (
-        "released:"
+        "reader:"
         in json.loads((client.app.state.desk.settings.workspace / "readers.json").read_text())["journal"]
     )

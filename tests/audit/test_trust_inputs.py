@@ -132,6 +132,7 @@ def test_an_option_does_not_silence_an_endpoint_that_says_otherwise(true, tmp_pa
 
 def test_a_members_own_report_holds_on_a_chain_without_proofs(true, tmp_path):
     bare = replace(true.history(), proofs={})
-    assert commands._write_and_verify(
-        bare, true.now.genesis.transcript, tmp_path / "bundle.zip", workers=1
-    ).trusted
+    report, _ = commands.own_report(
+        tmp_path, bare, true.now.genesis.transcript, tmp_path / "bundle.zip", "html"
+    )
+    assert report.trusted

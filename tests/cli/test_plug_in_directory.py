@@ -78,7 +78,7 @@ def test_status_and_rules_name_the_task_and_no_model(home):
 
 
 def test_a_reader_is_sent_to_what_every_federation_has(home):
-    said = succeeded(home, "key", "reader", "dashboard").out
+    said = succeeded(home, "key", "reader", "dashboard", "--service").out
     assert "/v1/federations\n" in said
     assert "and your" not in said
 

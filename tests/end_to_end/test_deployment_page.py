@@ -214,6 +214,7 @@ def test_the_commands_of_the_page_finish_a_study_in_a_consortium_that_outlives_i
         relay = relay or machines.journal("relay", r"wss://relay\.example:443#0x[0-9a-f]+")
     assert len(reports) == 3
     assert all("VERIFIED: " in out for out in reports)
+    machines.run("south", re.search(r"ledgerfed audit export .*", reports[0])[0])
     assert "VERIFIED: " in machines.run("south", re.search(r"ledgerfed audit verify .*", reports[0])[0])
     assert "Ask them to start" not in reports[1]
     assert "south" in reports[2].partition("Single points of failure")[2]

@@ -41,7 +41,7 @@ def test_a_node_refuses_contract_2_and_its_directory_still_shows_and_exports(tmp
     report = run("audit", "verify", bundle)
     assert report["passed"]
     require_same(report["rounds"], SAID["verify"]["rounds"])
-    assert "key.json" in run("backup", tmp_path / "again.backup", "--dir", home)["files"]
+    assert "key.json" in run("backup", tmp_path / "again.backup", "--no-passphrase", "--dir", home)["files"]
 
 
 def test_no_command_signs_for_contract_2(tmp_path):

@@ -86,7 +86,9 @@ def test_a_visitors_browser_computes_the_root_that_the_ledger_recorded(
 
 def test_a_program_on_another_machine_reads_the_forecasts_with_a_key(running: tuple[str, Path]) -> None:
     url, table = running
-    made = called("key", "reader", "dashboard", "--dir", str(table.parent / "members" / "North"), "--json")
+    made = called(
+        "key", "reader", "dashboard", "--service", "--dir", str(table.parent / "members" / "North"), "--json"
+    )
     elsewhere = {"x-forwarded-for": "192.0.2.7"}
     assert httpx.get(f"{url}/v1/forecasts", headers=elsewhere, timeout=PATIENCE).status_code == 404
     shown = elsewhere | {"authorization": f"Bearer {made.document['key']}"}

@@ -288,7 +288,7 @@ def test_a_program_elsewhere_gets_forecasts_only_with_a_key_that_was_not_taken_b
     def told(key: str) -> str:
         return elsewhere.get("/v1/forecasts", headers={"authorization": f"Bearer {key}"}).json()["detail"]
 
-    admitted = called("key", "reader", "dashboard", "--dir", str(home), "--json")
+    admitted = called("key", "reader", "dashboard", "--service", "--dir", str(home), "--json")
     assert admitted.code == 0, admitted.err
     key = admitted.document["key"]
     assert "there is no federation file" in told(key)  # it went on to read them

@@ -69,7 +69,7 @@ def test_a_backup_has_its_own_entry_and_is_intact_when_restored_and_moved(home, 
         ("forecast -o out/next.csv", "forecasts, to next.csv"),
         ("models --export model.json", "models, to model.json"),
         ("audit export -o bundle.zip", "audit bundle, to bundle.zip"),
-        ("audit report -o report.html", "report and audit bundle, to report.html"),
+        ("audit report -o report.html", "audit report, to report.html"),
     ],
 )
 def test_a_command_is_noted_before_it_reads_anything(tmp_path, monkeypatch, command, what):

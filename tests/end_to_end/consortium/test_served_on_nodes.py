@@ -51,6 +51,13 @@ def command_in(report, name):
     return shlex.split(html.unescape(re.sub(r"<[^>]+>|\\\n", "", text)))[1:]
 
 
+def write_report(sites, name, study, report):
+    """Write a report, and take its bundle out with the command that it gives."""
+    sites.done(name, "audit", "report", "--study", study, "-o", report)
+    assert not Path(f"{report}.zip").exists()
+    sites.done(name, *command_in(report, "export"))
+
+
 def verdict_on(report, told):
     """Run a report's command with the two hashes that another member has `told`, in place of its own."""
     theirs = iter(re.findall(HASH, told))
@@ -82,7 +89,7 @@ def check_confirmed(sites, page):
     assert verdict_on("riders.html", sites.done("south", *request[:-2]))[0] == 3, "it lacks the newest round"
 
     told = sites.done("south", *command_in("line.html", "request"))
-    sites.done("south", "audit", "report", "--study", "line", "-o", "south.html")
+    write_report(sites, "south", "line", "south.html")
     assert Path("south.html.zip").read_bytes() != Path("line.html.zip").read_bytes()
     shown = [sites.done(name, "study", "show", "line") for name in NAMES]
     for text in (*shown, page.partition('id="hashes"')[2], " ".join(command_in("south.html", "check"))):
@@ -112,7 +119,7 @@ def test_studies_that_start_later_are_served_by_the_node_and_after_it_has_stoppe
             assert all(one["ok"] for one in client.get("/v1/node/health").json()["studies"])
             assert client.get("/studies/line/v1/node/health").status_code in (200, 206)
             for study in ("line", "riders"):
-                sites.done("north", "audit", "report", "--study", study, "-o", f"{study}.html")
+                write_report(sites, "north", study, f"{study}.html")
 
             with client.stream("GET", riders["federation"] + "/events") as stream:
                 lines = stream.iter_lines()

@@ -165,7 +165,10 @@ def train_and_validate(root, tables):
         train(sites)
         with visiting(root / "profile") as browser:
             validate(sites, browser)
-        assert DIFFERS in sites.done(names[0], "audit", "report", "--study", RISK, "-o", report)
+        said = sites.done(names[0], "audit", "report", "--study", RISK, "-o", report)
+        assert DIFFERS in said
+        for study, sha256, file in re.findall(r"audit export --study (\S+) --sha256 (\w+) -o (\S+)", said):
+            sites.done(names[0], "audit", "export", "--study", study, "--sha256", sha256, "-o", root / file)
         read_with_keys(sites)
     bundles = root / "report.pdf.zip", root / f"report.pdf.{VALIDATION}.zip"
     assert [*map(refusal, bundles)] == [None, None]

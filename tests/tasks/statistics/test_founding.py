@@ -268,7 +268,7 @@ def test_a_table_that_has_outgrown_its_size_makes_no_snapshot():
 def test_a_backup_has_the_snapshot_and_no_command_overwrites_it():
     file = found_by_hand()
     first = digest_in(HOME, file, [])
-    assert "the snapshot of the member's rows" in ok("backup", "backup.zip").out
+    assert "the snapshot of the member's rows" in ok("backup", "backup.zip", "--no-passphrase").out
     assert SNAPSHOT in refusal("backup", str(HOME / SNAPSHOT))
     Path("north.csv").write_text(TABLE.replace("41.25", "41.5"))
     ok("restore", "backup.zip", "--dir", "again")

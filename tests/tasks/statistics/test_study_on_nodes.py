@@ -72,7 +72,7 @@ def test_a_study_outlasts_a_lost_disk_and_gives_a_later_member_its_results(tmp_p
         ok("approve", *FOUNDERS[1:], "--yes", "--dir", "north")
         hears(nodes["south"], "certified")
         nodes["south"].kill()
-        ok("backup", "south.zip", "--dir", "south")
+        ok("backup", "south.zip", "--no-passphrase", "--dir", "south")
         shutil.rmtree("south")
         pooled[pooled["site"] == "south"][5:].to_csv("south.csv", index=False)
         ok("restore", "south.zip", "--dir", "south")

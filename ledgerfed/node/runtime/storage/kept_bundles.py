@@ -15,19 +15,43 @@ import hashlib
 import os
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import VerificationError
 from ledgerfed.files import replace_file, write_whole
+from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.store.study_folders import is_study, study_folders, study_name
 
 FOLDER: Final = "bundles"
 MOST_BYTES: Final = 10**9
 """A network's bundle has gigabytes, and a nightly report must not fill the node's disk."""
 _PREFIX, _STAMP = "report-", ".tsr"
 _PIECE_BYTES: Final = 1 << 20
+
+
+@dataclass(frozen=True, slots=True)
+class NamedBundle:
+    """A bundle that a report names: its node's `directory` or study's folder, and the `file` of an export."""
+
+    directory: Path
+    sha256: bytes
+    file: str
+
+    def export_command(self) -> str:
+        """Return the command that takes it out; it names no directory, since a report is for others."""
+        study = []
+        if is_study(self.directory):
+            study = ["--study", study_name(self.directory)]
+        elif study_folders(self.directory):  # the federation on the consortium's own contract
+            study = ["--study", require_founded(self.directory).config.name]
+        return shell_words(
+            "ledgerfed", "audit", "export", *study, "--sha256", self.sha256.hex(), "-o", self.file
+        )
 
 
 def kept_path(directory: Path, sha256: bytes) -> Path:

@@ -138,7 +138,7 @@ def test_the_record_and_the_policy_are_in_a_backup_and_outlive_erasing(sites, ta
     assert remembered(record.folder) is None
     table_one(sites, "new", table, proposer="south")
     assert shared(view(sites, "new", table)) == {"first": (120, True)}
-    sites.done("north", "backup", sites.root / "backup.zip")
+    sites.done("north", "backup", sites.root / "backup.zip", "--no-passphrase")
     with zipfile.ZipFile(sites.root / "backup.zip") as backup:
         kept = {name.rpartition("/")[2] for name in backup.namelist()}
     assert {"policy.toml", record_path(home, record.proposal).name} <= kept
