@@ -7,7 +7,7 @@ Rules:
   with a scope for none at all, and can still revoke it;
 - a prefix says what a key is for, so that an earlier release takes a newer kind of key for none, and no
   earlier key gains a role. Up to version 0.5.0, a reader's key was a service's by default, so nobody may
-  have meant it to get single patients. It keeps its rights, and is *unconfirmed*;
+  have meant it to get single patients. It keeps its rights, and `status` names it;
 - a study's folder has no keys: they are those of the consortium's directory.
 """
 
@@ -79,8 +79,8 @@ _KINDS: Final = {
     "": _Kind(Role.READER, is_exact=True, is_service=True),
 }
 """The kinds of keys, by the prefix of their stored hashes."""
-_UNCONFIRMED: Final = ("released:", "")
-_PREFIXES: Final = {kind: prefix for prefix, kind in _KINDS.items() if prefix not in _UNCONFIRMED}
+_EARLIER_SERVICES: Final = ("released:", "")
+_PREFIXES: Final = {kind: prefix for prefix, kind in _KINDS.items() if prefix not in _EARLIER_SERVICES}
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,16 +123,9 @@ def dismiss(directory: Path, name: str) -> None:
     _write(directory, {other: known for other, known in readers.items() if other != name})
 
 
-def unconfirmed_services(directory: Path) -> list[str]:
+def earlier_services(directory: Path) -> list[str]:
     """Return the names of the earlier releases' keys that get single patients, which was their default."""
-    return [name for name, stored in _readers(directory).items() if _prefix_of(stored) in _UNCONFIRMED]
-
-
-def confirm_service(directory: Path, name: str) -> None:
-    """Note that one of the `unconfirmed_services` is meant to be one; its key and its rights stay."""
-    readers = _readers(directory)
-    earlier = _prefix_of(readers[name])
-    _write(directory, {**readers, name: _PREFIXES[_KINDS[earlier]] + readers[name].removeprefix(earlier)})
+    return [name for name, stored in _readers(directory).items() if _prefix_of(stored) in _EARLIER_SERVICES]
 
 
 def holder_of(directory: Path, key: str) -> KeyHolder | None:

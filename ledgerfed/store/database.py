@@ -52,8 +52,8 @@ def damaged_database(path: Path, finding: object) -> StoreError:
         return StoreError(f"{what}; put a copy of it back, or move it away to begin with an empty one")
     place = shell_words("--dir", home)
     return StoreError(
-        f"{what}; with the node stopped, run `ledgerfed backup FILE {place}`, which leaves it out, move "
-        f"{home} away, and run {RESTORE} FILE {place}`"
+        f"{what}; with the node stopped, run `ledgerfed backup FILE {place}` with a new FILE, which leaves "
+        f"it out, move {home} away, and run {RESTORE} FILE {place}`"
     )
 
 

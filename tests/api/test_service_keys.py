@@ -1,4 +1,4 @@
-"""Only a key that somebody has called a service's gets single patients; older keys are named until then."""
+"""Only a key that somebody has called a service's gets single patients; `status` names older keys that do."""
 
 import hashlib
 import json
@@ -40,7 +40,7 @@ def test_only_a_services_or_custodians_key_gets_risks_whichever_account_sends_it
                 assert (answer.status_code, "key reader NAME --service" in answer.text) == (403, True), words
 
 
-def test_status_names_older_keys_that_get_patients_until_they_are_ended_or_confirmed(tmp_path):
+def test_status_names_older_keys_that_get_patients_until_they_are_revoked(tmp_path):
     home = on_paper(tmp_path).home(HERE)
     prefixes = {"ward app": "", "journal": "released:", "guest": "reader:", "office": "custodian:"}
     stored = {name: f"{kind}{hashlib.sha256(name.encode()).hexdigest()} *" for name, kind in prefixes.items()}
@@ -49,16 +49,14 @@ def test_status_names_older_keys_that_get_patients_until_they_are_ended_or_confi
 
     def commands():
         points = called("status", "--json", "--dir", str(home)).document["single_points_of_failure"]
-        remedies = [point["remedy"] for point in points if point["kind"] == "unconfirmed-key"]
-        return [[*map(shlex.split, re.findall("`ledgerfed (.*?)`", remedy))] for remedy in remedies]
+        remedies = [point["remedy"] for point in points if point["kind"] == "earlier-key"]
+        return [shlex.split(re.search("`ledgerfed (.*?)`", remedy)[1]) for remedy in remedies]
 
-    (_, confirm), (end, _) = commands()
-    before = holder_of(home, "ward app")
-    assert (called(*confirm).code, called(*end).code, commands()) == (0, 0, [])
-    assert (holder_of(home, "ward app"), holder_of(home, "journal")) == (before, None)
-    assert before.scope.is_service
-    assert (
-        "has a key" in called("key", "reader", "guest", "--service", "--all-studies", "--dir", str(home)).err
-    )
+    revocations = commands()
+    assert [words[2] for words in revocations] == ["ward app", "journal"]
+    assert "The key of ward app gets your risks" in called("status", "--dir", str(home)).out
+    assert holder_of(home, "ward app").scope.is_service
+    assert [called(*words).code for words in revocations] == [0, 0]
+    assert (commands(), holder_of(home, "ward app")) == ([], None)
     (home / FILE).write_text("[]")
     assert "not known which keys" in called("status", "--dir", str(home)).out

@@ -40,10 +40,11 @@ for path in "" v1/federations v1/node/health metrics; do
   curl --silent --retry 60 --retry-delay 1 --retry-connrefused http://127.0.0.1:$port/$path >> pages.log
 done
 ledgerfed audit report -o report.html --json
+ledgerfed audit export -o report.html.zip
 ledgerfed audit verify report.html.zip --rpc $own --anchors $own --json
 ledgerfed audit export --rpc ${own}Mistyped || true
 ledgerfed config show --json
-ledgerfed backup south.backup --dir south
+ledgerfed backup south.backup --dir south --no-passphrase
 ledgerfed restore south.backup --dir restored
 kill $nodes
 wait

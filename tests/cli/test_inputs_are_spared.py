@@ -167,14 +167,15 @@ def test_weights_that_are_in_their_place_are_only_checked(here: Path, monkeypatc
 @pytest.mark.parametrize(
     ("line", "derived"),
     [
-        ("audit report -o r.html", "r.html.zip"),
+        ("audit report -o r.html --dir .", "r.html.zip"),
         ("audit report -o r.intoto.jsonl", "r.intoto.pem"),
-        ("audit report -o r.html --time-stamp http://127.0.0.1:1", "r.html.zip.tsr"),
+        ("audit report -o r.html --dir . --time-stamp http://127.0.0.1:1", "r.html.zip.tsr"),
         ("audit export -o b.zip --time-stamp http://127.0.0.1:1", "b.zip.tsr"),
         ("statement sign t.csv", "ledgerfed-node/statement.json"),
     ],
 )
 def test_outputs_that_follow_from_another_are_guarded_too(here: Path, line: str, derived: str) -> None:
+    shutil.copy("ledgerfed-node/member.json", here)  # only a workspace's report has its bundle beside it
     os.link("t.csv", derived)
     _refused(line, derived)
 

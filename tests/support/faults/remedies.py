@@ -158,6 +158,7 @@ class Operator:
                 site.start()
             case Verb.RESTORE_NEW:
                 site.kill()
+                site.backup.unlink(missing_ok=True)  # without its journal, a backup needs a new file
                 site.back_up()
                 site.restore()
                 site.start()

@@ -93,7 +93,7 @@ def test_predict_ranks_by_risk_and_other_commands_say_what_to_use(sites, tmp_pat
 def test_a_restored_node_predicts_at_once_from_files_that_have_moved(sites, tmp_path) -> None:
     home, backup = sites / "east" / "node", str(tmp_path / "east.backup")
     labs = shutil.copy(sites / "east" / "labs.csv", tmp_path)
-    assert called("backup", backup, "--dir", str(home)).code == 0
+    assert called("backup", backup, "--no-passphrase", "--dir", str(home)).code == 0
     assert called("restore", backup, "--dir", str(tmp_path / "new"), "--modality", f"labs={labs}").code == 0
     restored = lf.open(tmp_path / "new")
     assert restored.data.modalities["labs"] == str(Path(labs).resolve())
