@@ -21,6 +21,7 @@ from ledgerfed.node.runtime.partner import Partner, run_partner
 from ledgerfed.node.runtime.start import start_node
 from ledgerfed.node.runtime.storage.directory import founded
 from ledgerfed.protocol.task import CONSORTIUM
+from ledgerfed.sdk.earlier_signatures import record_known_values
 from ledgerfed.sdk.keywords import JoinKeywords, Place, PortKeywords, RunKeywords, UpKeywords
 from ledgerfed.sdk.values import client_of, source_of
 from ledgerfed.transport.tunnel.address import is_one_port
@@ -103,7 +104,14 @@ def _run_of(given: RunKeywords, *, page: bool, following: tuple[Path, ...] = ())
         raise InvalidValueError(f"rounds is 1 or more, or None for no end; got {rounds}")
     if not poll >= 0.01:
         raise InvalidValueError(f"poll is 0.01 seconds or more; got {poll}")
-    return Run(rounds=rounds, poll=poll, page=page, following=following, full_windows=given["full_windows"])
+    return Run(
+        rounds=rounds,
+        poll=poll,
+        page=page,
+        following=following,
+        full_windows=given["full_windows"],
+        upgrade_study=record_known_values,
+    )
 
 
 def _require_family(name: str | None) -> None:

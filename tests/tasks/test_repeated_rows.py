@@ -129,6 +129,10 @@ def proposed(rows, predictors=PREDICTORS):
     return propose_basis(risk_data(rows, predictors), options)[0]
 
 
+def with_readings(basis):
+    return replace(basis, encodings=tuple(replace(one, encoder="window") for one in basis.encodings))
+
+
 def member(seed, visits):
     table = patients(seed)
     basis = proposed(repeated(table, 1))
@@ -146,12 +150,13 @@ def test_a_risk_update_unmasks_and_marks_no_more(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_with_readings_over_time_only_a_small_fleet_is_masked_less(seed):
+def test_with_readings_over_time_only_a_declared_small_fleet_is_masked_less(seed):
     basis, cohort = member(seed, VISITS)
-    of_readings = replace(basis, encodings=tuple(replace(one, encoder="window") for one in basis.encodings))
+    of_readings = replace(with_readings(basis), min_units=2)
     assert (masked_design(cohort, of_readings).X == masked_design(cohort, basis).X).all()
     fleet = cohort[cohort.subject < 4]
     assert not np.ptp(masked_design(fleet, basis).X, axis=0).any()
+    assert not np.ptp(masked_design(fleet, with_readings(basis)).X, axis=0).any()
     assert np.ptp(masked_design(fleet, of_readings).X, axis=0).any()
 
 
@@ -201,7 +206,7 @@ def test_a_linked_study_takes_no_repeated_patient(seed):
 
 def test_with_readings_over_time_the_events_of_two_of_many_patients_make_no_update():
     basis, cohort = member(0, VISITS)
-    of_readings = replace(basis, encodings=tuple(replace(one, encoder="window") for one in basis.encodings))
+    of_readings = replace(with_readings(basis), min_units=2)
     events = np.unique(cohort.subject[cohort.y == 1])
     everybody = np.r_[events[:2], np.setdiff1d(np.unique(cohort.subject), events[:2])]
     cohort = replace(cohort, y=np.isin(cohort.subject, events[:2]).astype(float))

@@ -119,6 +119,8 @@ def _risk_settings(decided: RiskDecisions) -> dict[str, Any]:
         for name, declared in declared_settings(RiskPlan).items()
         if getattr(basis, name, declared.default) != declared.default
     }
+    if decided.chosen_min_units is None:
+        del settings["min_units"]
     if basis.rules:
         settings["interactions"] = True
     if decided.fit == ONE_PASS:

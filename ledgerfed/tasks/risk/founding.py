@@ -128,7 +128,13 @@ def _kept(home: Path, founder: Founder) -> RiskBasis | None:
     """Return the basis that was made from these settings; None if there is none, or it is damaged."""
     with suppress(FileNotFoundError, ValueError, KeyError, TypeError, InvalidValueError):
         document = json.loads((home / BASIS).read_bytes())
-        if document["settings"] == _settings(founder):
+        stored, settings = document["settings"], _settings(founder)
+        if founder.decisions.privacy is not None or founded(home) is not None:
+            # Until 0.5.0 the default was 2. It concerns only open updates, and is fixed by the founding.
+            stored, settings = (
+                text.replace('"min_units": null', '"min_units": 2') for text in (stored, settings)
+            )
+        if stored == settings:
             return RiskBasis.from_document(document["basis"])
     return None
 

@@ -74,7 +74,7 @@ def succeed(request: Request, earlier: RiskDecisions) -> Proposal:
         decisions=decisions,
         modalities=modalities | added,
         plan=_plan(
-            basis, request.options, lacks_regime=any(modalities[p.modality].kept for p in basis.points)
+            earlier, request.options, lacks_regime=any(modalities[p.modality].kept for p in basis.points)
         ),
     )
     proposal = proposal_of(founder, request)
@@ -86,9 +86,11 @@ def _fit(earlier: RiskDecisions) -> str:
     return DESCENT if earlier.privacy is None or earlier.privacy.batches is None else ONE_PASS
 
 
-def _plan(basis: RiskBasis, options: Mapping[str, Any], *, lacks_regime: bool) -> RiskPlan:
+def _plan(earlier: RiskDecisions, options: Mapping[str, Any], *, lacks_regime: bool) -> RiskPlan:
     """Return the plan that gives the earlier basis, with the settings that are chosen anew."""
+    basis = earlier.require_basis()
     kept = {name: getattr(basis, name) for name in field_names(RiskPlan) if hasattr(basis, name)}
+    kept["min_units"] = earlier.chosen_min_units
     could_bend = any(not column.flag for column in basis.columns) and basis.is_penalised
     kept["nonlinear"] = _bends(basis) or not could_bend
     kept["regime"] = AUTO if lacks_regime else regime_setting(basis.points)

@@ -365,6 +365,8 @@ class StudyNode:
         )
 
     def _with_site(self, setup: NodeSetup) -> NodeSetup:
+        if (upgrade := self._shared.consortium.run.upgrade_study) is not None:
+            upgrade(self._record())
         startup = remembered(self._folder)
         if startup is None:
             raise ConfigurationError(

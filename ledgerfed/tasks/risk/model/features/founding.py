@@ -54,6 +54,7 @@ from ledgerfed.tasks.risk.model.features.options import RiskOptions
 from ledgerfed.tasks.risk.model.features.products import WIDEST, Founding
 from ledgerfed.tasks.risk.model.features.rule_columns import proposals_of, rules_note
 from ledgerfed.tasks.risk.model.privacy.minimum import Subjects
+from ledgerfed.tasks.risk.options import usual_min_units
 
 INTERVALS: Final = 4
 """A horizon is cut into so many intervals."""
@@ -278,7 +279,7 @@ def basis_of(
         ridge=AUTO if options.ridge == AUTO else decimal(float(options.ridge)),
         site_intercepts=options.site_intercepts,
         min_events=options.min_events,
-        min_units=options.min_units,
+        min_units=options.min_units or usual_min_units(options.min_events),
         knots=() if found.outcomes.cases.since_entry is None else KNOTS,
     )
     return basis, tuple(notes)

@@ -39,7 +39,7 @@ class RiskOptions:
         site_intercepts: whether each member has its own base rate.
         nonlinear: whether the size of each variable's deviation from its centre is offered as a column.
         min_events: as in `RiskBasis`.
-        min_units: as in `RiskBasis`.
+        min_units: as in `RiskBasis`; None: it follows `min_events`.
         encoders: settings by modality, with the encoder's name under "encoder".
         units: a centre and a scale by modality and feature or variable, in place of the founder's own.
         regime: a text for `read_regime`.
@@ -56,7 +56,7 @@ class RiskOptions:
     site_intercepts: bool = _DEFAULTS.site_intercepts
     nonlinear: bool = _DEFAULTS.nonlinear
     min_events: int = _DEFAULTS.min_events
-    min_units: int = _DEFAULTS.min_units
+    min_units: int | None = _DEFAULTS.min_units
     encoders: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     units: Mapping[str, Mapping[str, tuple[float, float]]] = field(default_factory=dict)
     regime: str = _DEFAULTS.regime
@@ -69,7 +69,8 @@ class RiskOptions:
         if self.ridge != AUTO and not 0 <= _parse_number(self.ridge) <= _LARGEST_RIDGE:
             raise InvalidValueError(f'ridge is "auto" or a number from 0 to 1000000, got {self.ridge!r}')
         require_range("min_events", self.min_events, 1, _LARGEST_COUNT)
-        require_range("min_units", self.min_units, 1, _LARGEST_COUNT)
+        if self.min_units is not None:
+            require_range("min_units", self.min_units, 1, _LARGEST_COUNT)
         for name in ("site_intercepts", "nonlinear", "interactions"):
             if not isinstance(getattr(self, name), bool):
                 raise InvalidValueError(f"{name} is true or false, got {getattr(self, name)!r}")

@@ -1,8 +1,9 @@
 """How many subjects must stand behind anything that an open update shows.
 
 `min_events` counts subjects, however many cases each has. But a model of readings over time may be of a few
-machines that fail again and again. A member with such a *small fleet* would never send. So there `min_events`
-counts cases, which must be of `min_units` subjects.
+machines that fail again and again. A member with such a *small fleet* would never send. No table tells
+machines from people, so the founder does, by a `min_units` below `min_events`. In a small fleet, `min_events`
+then counts cases, which must be of `min_units` subjects.
 """
 
 from __future__ import annotations
@@ -25,6 +26,8 @@ _MOST_VISITS: Final = 50
 
 
 def _is_small_fleet(basis: RiskBasis, subject: Subjects) -> bool:
+    if basis.min_units >= basis.min_events:
+        return False
     has_readings = any(encoding.encoder not in ("columns", "static") for encoding in basis.encodings)
     subjects = count_patients(subject)
     return subjects < _SMALL_FLEET * basis.min_events and (
