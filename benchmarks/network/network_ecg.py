@@ -66,7 +66,9 @@ def measured(scenario: Scenario, seed: int, cache: Path) -> str:
         fed = lf.simulate_risk_transformer(train, ours, "site", cache=cache)
         found = fed.compare(test, theirs, alone=True)
         shared = {
-            "linear federation": lf.simulate_risk(train, ours, "site", cache=cache, privacy="open")
+            "linear federation": lf.simulate_risk(
+                train, ours, "site", cache=cache, privacy="open", min_units=2
+            )
             .predict(test, theirs)
             .risk,
             "pooled transformer": pooled(fed.network, RiskData(train, ours), RiskData(test, theirs), cache),

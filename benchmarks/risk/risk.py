@@ -62,9 +62,9 @@ def federated(fed: lf.RiskSimulation, found: pd.DataFrame) -> Figures:
     yield "honest updates rejected", refused(fed, [])
 
 
-def against_rivals(scenario: data.Scenario, privacy: str) -> Figures:
+def against_rivals(scenario: data.Scenario, privacy: str, **options: Any) -> Figures:
     """Yield the federation's figures beside the best of 15 local models and of 6 pooled LightGBM models."""
-    fed, train = trained(scenario, privacy=privacy), scenario.train
+    fed, train = trained(scenario, privacy=privacy, **options), scenario.train
     found = by_member(fed, scenario)
     yield from federated(fed, found)
     X, y, tests, truth = (
@@ -188,9 +188,9 @@ _OF_ACCURACY: dict[str, Callable[..., Figures]] = {
     "icu": lambda folder, seed, privacy: against_rivals(data.icu(folder, seed), privacy),
     "icu-set-b": lambda folder, seed, privacy: against_rivals(data.icu(folder, seed, set_b=True), privacy),
     "labs": without_labs,
-    "engines": lambda folder, seed, privacy: against_rivals(data.engines(folder, seed), privacy),
+    "engines": lambda folder, seed, privacy: against_rivals(data.engines(folder, seed), privacy, min_units=2),
     "engine-log": lambda folder, seed, privacy: plainly(
-        data.engine_log(folder, seed), horizon=data.HORIZON, privacy=privacy
+        data.engine_log(folder, seed), horizon=data.HORIZON, privacy=privacy, min_units=2
     ),
     "types-200": lambda folder, seed, privacy: natural(data.icu_types(folder, seed, 200), privacy),
     "types": lambda folder, seed, privacy: natural(data.icu_types(folder, seed, None), privacy),

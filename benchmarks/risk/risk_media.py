@@ -111,7 +111,7 @@ def measured(scenario: Scenario, seed: int, cache: Path) -> pd.DataFrame | None:
     with warnings.catch_warnings(action="ignore"):  # of members with too few events, which is the scenario
         try:
             fed = lf.simulate_risk(
-                train, modalities=tables(train), member_col="site", cache=cache, privacy="open"
+                train, modalities=tables(train), member_col="site", cache=cache, privacy="open", min_units=2
             )
         except InvalidValueError as error:
             sys.stderr.write(f"{scenario.name}, seed {seed}: {error}\n")

@@ -149,7 +149,10 @@ def federated(
     def fit() -> Row:
         tables = {name: rows_of(table, data.train) for name, table in data.modalities.items()}
         outcomes = data.train.filter([*KEYS, "y", "member"])
-        fed = lf.simulate_risk(outcomes, tables, privacy=MODES[mode], on_progress=lambda _: None, **settings)
+        chosen = {"privacy": MODES[mode], **settings}
+        if mode == "open" and outcomes.unique_id.duplicated().any():  # only machines have several cases
+            chosen["min_units"] = 2
+        fed = lf.simulate_risk(outcomes, tables, on_progress=lambda _: None, **chosen)
         rounds, cases = fed.rounds(), fed.cases()
         return {
             "risks": [fed.predict(*_asked(data, view)).risk.tolist() for view in views],

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from typing import Final
 
 from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.errors import InvalidValueError
@@ -13,6 +14,10 @@ from ledgerfed.tasks.risk.defaults import fewest_steps
 from ledgerfed.tasks.risk.model.cases.cohort import FOLDS, Cohort
 from ledgerfed.tasks.risk.model.privacy.disclosure import shortage
 from ledgerfed.tasks.risk.model.privacy.minimum import least_subjects
+from ledgerfed.tasks.risk.options import usual_min_units
+
+FEWEST_MACHINES: Final = 2
+"""The `min_units` of a small fleet; with 1, an update could be a single machine's."""
 
 
 def require_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> None:
@@ -22,9 +27,14 @@ def require_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> None:
     short = [name for name, cohort in cohorts.items() if shortage(cohort, basis)]
     least = max(least_subjects(basis, cohort.subject) for cohort in cohorts.values())
     remedy = "give more outcomes"
-    if laxer := next((one for one in _laxer(basis, 1, 1) if have_senders(one, cohorts)), None):
+    for_machines = replace(basis, min_units=min(basis.min_units, FEWEST_MACHINES))
+    if have_senders(for_machines, cohorts):
+        lower = f"--min-units {for_machines.min_units} (min_units={for_machines.min_units})"
+        remedy = f"or, if the subjects are machines, {lower}"
+    elif laxer := next((one for one in _laxer(basis, 1, 1) if have_senders(one, cohorts)), None):
         lower = f"--min-events {laxer.min_events} (min_events={laxer.min_events})"
-        if laxer.min_units < basis.min_units:
+        # The default follows `min_events`, and needs no mention.
+        if laxer.min_units < basis.min_units and laxer.min_units != usual_min_units(laxer.min_events):
             lower = f"min_events={laxer.min_events} and min_units={laxer.min_units} in Python"
         remedy = f"or, if an update may disclose so few cases, {lower}"
     raise InvalidValueError(
