@@ -34,7 +34,7 @@ KNOWN_MISSES = {
     "a fall's first two weeks, open, coverage": 0.575,
     "a rise's first two weeks, open, coverage": 0.515,
     "influenza, weeks, young, open / naive": 1.11,
-    "influenza, weeks, young, hidden / naive": 1.15,
+    "influenza, weeks, young, hidden / naive": 1.11,
 }
 """The worst figure with which each check that is known to miss its limit still passes."""
 

@@ -122,11 +122,9 @@ def test_a_setting_that_cannot_apply_gets_one_line(line, said):
 @pytest.mark.slow
 def test_the_flags_of_a_simulation_give_the_model_of_its_keywords():
     line = "simulate cases.csv --task risk --predictors age --site-intercepts --no-nonlinear --ridge 2 --json"
-    fed = lf.simulate_risk(
-        "cases.csv", predictors="age", site_intercepts=True, nonlinear=False, ridge=2, privacy="open"
-    )
-    assert called(*line.split(), "--privacy", "open").document["rounds"]["model"][-1] == fed.model_hash
-    assert fed.model_hash != lf.simulate_risk("cases.csv", predictors="age", privacy="open").model_hash
+    fed = lf.simulate_risk("cases.csv", predictors="age", site_intercepts=True, nonlinear=False, ridge=2)
+    assert called(*line.split()).document["rounds"]["model"][-1] == fed.model_hash
+    assert fed.model_hash != lf.simulate_risk("cases.csv", predictors="age").model_hash
 
 
 def test_a_setting_of_a_type_that_no_flag_spells_is_refused():

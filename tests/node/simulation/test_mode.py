@@ -1,4 +1,6 @@
-"""A simulation runs in the mode that its study would get, names it, and refuses no table for that."""
+"""A simulation runs in the mode that its study would get, names it, and never asks for one."""
+
+import shlex
 
 import numpy as np
 import pandas as pd
@@ -9,6 +11,7 @@ from support.harness.node_processes import called
 from support.network.networks import tiny_clients
 
 import ledgerfed as lf
+from benchmarks.controls.logs import machine_log
 from ledgerfed.node.simulation.mode import WhyOpen
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
@@ -90,11 +93,11 @@ def test_a_network_says_that_its_updates_are_open():
     assert WhyOpen.NETWORK.value in fed.privacy_heading
 
 
-def test_plants_with_too_few_machines_for_a_sum_learn_that_a_hidden_study_gets_no_model():
-    fed = lf.simulate_risk(*fleet([2] * 3))
+def test_sites_with_too_few_subjects_for_a_sum_learn_that_a_hidden_study_gets_no_model():
+    fed = lf.simulate_risk(subjects([40, 40, 2]))
     assert_mode(fed, fed.trained.rounds.decided, "open", WhyOpen.FEW_SUBJECTS)
     with pytest.raises(lf.FitError, match="a sum needs 3"):
-        lf.simulate_risk(*fleet([2] * 3), privacy=HIDDEN)
+        lf.simulate_risk(subjects([40, 40, 2]), privacy=HIDDEN)
 
 
 def test_plants_with_just_enough_machines_for_a_sum_are_cross_validated():
@@ -108,7 +111,8 @@ def test_plants_with_just_enough_machines_for_a_sum_are_cross_validated():
 def test_the_default_measures_every_small_fleet_that_open_updates_measure(seed):
     rng = np.random.default_rng(seed)
     tables = fleet(rng.integers(3, 6, rng.integers(3, 10)), seed)
-    by_default, with_open = (lf.simulate_risk(*tables, privacy=mode).compare() for mode in (None, "open"))
+    by_default = lf.simulate_risk(*tables).compare()
+    with_open = lf.simulate_risk(*tables, privacy="open", min_units=2).compare()
     assert by_default.log_loss.notna().equals(with_open.log_loss.notna())
 
 
@@ -137,3 +141,14 @@ def test_the_command_hides_risks_unless_it_gets_a_limit_of_open_updates(tmp_path
     document = called(*asked, "--min-events", "2", "--json").document
     assert document["privacy"] == "open"
     assert WhyOpen.OPEN_LIMITS.value in document["privacy_heading"]
+
+
+@pytest.mark.slow
+def test_the_command_that_is_proposed_for_logs_with_few_alarms_keeps_them_hidden(tmp_path):
+    files = [str(tmp_path / f"plant {number}.csv") for number in range(3)]
+    for seed, file in enumerate(files):
+        machine_log(np.random.default_rng(seed), alarms=3).to_csv(file, index=False)
+    refused = called("simulate", *files, "--task", "risk", "--target", "alarm", "--jobs", "1")
+    ended = called(*shlex.split(refused.err.splitlines()[-1])[1:])
+    assert ended.code == 0, ended.err
+    assert HEADING in ended.out
