@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pandas as pd
 import pytest
 from released.clinics import TODAY, running
 from released.plans import NAMES
-from released.stored_clinics import CONSORTIUM_OF_326CF49C, WITH_COPIES, unpack
+from released.stored_clinics import WITH_COPIES, unpack
 from released.stored_consortium import WAITING, hear
 from released.stored_site import SITE
 
@@ -31,9 +32,9 @@ MARKS_OF_0_4_0 = "[outcomes]\n" + "".join(
 """As in the stored `mappings/coded-a66af5288ea9.toml`. Releases before 0.4.0 marked nothing."""
 
 
-def signed_study(folder, marks, stored=WITH_COPIES):
+def signed_study(folder, marks):
     """Return the stored risk study of a site with a codebook, in whose table a name has been typed since."""
-    unpack(folder, stored)
+    unpack(folder, WITH_COPIES)
     home = folder / SITE
     data = SiteData.all(home)["trial"]
     data.confirm(replace(entry, is_listed=True) for entry in data.suggest_codebook().entries)
@@ -50,7 +51,8 @@ def signed_study(folder, marks, stored=WITH_COPIES):
 
 def read(record):
     """Return the table as the study reads it."""
-    return open_source("outcomes", risk_data(own_files(record.folder).source, {}).outcomes, [], "ds").frame
+    outcomes = risk_data(own_files(record.folder).source, {}).outcomes
+    return open_source("outcomes", outcomes, ["patient_id"], "ds").frame
 
 
 @pytest.mark.parametrize("marks", [MARKS_OF_0_4_0, ""], ids=["0.4.0", "0.3.0"])
@@ -69,10 +71,10 @@ def test_the_study_loses_the_new_value_and_nothing_else(tmp_path, marks):
 
 
 def test_a_damaged_codebook_stops_such_a_study_and_none_of_a_later_release(tmp_path):
-    earlier, _ = signed_study(tmp_path / "earlier", MARKS_OF_0_4_0)
-    later, _ = signed_study(tmp_path / "later", "", CONSORTIUM_OF_326CF49C)
-    for name in ("earlier", "later"):
-        (tmp_path / name / SITE / "codebooks" / "trial.json").write_text("{")
+    earlier, _ = signed_study(tmp_path, MARKS_OF_0_4_0)
+    settings = json.dumps(json.loads(earlier.proposal.settings) | {"rules": 12})
+    later = SimpleNamespace(folder=earlier.folder, proposal=replace(earlier.proposal, settings=settings))
+    (tmp_path / SITE / "codebooks" / "trial.json").write_text("{")
     with pytest.raises(StoreError, match="the codebook of 'trial' cannot be read"):
         record_known_values(earlier)
     files = own_files(later.folder)
