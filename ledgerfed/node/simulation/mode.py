@@ -24,7 +24,10 @@ class WhyOpen(Enum):
     NETWORK = "secure aggregation cannot hide those of a neural network"
     FORECAST_ATTACK = "only an open update of a forecast can be rejected for its values"
     OPEN_LIMITS = "min_events and min_units concern open updates"
-    FEW_SUBJECTS = "the members have too few subjects for a secure sum; a hidden study would get no model"
+    FEW_SUBJECTS = (
+        "the members have too few subjects for a secure sum; a hidden study would get no model, and an open "
+        "one needs --min-units 2, which suits only machines"
+    )
 
 
 @dataclass(frozen=True, slots=True)

@@ -34,7 +34,7 @@ def machines(seed):
 
 @pytest.fixture(scope="module")
 def fed():
-    return lf.simulate_risk(machines(0), privacy="open")
+    return lf.simulate_risk(machines(0), privacy="open", min_units=2)
 
 
 @pytest.fixture(scope="module")
@@ -59,7 +59,7 @@ def test_contributions_and_intervals_follow_the_own_model(fed, later):
 
 
 def test_alike_plants_keep_the_gain_of_the_global_model():
-    fed = lf.simulate_risk(machines(0).query("member != @ODD"), privacy="open")
+    fed = lf.simulate_risk(machines(0).query("member != @ODD"), privacy="open", min_units=2)
     losses = fed.compare(machines(1).query("member != @ODD")).groupby("model").log_loss.mean()
     assert losses.federated < min(1.005 * losses.centralized, losses.local)
 
