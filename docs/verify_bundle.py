@@ -4266,6 +4266,7 @@ class ValidatedStratum:
         self.scores = 2 if "against" in analysis else 1
         self.is_robust = "horizon" in analysis or "cluster_col" in plan
         self.pooled, self.preface, self.heaviest, self.rules = {}, [], 1, plan["rules"]
+        self.least = plan.get("min_sites", 4)
 
     def ask(self, code, quantities, *arguments):
         factors = {"real": self.heaviest, "count": self.heaviest**2 if code == TOTALS else 1}
@@ -4368,7 +4369,10 @@ class ValidatedStratum:
             self.table[key] = as_estimate(value, total * FINE // pairs)
 
     def within_sites(self):
-        if self.rules < 12 or (yield self.ask(PAIRED_SITES, [("count", 1, 1)]))[0][0] < 2:
+        if self.rules < 12 or (self.rules >= 13 and self.table["members"] < self.least):
+            return
+        ((paired,),) = yield self.ask(PAIRED_SITES, [("count", 1, 1)])
+        if paired < (self.least if self.rules >= 13 else 2):
             return
         s = self.scores
         quantities = [("count", 2, 2), ("real", s + 1, 1), ("real", 2 * s - 1, 16 * self.w)]
@@ -4443,7 +4447,7 @@ def validation(plan, analysis, table):
     yield from run_tracks((stratum.totals() for stratum in strata), preface)
     if strata[0].stands:
         tracks = [stratum.measures() for stratum in strata if stratum.stands]
-        tracks += [strata[0].heterogeneity(measure, plan.get("min_sites", 4)) for measure in range(3)]
+        tracks += [strata[0].heterogeneity(measure, strata[0].least) for measure in range(3)]
         table["heterogeneity"] = (yield from run_tracks(tracks, preface))[-3:]
         lines = lines_with_names(plan, table["heterogeneity"])
         measures = map(table["heterogeneity"].index, lines)

@@ -389,7 +389,7 @@ patients_with <- function(rows, outcome) length(unique(rows$patient[rows$y == ou
 areas_within_sites <- function(rows, scores) {
   fewest <- function(own) min(patients_with(own, 0), patients_with(own, 1))
   paired <- Filter(function(own) fewest(own) > 0, split(rows, rows$member))
-  if (length(paired) < 2) return(NULL)
+  if (length(paired) < 4) return(NULL) # the default of min_sites
   pairs <- sapply(paired, function(own) sum(own$w * own$y) * sum(own$w * (1 - own$y)))
   by_site <- lapply(paired, function(own) {
     areas <- areas_by_pairs(own, scores, function(rows) patients_with(rows, rows$y[1]))

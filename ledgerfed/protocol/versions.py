@@ -199,6 +199,7 @@ class Rules(CohortRules):
         declares_patients: a risk update with survival times counts its patients, and their events within the
             horizon; otherwise only cases, of which a patient has one for each horizon at risk.
         ranks_within_sites: a validation also has each AUROC within sites; otherwise only the pooled one.
+        guards_pairs: the pairs within sites need `min_sites` sites with both outcomes; otherwise two.
         screens_cells: a study counts its groups, levels and sets of rows before it sums any value, and sums
             none over one or two patients.
     """
@@ -251,6 +252,7 @@ class Rules(CohortRules):
     allows_for_chance: bool = False
     declares_patients: bool = False
     ranks_within_sites: bool = False
+    guards_pairs: bool = False
     screens_cells: bool = False
 
 
@@ -334,7 +336,7 @@ RULES_11: Final = replace(
     RULES_10, version=11, pools_censoring=True, allows_for_chance=True, declares_patients=True
 )
 RULES_12: Final = replace(RULES_11, version=12, ranks_within_sites=True)
-RULES_13: Final = replace(RULES_12, version=13, screens_cells=True)
+RULES_13: Final = replace(RULES_12, version=13, guards_pairs=True, screens_cells=True)
 _NAMED: Final = RULES_7, RULES_8, RULES_9, RULES_10, RULES_11, RULES_12, RULES_13
 _BY_VERSION: Final = {one.version: one for one in (RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, *_NAMED)}
 NEWEST_RULES: Final = _BY_VERSION[RULES.version]

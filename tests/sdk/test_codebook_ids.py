@@ -96,6 +96,13 @@ def test_24_surnames_and_ids_with_six_visits_stay_unlisted(tmp_path, heading):
     assert listed(tmp_path, visits) - {"patient_id"} == {"sex", "sbp"}
 
 
+@pytest.mark.parametrize(("patients", "is_listed"), [(1, False), (2, False), (3, True)])
+def test_a_category_with_a_diagnosis_of_one_or_two_patients_starts_unlisted(tmp_path, patients, is_listed):
+    diagnoses = ["kuru"] * patients + ["asthma", "gout"] * 20
+    rows = pd.DataFrame({"patient_id": range(len(diagnoses)), "diagnosis": diagnoses})
+    assert ("diagnosis" in listed(tmp_path, rows)) == is_listed
+
+
 @pytest.mark.parametrize("seed", range(18))
 def test_repeating_each_patients_rows_never_lists_anything_more(tmp_path, seed):
     random = np.random.default_rng(seed)

@@ -240,6 +240,22 @@ def extend_range_to_times(entry: Mapping[str, Any], times: object) -> dict[str, 
     return {"range": [low, max(high, float(max(ends)))]}
 
 
+def widen_range(entry: Mapping[str, Any], ends: Collection[float]) -> dict[str, Any]:
+    """Return a guessed range in which these `ends` lie one step further out; 0, and 0 to 1, stay."""
+    low, high = (Decimal(repr(end)) for end in entry["range"])
+    if (low, high) == (0, 1):
+        return {"range": [0, 1]}
+    length = high - low
+    nudge = length.scaleb(-9)
+    if low and float(low) in ends:
+        # As in `_guess_range`, the range must not leave a logarithm's domain.
+        like = min([length, *(low - nudge - edge for edge in (-1, 0) if low > edge)])
+        low = _round_to_digit(low - nudge, like, ROUND_FLOOR) or low
+    if float(high) in ends:
+        high = _round_to_digit(high + nudge, length, ROUND_CEILING)
+    return {"range": [_convert_decimal(low), _convert_decimal(high)]}
+
+
 def _read_column_name(what: str, name: object) -> str:
     if not isinstance(name, str):
         raise InvalidValueError(f'{what} is the name of one column, such as "age"; got {name!r:.80}')

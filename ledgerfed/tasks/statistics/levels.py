@@ -13,6 +13,7 @@ from __future__ import annotations
 import unicodedata
 from collections.abc import Collection, Sequence
 from math import isnan, nan
+from typing import Final
 
 import numpy as np
 
@@ -20,6 +21,9 @@ from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.values.answers import answers_of
 from ledgerfed.protocol.statistics.analysis_plan import Variable
+
+FEWEST_TO_NAME: Final = 3
+"""All members read a plan, so a value from a site's rows enters it by default only if so many have it."""
 
 
 def level_of(text: str, levels: Sequence[str], number: float = nan, answer: float = nan) -> int | None:

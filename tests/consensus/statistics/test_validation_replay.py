@@ -44,9 +44,9 @@ def plan_of(name):
     return make_plan([analysis], CODEBOOK, cluster_col="pain" if name == "by patient" else None)
 
 
-def honest_replies(plan):
-    """Return the function that adds up the answers of five generated sites."""
-    frame = sites(rows=600)
+def honest_replies(plan, frame=None):
+    """Return the function that adds up the answers of the frame's sites, or of five generated ones."""
+    frame = sites(rows=600) if frame is None else frame
     frame = frame.assign(risk=expit(frame.level / 20 - 2.5), old=frame.age / 100, ward=frame.index % 8)
     if plan.validations[0].horizon and plan.validations[0].by:
         frame.loc[frame.site == frame.site[0], "days"] //= 10
@@ -217,3 +217,17 @@ def test_both_refuse_a_risk_model_that_is_not_that_of_its_manifest(change):
         CertifiedModel.from_document(model | change)
     with pytest.raises(ValueError, match="the plan's risk model"):
         second_verifier().statistics_steps(plan | {"risk_model": model | change})
+
+
+@pytest.mark.parametrize(
+    ("rules", "members", "paired", "asked"),
+    [(13, 3, 3, 0), (13, 5, 3, 1), (13, 4, 4, 2), (12, 3, 2, 2), (12, 3, 1, 1)],
+)
+def test_the_pairs_within_sites_need_min_sites_with_both_outcomes(rules, members, paired, asked):
+    plan = make_plan([{"kind": "validate", "outcome": "ill", "risk": "risk"}], CODEBOOK, rules=rules)
+    frame = sites(rows=600)
+    frame = frame.assign(site=frame.index % members, ill=frame.ill.where(frame.index % members < paired, 0))
+    table, asks = played(plan, honest_replies(plan, frame))
+    steps = {step for ask in asks if ask.step == "validate" for step, *_ in unpack(ask)}
+    assert steps & {Step.PAIRED_SITES, Step.PAIRS} == {*(Step.PAIRED_SITES, Step.PAIRS)[:asked]}
+    assert ("within" in table["strata"][0]) == (asked == 2)

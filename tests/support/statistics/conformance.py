@@ -431,6 +431,8 @@ def _performance(group: str, ours: Answer, wanted: Answer) -> Iterator[Deviation
         quantity, place = "gain" if name == "gain" else "AUROC", f"{group}, {name}"
         yield Deviation(quantity, place, abs(ours[name] - value), auroc_limit(wanted))
         yield Deviation(f"SE of the {quantity}", place, _share(ours[f"{name}_se"], se), AUROC_SE)
+    if "within" not in wanted and not pd.isna(ours["auroc_within"]):  # only a group at one site may have one
+        yield Deviation("AUROC within too few sites", group, abs(ours["auroc_within"] - ours["auroc"]), 0)
     for name, (value, se) in wanted.get("within", {}).items():
         error = max(abs(ours[f"{name}_within"] - value), abs(ours[f"{name}_within_se"] - se))
         yield Deviation("AUROC or gain within sites, or its SE", f"{group}, {name}", error, EXACT)

@@ -9,8 +9,8 @@ marks them (`trained`); and a subgroup for each level of the plan's column `by`.
 - `status`, which is "done" unless the group is too small for estimates, and then has only its counts;
 - `expected`, the mean predicted risk; and a `value` and `variance` for the `observed` share with an event,
   and for each measure in RANGES;
-- `within`, from rules 12 on and if two sites have both outcomes: the AUROCs within sites and their gain, the
-  `events` and `non_events` of those sites, and the `share` of all pairs that lies within sites.
+- `within`, from rules 12 on and if enough sites have both outcomes: the AUROCs within sites and their gain,
+  the `events` and `non_events` of those sites, and the `share` of all pairs that lies within sites.
 
 A *record* is a group's row of the result, by the names of the HEADER; a figure that it lacks is None.
 

@@ -169,7 +169,16 @@ def _note_weak_estimates(analysis: Validation, estimated: Sequence[Record]) -> I
 
 def _note_pooling(estimated: Sequence[Record], table: Table, plan: AnalysisPlan) -> Iterator[str]:
     """Yield the limits of a pooled AUROC, and the groups that lack one within sites."""
-    if plan.rule_set.ranks_within_sites:
+    if plan.rule_set.guards_pairs and 1 < table["members"] < plan.min_sites:
+        yield decisive(
+            compose(
+                "there is no AUROC within sites, since among fewer than {}{} sites it could show each site's "
+                "events; the pooled one also compares patients of different sites",
+                Wording("min_sites = "),
+                plan.min_sites,
+            )
+        )
+    elif plan.rule_set.ranks_within_sites:
         shown = [(record, key) for record in estimated for key in WITHIN if record[key] is not None]
         if lacking := dict.fromkeys(record["group"] for record, key in shown if record[WITHIN[key]] is None):
             yield decisive(

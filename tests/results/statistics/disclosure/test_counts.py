@@ -1,6 +1,8 @@
 """A released Table 1 is right at any range, and a model's cells count patients by their outcome."""
 
 import re
+from itertools import product
+from random import Random
 
 import numpy as np
 import pandas as pd
@@ -10,6 +12,7 @@ from support.statistics.method_studies import cohort, study_of
 import ledgerfed as lf
 from benchmarks.statistics.statistics_runs import run_plan
 from ledgerfed.results.statistics.analysis import build_result
+from ledgerfed.results.statistics.disclosure.counts import Rule, release_group
 from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.tasks.statistics.plans.planning import make_plan
 
@@ -104,3 +107,51 @@ def test_a_released_total_has_the_reason_beside_it_why_it_is_not_the_number_of_p
     assert re.search(
         r"^n, groups rounded to 5 and added up +95 +95 +190", table.release().summary(), re.MULTILINE
     )
+
+
+@pytest.mark.parametrize("cells", [[4, 4], [4, 4, 0]])
+def test_a_group_of_four_and_four_reads_as_one_of_four_and_three(cells):
+    other = [4, 3, *cells[2:]]
+    tables = [table_of_levels(group, [20] * len(cells)) for group in (cells, other)]
+    pd.testing.assert_frame_equal(tables[0].table, tables[1].table)
+
+
+def redacted_values(size, cells, is_known_empty, rule):
+    """Return the values that each redacted cell can have, by trying all that are released alike."""
+    sizes = range(rule.min_cell) if size is None else [n for n in range(size + 20) if rule.count(n) == size]
+    options = [
+        [
+            [0] if is_known else [n for n in range((cell or 0) + 20) if rule.count(n) == cell]
+            for cell, is_known in zip(*column, strict=True)
+        ]
+        for column in zip(cells, is_known_empty, strict=True)
+    ]
+    columns = [[*product(*column)] for column in options]
+    sizes = set(sizes).intersection(*({*map(sum, column)} for column in columns))
+    return [
+        {values[at] for values in column if sum(values) in sizes}
+        for column, shown, known in zip(columns, cells, is_known_empty, strict=True)
+        for at, cell in enumerate(shown)
+        if cell is None and not known[at]
+    ]
+
+
+@pytest.mark.parametrize("rule", [Rule(5, 5), Rule(3, 3), Rule(7, 5), Rule(2, 2)], ids=str)
+def test_a_reader_who_knows_complete_columns_and_empty_levels_can_fix_no_redacted_cell(rule):
+    rng, top = Random(0), rule.min_cell - 1
+    for _ in range(400):
+        first = [rng.choice([0, top, top, rng.randrange(30)]) for _ in range(rng.randint(1, 3))]
+        first.append(rng.choice([0, 0, top]))
+        size = sum(first) or 1
+        cuts = sorted(rng.choice([0, size, rng.randint(0, size)]) for _ in range(2))
+        columns = [[first[0] + size - sum(first), *first[1:]], np.diff([0, *cuts, size]).tolist()]
+        # Where a redacted cell is 0 or 1, only complete columns are promised.
+        known = [
+            [
+                cell == 0 and (rule.min_cell > 2 or at == len(cells) - 1) and rng.random() < 0.8
+                for at, cell in enumerate(cells)
+            ]
+            for cells in columns
+        ]
+        shown_size, shown = release_group(size, columns, rule)
+        assert all(len(values) > 1 for values in redacted_values(shown_size, shown, known, rule)), columns

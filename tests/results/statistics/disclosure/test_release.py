@@ -4,7 +4,7 @@ import json
 import re
 from collections import defaultdict
 from dataclasses import replace
-from itertools import product
+from itertools import accumulate, product
 
 import numpy as np
 import pandas as pd
@@ -194,14 +194,20 @@ def test_a_reader_who_tries_the_rule_on_every_table_finds_two_values_for_each_re
         for columns in product(*splits):
             whole, cells = release_group(size, columns, rule)
             shown = whole, *(cell for own in cells for cell in own)
-            sizes.setdefault(shown, size)
+            # The places of the counts of missing values that are 0, which a reader may know.
+            complete = tuple(end for end, own in zip(accumulate(widths), columns, strict=True) if not own[-1])
+            knowledge = {(), complete[:1], complete[1:], complete}
+            for known in knowledge:
+                sizes.setdefault((shown, known), size)
             for at, exact in enumerate((size, *sum(columns, ()))):
                 if shown[at] is None:
-                    behind[shown, at].add(exact)
+                    for known in (known for known in knowledge if at not in known):
+                        behind[shown, at, known].add(exact)
                 else:
                     assert exact >= rule.min_cell
                     assert abs(shown[at] - exact) < rule.round_to * (1 if limits == (5, 5) else 2)
-    assert all(len(values) > 1 for (shown, _), values in behind.items() if sizes[shown] < 21)
+    fixed = [key for key, values in behind.items() if len(values) == 1]
+    assert not [(shown, at, known) for shown, at, known in fixed if sizes[shown, known] < 21]
 
 
 def test_a_redacted_step_of_a_flow_is_not_the_difference_of_two_others():

@@ -21,7 +21,7 @@ def told_apart_by_site(sites):
     )
 
 
-@pytest.mark.parametrize("sites", [2, 4, 6])
+@pytest.mark.parametrize("sites", [4, 6])
 def test_a_risk_that_only_tells_sites_apart_gets_no_credit(sites):
     public = validate(told_apart_by_site(sites), against="old").release()
     row, (_, areas, gain, *_) = public.table.iloc[0], public.headline
@@ -35,6 +35,18 @@ def test_a_risk_that_only_tells_sites_apart_gets_no_credit(sites):
     assert gain.startswith("It is lower than that of old within sites")
 
 
+@pytest.mark.parametrize("sites", [2, 3])
+def test_among_few_sites_the_pooled_auroc_is_qualified_and_the_gain_gets_no_verdict(sites):
+    exact = validate(told_apart_by_site(sites), against="old")
+    for result in (exact, exact.release()):
+        _, areas, gain, *_ = result.headline
+        assert result.table[WITHIN].isna().all(axis=None)
+        assert areas.endswith("not adjusted for site, so differences between the sites may explain it.")
+        assert gain.startswith("Its difference from that of old is")
+        [note] = [note for note in result.notes if "AUROC within sites" in note]
+        assert "fewer than min_sites = 4 sites" in note
+
+
 def test_a_risk_that_is_reversed_only_within_sites_raises_the_alarm():
     rows = told_apart_by_site(4)
     result = validate(rows.assign(risk=rows.groupby("member").risk.transform("mean") * (1 - rows.old / 10)))
@@ -44,7 +56,7 @@ def test_a_risk_that_is_reversed_only_within_sites_raises_the_alarm():
 
 
 def test_every_group_has_every_figure_within_sites_and_a_release_rounds_it():
-    exact = validate(patients(), against="old", by="sex", trained="seen")
+    exact = validate(patients(), {"min_sites": 2}, against="old", by="sex", trained="seen")
     public = exact.release()
     assert len(public.table) == 5
     assert public.table[WITHIN].equals(exact.table[WITHIN].round(3))
@@ -72,7 +84,7 @@ def test_with_both_outcomes_at_one_site_alone_there_is_no_figure_and_no_verdict(
 
 
 def few_events_beside_a_case_series(rows):
-    return rows.assign(dead=1 * ((rows.member == "site0") | rows.index.isin([1, 2, 3, 6])))
+    return rows.assign(dead=1 * ((rows.member == "site0") | rows.index.isin([1, 2, 3, 4])))
 
 
 def separated_within_each_site(rows):

@@ -37,7 +37,8 @@ def test_init_takes_a_written_plan_and_its_run_gives_the_simulations_results(tmp
     monkeypatch.chdir(tmp_path)
     first = pd.Timestamp("2020-01-01") + pd.to_timedelta(np.arange(len(ROWS)) % 50, "D")
     rows = ROWS.assign(arm=ROWS.arm.replace("treated", 'O\'Neil "B"')).rename(columns={"age": "age at entry"})
-    rows = rows.assign(**{"first seen": first, "doctor's end": first + pd.to_timedelta(ROWS.days, "D")})
+    days = ROWS.days.clip(upper=15)  # a range that ended at one patient's time would be widened
+    rows = rows.assign(**{"first seen": first, "doctor's end": first + pd.to_timedelta(days, "D")})
     columns = {"time": 'Q("doctor\'s end") - Q("first seen")', "is old": 'Q("age at entry") >= 60'}
     study = study_of(rows, columns=columns, subset='Q("first seen") >= "2020-01-05"', min_cell=3)
     simulated = {

@@ -92,7 +92,7 @@ def _measure_stratum(
         compares_risks = analysis.against is not None and plan.variable(analysis.against).is_probability
         computations.append(count_bands(sample, 2 if compares_risks else 1, len(analysis.thresholds)))
     if plan.rule_set.ranks_within_sites:
-        computations.append(measure_within_sites(sample, len(analysis.scores)))
+        computations.append(measure_within_sites(plan, sample, len(analysis.scores)))
     table = counts | {"status": DONE, "expected": figure(sample.expected, ONE)}
     for keys in (yield from run_together(*computations)):
         table |= keys
