@@ -96,13 +96,18 @@ class Quantity(Sparse):
 
 
 @dataclass(frozen=True, slots=True)
-class Ask(Record):
-    """What the plan's `analysis` needs from the next sum; `numbers` are decimal integers of any length."""
+class Ask(Sparse):
+    """What the plan's `analysis` needs from the next sum; `numbers` are decimal integers of any length.
 
+    Members answer `without` the patients of these differences (`consensus.totals.statistics.screening`).
+    """
+
+    ALWAYS: ClassVar = ("numbers",)
     analysis: int
     step: str
     quantities: tuple[Quantity, ...]
     numbers: tuple[str, ...] = ()
+    without: tuple[int, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ Rules:
 - analyses advance side by side: a sum carries the next ask of each that is still running, in the plan's
   order, unless that does not fit any more and waits. In a statistics plan without flags, the first sum ends
   with a salt;
+- from rules 13 on, the sums that screen a statistics plan come first (`statistics.screening`);
 - there is no state but the totals, so every round replays the plan from its start;
 - all sums of a plan are over one roster. If a member leaves while asks remain, the plan begins again if that
   member allows it, and is halted otherwise: the difference of two sums would be its own figures;
@@ -13,16 +14,17 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Generator, Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache
 from itertools import islice
-from typing import Any
+from typing import Any, TypeVar
 
 from ledgerfed.consensus.totals.messages import next_step
 from ledgerfed.consensus.totals.quantities import decode, votes_in
 from ledgerfed.consensus.totals.statistics.analyses import running_tables, steps_of
-from ledgerfed.consensus.totals.steps import Consent, Reply, Steps, fixed_steps, salt_ask
+from ledgerfed.consensus.totals.statistics.screening import Screened, screen
+from ledgerfed.consensus.totals.steps import Consent, Reply, fixed_steps, salt_ask
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.basis_shape import plan_in
 from ledgerfed.protocol.configuration import FederationConfig
@@ -41,6 +43,7 @@ from ledgerfed.protocol.totals import (
 )
 
 _Table = Mapping[str, Any]
+_End = TypeVar("_End")
 
 
 def replay(config: FederationConfig, sums: tuple[Answered, ...]) -> Progress:
@@ -87,11 +90,24 @@ def _replayed(basis: bytes, sizes: tuple[int, ...], consent: Consent, sums: tupl
     plan = plan_in(basis)
     if isinstance(plan, MessagePlan):
         raise InvalidValueError("a plan of messages has no sums to replay")
-    analyses, running = _analyses(plan, consent)
-    reached = [_advanced(steps, None) for steps in analyses]
+    running: Sequence[_Table] = [{}] if isinstance(plan, FixedPlan) else running_tables(plan)
     is_salted = not isinstance(plan, FixedPlan) and plan.rule_set.salts_totals
-    salt: tuple[Ask, ...] = (salt_ask(len(analyses)),) if is_salted else ()
-    for answered in sums:
+    salt: tuple[Ask, ...] = (salt_ask(len(running)),) if is_salted else ()
+
+    unread = iter(sums)
+    screened: Ask | Screened = Screened()
+    if isinstance(plan, AnalysisPlan) and plan.rule_set.screens_cells:
+        screening = screen(plan)
+        screened = _advanced(screening, None)
+    while isinstance(screened, Ask):
+        asks, salt = (screened, *salt), ()
+        if (next_sum := next(unread, None)) is None:
+            return Progress(sizes, sums, asks, tuple(running))
+        screened = _advanced(screening, _replies(asks, next_sum, sizes)[0])
+
+    analyses = [fixed_steps(plan)] if isinstance(plan, FixedPlan) else steps_of(plan, consent, screened)
+    reached = [_advanced(steps, None) for steps in analyses]
+    for answered in unread:
         asks, salt = _asks(reached, salt), ()
         for ask, reply in zip(asks, _replies(asks, answered, sizes), strict=True):
             if ask.analysis < len(analyses):
@@ -101,20 +117,13 @@ def _replayed(basis: bytes, sizes: tuple[int, ...], consent: Consent, sums: tupl
     return Progress.from_bytes(progress.to_bytes())  # the tables as every reader of a model has them
 
 
-def _analyses(plan: FixedPlan | AnalysisPlan, consent: Consent) -> tuple[Sequence[Steps], Sequence[_Table]]:
-    """Return the plan's analyses, and the table that each has while it runs."""
-    if isinstance(plan, FixedPlan):
-        return [fixed_steps(plan)], [{}]
-    return steps_of(plan, consent), running_tables(plan)
-
-
-def _advanced(steps: Steps, reply: Reply | None) -> Ask | _Table:
-    """Return an analysis's next ask, or its table if it has ended."""
+def _advanced(steps: Generator[Ask, Reply, _End], reply: Reply | None) -> Ask | _End:
+    """Return the next ask of an analysis or a screening, or its result if it has ended."""
     try:
         return next(steps) if reply is None else steps.send(reply)
     except StopIteration as end:
-        table: _Table = end.value
-        return table
+        result: _End = end.value
+        return result
 
 
 def _asks(reached: Sequence[Ask | _Table], salt: tuple[Ask, ...]) -> tuple[Ask, ...]:

@@ -13,6 +13,12 @@ from ledgerfed.protocol.totals import COUNT, Ask, DeclaredSize, FixedPlan, Quant
 
 SALT: Final = "salt"
 SALT_BYTES: Final = 16
+SCREEN: Final = "screen"
+"""The step that counts patients before any value is summed (`statistics.screening`)."""
+FEWEST: Final = 3
+"""The fewest patients over whom a value is summed."""
+MOST_WEIGHT: Final = 1 << 16
+"""In the first quantity of SCREEN, a secret weight below this stands for a count of FEWEST or more."""
 
 
 @dataclass(frozen=True, slots=True)

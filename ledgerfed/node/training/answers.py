@@ -3,7 +3,7 @@
 The study's agreed plan asks questions (*asks*), such as the sums for a mean or for a regression's next step.
 The certified global model records the totals so far, and the open questions follow from it (`standing`). One
 sum over all members answers them all. An ask is a list of *quantities*, each so many numbers of one kind:
-- count: numbers of rows, sent as they are;
+- count: numbers of rows, sent as they are; in a screening, a secret weight stands for a larger one;
 - flag: counts, disguised by `node.training.flags`;
 - real: sums of real values, in fixed point. One with an `owner` is that member's slot (`protocol.totals`), in
   which all others send zeros;
@@ -19,6 +19,7 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Sequence
+from hashlib import shake_256
 from math import ceil
 from typing import Final, Protocol
 
@@ -27,7 +28,7 @@ from numpy.typing import NDArray
 
 from ledgerfed.consensus.totals.plan import blocking_leavers, standing
 from ledgerfed.consensus.totals.quantities import MAX_VOTE, PULL_BITS, blocks_of, limbs_of, scale_of
-from ledgerfed.consensus.totals.steps import SALT, SALT_BYTES
+from ledgerfed.consensus.totals.steps import FEWEST, MOST_WEIGHT, SALT, SALT_BYTES, SCREEN
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.node.training.flags import flags_of
 from ledgerfed.node.training.spent import Span
@@ -103,6 +104,8 @@ class AnsweringTask:
                     numbers = _read_numbers(name, quantity, raw_numbers)
                 else:  # another member's slot
                     numbers = np.zeros(quantity.size)
+                if ask.step == SCREEN and place == 0:
+                    numbers = _weigh_secretly(numbers, seed)
                 vote = (_bound_pulls(name, numbers),) if quantity.kind == PULL else ()
                 integers = _encode(config, quantity, numbers, seed=seed + word(place))
                 _require_bounded(name, start, quantity, integers, vote)
@@ -172,6 +175,12 @@ def _read_numbers(
     if quantity.kind in (COUNT, FLAG) and (numbers != np.abs(np.rint(numbers))).any():
         raise InvalidValueError(f"{name} counts rows, so it takes whole numbers from 0; mend the task")
     return numbers
+
+
+def _weigh_secretly(counts: NDArray[np.float64], seed: bytes) -> NDArray[np.float64]:
+    """Return the counts with a weight from FEWEST to below MOST_WEIGHT in place of each that is enough."""
+    draws = np.frombuffer(shake_256(seed).digest(4 * len(counts)), "<u4")
+    return np.where(counts < FEWEST, counts, FEWEST + draws % (MOST_WEIGHT - FEWEST))
 
 
 def _bound_pulls(name: str, pulls: NDArray[np.float64]) -> int:

@@ -268,7 +268,8 @@ class Regression(Sparse):
     categories alone gives away. None may be small in a model that is released. With a `propensity` model of a
     treatment, rows are weighted by it. `edges` are those of the life table that some Cox models need. From
     rules 9 on, it names its `categories` and `splines`, and from rules 10 on its `shapes` and whether it
-    `narrows_ranges`.
+    `narrows_ranges`. From rules 13 on, `interaction_cells` name the sets of rows that its interactions have
+    if their numbers have two values; they are only screened.
     """
 
     name: str
@@ -289,6 +290,7 @@ class Regression(Sparse):
     splines: tuple[Spline, ...] = ()
     shapes: tuple[Shape, ...] = ()
     narrows_ranges: bool = False
+    interaction_cells: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -437,7 +439,8 @@ class AnalysisPlan(Sparse, Document):
     `id_col`, `visit_col` and `visit` say how a patient's rows become one; an empty `id_col` keeps them all. A
     plan of rules 7 lacks `round_to`, and `has_flags`. From rules 9 on, a plan names its `rules`, and may
     have a `cluster_col`: the ids of patients whose rows stay apart. With a `risk_model`, a site brings the
-    files of a risk study, and that model gives some of the columns.
+    files of a risk study, and that model gives some of the columns. From rules 13 on, the one or two patients
+    by whom two analyses differ leave the study, unless the plan says `keep_patients`.
     """
 
     CONSTANTS: ClassVar = {"plan": "statistics"}
@@ -457,6 +460,7 @@ class AnalysisPlan(Sparse, Document):
     cluster_col: str | None = None
     validations: tuple[Validation, ...] = ()
     risk_model: CertifiedModel | None = None
+    keep_patients: bool = False
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)
@@ -476,6 +480,9 @@ class AnalysisPlan(Sparse, Document):
             raise InvalidValueError("a plan whose models have shapes names rules 10 or later")
         if any(fit.narrows_ranges for fit in self.models) and not self.rule_set.narrows_ranges:
             raise InvalidValueError("a plan whose models narrow their ranges names rules 10 or later")
+        needs_screening = self.keep_patients or any(fit.interaction_cells for fit in self.models)
+        if needs_screening and not self.rule_set.screens_cells:
+            raise InvalidValueError("a plan with keep_patients or interaction_cells names rules 13 or later")
         _require_distinct("the codebook's columns", [variable.name for variable in self.variables])
         _require_distinct("the analyses", [analysis.name for analysis in self.analyses])
         for table in self.describe:

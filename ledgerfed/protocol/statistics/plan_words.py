@@ -95,6 +95,17 @@ def tests_in_words(fit: Regression) -> Iterator[str]:
         yield f"a joint test and a curve for the restricted cubic spline of {spline.column}"
 
 
+def screening_in_words(plan: AnalysisPlan) -> str:
+    """Return what a screened plan does with the patients by whom two of its analyses differ."""
+    if plan.keep_patients:
+        return compose(
+            "all patients are kept{}, so where two analyses differ by one or two, members can subtract the "
+            "totals and read these patients' values",
+            setting_key("keep_patients"),
+        )
+    return "where two analyses differ by one or two patients, these leave the whole study"
+
+
 def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
     """Yield what the methods of a plan without flags ask of a member, besides counts and derivatives."""
     methods = [fit.methods for fit in plan.regressions]

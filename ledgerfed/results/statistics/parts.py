@@ -2,7 +2,8 @@
 
 A *further table* is a `Part`. It accompanies the main table of a result, which finds it by its name. The flow
 of patients is the one that any kind of analysis can have: how many rows each of its filters removed, and how
-many were incomplete.
+many were incomplete. Patients who left the whole study come first. No later step counts them, since a filter
+would show their levels; and their rows are not counted, since a patient can have several.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from ledgerfed.protocol.statistics.analysis_plan import Analysis
 from ledgerfed.results.statistics.words import Row, Table
 
 FLOW: Final = "flow"
+LEFT_STUDY: Final = "patients who left the whole study"
 Counter = Callable[[int], int | None]
 """Gives a count as it is shown; None is redacted."""
 
@@ -51,6 +53,8 @@ def flow_of(analysis: Analysis, table: Table) -> Part:
     removed_by_step = [*table.get("removed", ()), table["left_out"]]
     remaining = table["rows"] + sum(removed_by_step)
     rows: list[Row] = [("all rows", 0, remaining)]
+    if "left_study" in table:
+        rows = [(LEFT_STUDY, table["left_study"], None), ("all other rows", 0, remaining)]
     for step, removed in zip(steps, removed_by_step, strict=True):
         remaining -= removed
         rows.append((step, removed, remaining))
@@ -58,5 +62,5 @@ def flow_of(analysis: Analysis, table: Table) -> Part:
 
 
 def flow_if_filtered(analysis: Analysis, table: Table) -> tuple[Part, ...]:
-    """Return the table of how many rows each filter removed; none for an analysis without filters."""
-    return (flow_of(analysis, table),) if analysis.subset else ()
+    """Return the table of how many rows each filter removed; none without filters, unless patients left."""
+    return (flow_of(analysis, table),) if analysis.subset or "left_study" in table else ()

@@ -36,7 +36,18 @@ from ledgerfed.sdk.drafting.events import read_event
 from ledgerfed.sdk.drafting.formulas import read_interactions, read_terms
 from ledgerfed.sdk.drafting.plan_words import analysis_facts, spelled_out
 from ledgerfed.sdk.drafting.plan_writing import merge_plan
-from ledgerfed.sdk.drafting.questions import CLUSTERED, CONTROLS, COUNTED, JOINED, METHODS, Ask, method_of
+from ledgerfed.sdk.drafting.questions import (
+    CLUSTERED,
+    CONTROLS,
+    COUNTED,
+    JOINED,
+    KEEP,
+    KEEP_PATIENTS,
+    LEAVE,
+    METHODS,
+    Ask,
+    method_of,
+)
 from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.tasks.statistics.codebook import uses_in
 from ledgerfed.tasks.statistics.plans.derived_columns import codebook_of
@@ -122,13 +133,15 @@ def _read_row_handling(document: Mapping[str, Any]) -> str:
 
 
 def _read_disclosure_controls(plan: WrittenPlan, earlier: WrittenPlan | None) -> dict[str, str]:
-    """Return the numbers of disclosure control that differ from the earlier plan's, or from the defaults."""
+    """Return the choices of disclosure control that differ from the earlier plan's, or from the defaults."""
     inherited = earlier or WrittenPlan()
     controls = {}
     for question in CONTROLS:
         value = getattr(plan, question.key)
         if value != getattr(inherited, question.key):
             controls[question.key] = number_text(value)
+    if plan.keep_patients != inherited.keep_patients:
+        controls[KEEP_PATIENTS.key] = KEEP if plan.keep_patients else LEAVE
     return controls
 
 

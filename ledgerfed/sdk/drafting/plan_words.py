@@ -18,6 +18,9 @@ from ledgerfed.sdk.drafting.questions import (
     COUNTED,
     ID_COLUMN,
     JOINED,
+    KEEP,
+    KEEP_PATIENTS,
+    LEAVE,
     METHODS,
     ROWS,
     SUBSET,
@@ -211,3 +214,4 @@ def _general_facts(whole: WrittenPlan, columns: Columns, titles: Mapping[str, st
     if whole.visit:
         yield VISIT_LABEL, str(whole.visit)
     yield from ((question.label, number_text(getattr(whole, question.key))) for question in CONTROLS)
+    yield KEEP_PATIENTS.label, KEEP_PATIENTS.options[KEEP if whole.keep_patients else LEAVE]

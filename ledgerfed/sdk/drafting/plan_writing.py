@@ -22,7 +22,15 @@ from ledgerfed.sdk.drafting.answers import FormError, Mistakes, read_whole_numbe
 from ledgerfed.sdk.drafting.choices import AnalysisChoices, Column, ColumnChoices, PlanChoices
 from ledgerfed.sdk.drafting.columns import Columns, find_column, offered_columns, write_column
 from ledgerfed.sdk.drafting.plan_faults import excluded_references, locate_faults, plain_words
-from ledgerfed.sdk.drafting.questions import CLUSTERED, CONTROLS, COUNTED, JOINED, METHODS
+from ledgerfed.sdk.drafting.questions import (
+    CLUSTERED,
+    CONTROLS,
+    COUNTED,
+    JOINED,
+    KEEP,
+    KEEP_PATIENTS,
+    METHODS,
+)
 from ledgerfed.sdk.drafts import FieldError
 from ledgerfed.tasks.statistics.codebook import uses_in
 from ledgerfed.tasks.statistics.plans.derived_columns import with_sources
@@ -126,6 +134,10 @@ def _write_controls(
     if controls.get("round_to", usual.round_to) < least_rounding:
         message = f"Give {least_rounding} or more. With less, a redacted count follows from the others."
         mistakes.add(FieldError(message, PLAN, "controls", "round_to"))
+    if chosen := plan.controls.get(KEEP_PATIENTS.key):
+        controls[KEEP_PATIENTS.key] = chosen == KEEP
+        if chosen not in KEEP_PATIENTS.options:
+            mistakes.add(FieldError("Choose one of the options.", PLAN, "controls", KEEP_PATIENTS.key))
     if plan.subset:
         controls["subset"] = write_conditions(plan.subset, columns, mistakes, PLAN, "subset")
 

@@ -289,6 +289,14 @@ ROWS: Final = Question(
 ID_COLUMN: Final = Question("id_col", "Patient's id", Ask.COLUMN, kinds=(ColumnKind.ID,))
 VISIT_COLUMN: Final = Question("visit_col", "Column of visits", Ask.COLUMN, kinds=CATEGORIES)
 VISIT_LABEL: Final = "Visit whose values count"
+KEEP, LEAVE = "keep", "leave"
+KEEP_PATIENTS: Final = Question(
+    "keep_patients",
+    "If two analyses differ by one or two patients",
+    Ask.OPTION,
+    "Intention to treat needs all patients. If they are kept, members can work out their values.",
+    options={LEAVE: "These leave the whole study", KEEP: "Keep all patients"},
+)
 CONTROLS: Final = (
     Question("min_cell", "Smallest count that is released", Ask.NUMBER, "Smaller counts are redacted."),
     Question("round_to", "Rounding of released counts", Ask.NUMBER, "They are multiples of this."),

@@ -21,6 +21,9 @@ class Controls:
     min_sites: int = setting(
         MIN_SITES, "Random intercepts, errors by site and heterogeneity need so many members with rows."
     )
+    keep_patients: bool = setting(
+        False, "Keep the one or two patients by whom two analyses differ; members can then read their values."
+    )
     subset: tuple[str, ...] = setting(
         (), "Every analysis has only the rows that meet it.", metavar="CONDITION"
     )

@@ -54,7 +54,7 @@ def with_own_checks(
         index = [analysis.name for analysis in plan.analyses].index(shown.name)
         reassurance = "" if are_all else _ONLY_HERE
         for name, site in sites.items():
-            answers = site.of_analysis(index)
+            answers = site.of_analysis(index, shown.table.get("without", ()))
             if plan.rule_set.checks_units:
                 whose = f"at {name}, the" if are_all else "your"
                 comparisons = answers.compare_means(shown.table)

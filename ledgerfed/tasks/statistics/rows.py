@@ -127,13 +127,18 @@ class Rows:
         note = f"left out {counted(int(gone.sum()), 'row')} of withdrawn patients"
         return Rows(self[~gone].values, (*self.notes, note), tuple(compress(self.ids, ~gone)))
 
+    def has(self, names: Iterable[str]) -> NDArray[np.bool_]:
+        """Return which rows [n] have a value in all of these columns."""
+        has_all = np.ones(len(self), np.bool_)
+        for name in names:
+            has_all &= ~np.isnan(self.values[name])
+        return has_all
+
     def complete(self, names: Iterable[str]) -> dict[str, Floats]:
         """Return these columns in the rows that have a value in all of them."""
         columns = {name: self.values[name] for name in (*names, *self.values.keys() & {PATIENT})}
-        missing = np.zeros(len(self), np.bool_)
-        for values in columns.values():
-            missing |= np.isnan(values)
-        return {name: values[~missing] for name, values in columns.items()} if missing.any() else columns
+        has_all = self.has(columns)
+        return columns if has_all.all() else {name: values[has_all] for name, values in columns.items()}
 
     def save(self, path: Path, secret: bytes) -> None:
         """Write the rows and the secret of their flags in one step, to a file that only its owner reads."""

@@ -98,6 +98,8 @@ def disclosure_in_words(plan: AnalysisPlan) -> Iterator[str]:
     if plan.rule_set.opens_all_cells:
         yield "members and holders of an audit bundle see exact totals, however few rows stand behind them"
         yield release_in_words(plan)
+        if plan.rule_set.screens_cells:
+            yield screening_in_words(plan)
     elif plan.min_cell > 1:
         yield f"cells of fewer than {plan.min_cell} rows are merged before their counts are summed (min_cell)"
     else:

@@ -23,7 +23,7 @@ from ledgerfed.protocol.statistics.analysis_plan import MILLION
 from ledgerfed.tasks.statistics.guards import Guard, level_cells
 from ledgerfed.tasks.statistics.plans.formula import Factor
 from ledgerfed.tasks.statistics.plans.terms import DesignColumn
-from ledgerfed.tasks.statistics.plans.variables import Codebook
+from ledgerfed.tasks.statistics.plans.variables import Codebook, format_millionths
 
 _COVERED_BY_CROSS_COUNTS: Final = 2
 """Cross counts already have the rows off a column's two commonest values (`cross_answers`)."""
@@ -56,6 +56,24 @@ def shape_guards(columns: Sequence[DesignColumn], codebook: Codebook) -> dict[Gu
             for guard in _guard_curve(cell, factors, codebook):
                 columns_by_guard[guard] += resting_columns
     return columns_by_guard
+
+
+def interaction_cells(columns: Sequence[DesignColumn], codebook: Codebook) -> tuple[Guard, ...]:
+    """Return the cells that interactions with numbers have, if these take only the ends of their ranges."""
+    cells: list[Guard] = []
+    interactions = ((_list_numbers(column), _list_categories(column)) for column in columns)
+    for numbers, categories in dict.fromkeys(interactions):
+        if not numbers or len(numbers | categories) < 2:
+            continue
+        own = [*level_cells([codebook[name] for name in sorted(categories)])]
+        for name in sorted(numbers):
+            variable = codebook[name]
+            if variable.low is None or variable.high is None:
+                continue
+            sides = (format_millionths(variable.low), None), (None, format_millionths(variable.high))
+            own = [_restrict_to_span(cell, name, start, end) for cell in own for start, end in sides]
+        cells += own
+    return tuple(cells)
 
 
 def _guard_curve(level_cell: Guard, factors: Sequence[Factor], codebook: Codebook) -> Iterator[Guard]:

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.statistics.validation import Validation
-from ledgerfed.results.statistics.parts import Part, exactly, flow_of
+from ledgerfed.results.statistics.parts import Part, exactly, flow_if_filtered
 from ledgerfed.results.statistics.validation import cells
 from ledgerfed.results.statistics.validation.censoring import censoring_findings
 from ledgerfed.results.statistics.validation.groups import (
@@ -54,9 +54,7 @@ def exact_figures(analysis: Validation, table: Table, plan: AnalysisPlan) -> Val
     leading = leading_record(records)["group"]
     leading_stratum = groups.by_name[leading]
 
-    parts: list[Part] = []
-    if analysis.subset:  # the plan filters the rows, so the reader learns how many each filter removed
-        parts.append(flow_of(analysis, table))
+    parts = [*flow_if_filtered(analysis, table)]
     parts.append(cells.calibration_part(leading, cells.exact_calibration(leading_stratum)))
     parts.append(cells.benefit_part(leading, cells.exact_benefit(analysis, leading_stratum)))
     if table["heterogeneity"]:  # the comparison of sites; a validation on one site's table has none

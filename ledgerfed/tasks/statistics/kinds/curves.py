@@ -50,7 +50,8 @@ from ledgerfed.tasks.statistics.plans.variables import (
 )
 from ledgerfed.tasks.statistics.row_sets import RowSet, list_groups, sources_of
 from ledgerfed.tasks.statistics.rows import Rows
-from ledgerfed.tasks.statistics.site_sums.cases import columns_of
+from ledgerfed.tasks.statistics.site_sums.cases import columns_of, select_cases
+from ledgerfed.tasks.statistics.site_sums.cell_counts import count_followed
 from ledgerfed.tasks.statistics.site_sums.counts import (
     Sums,
 )
@@ -219,5 +220,7 @@ KIND: Final[Kind[Curves]] = Kind(
     weights=lambda curves: curves.weights,
     in_words=_in_words,
     answers=_Answers,
+    select=select_cases,
+    count_cells=count_followed,
     row_sets=_row_sets,
 )

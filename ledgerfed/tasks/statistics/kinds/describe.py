@@ -34,6 +34,7 @@ from ledgerfed.tasks.statistics.plans.variables import (
 )
 from ledgerfed.tasks.statistics.row_sets import RowSet, define_column, list_groups, sources_of
 from ledgerfed.tasks.statistics.rows import Rows
+from ledgerfed.tasks.statistics.site_sums.cell_counts import count_described
 from ledgerfed.tasks.statistics.site_sums.counts import (
     Sums,
     assign_groups,
@@ -145,5 +146,7 @@ KIND: Final[Kind[Describe]] = Kind(
     weights=lambda _: None,
     in_words=_in_words,
     answers=_Answers,
+    select=lambda _, table, rows: rows.has([table.by] if table.by else []),
+    count_cells=count_described,
     row_sets=_row_sets,
 )

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, Generic, Protocol, TypeVar
 
+from ledgerfed.data.series.arrays import Booleans
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Describe, Term
 from ledgerfed.protocol.totals import Ask
 from ledgerfed.protocol.versions import Rules
@@ -71,6 +72,8 @@ class Kind(Generic[_Analysis]):
         weights: returns its column of weights, if it has one.
         in_words: returns what it computes, for those who approve it.
         answers: returns a site's part in it, from all the site's rows. It must apply the filters.
+        select: returns which of a site's rows it uses, if they pass its filters.
+        count_cells: yields the counts of its `cells` in consensus, from just the rows that it uses.
         row_sets: yields the sets of rows of which a certified table shows figures, all its rows first. It
             gets that set, still without its columns.
     """
@@ -83,4 +86,6 @@ class Kind(Generic[_Analysis]):
     weights: Callable[[_Analysis], Term | None]
     in_words: Callable[[_Analysis], str]
     answers: Callable[[AnalysisPlan, _Analysis, Rows], AnalysisAnswers]
+    select: Callable[[AnalysisPlan, _Analysis, Rows], Booleans]
+    count_cells: Callable[[AnalysisPlan, _Analysis, Rows], Iterable[int]]
     row_sets: Callable[[_Analysis, Table, AnalysisPlan, RowSet], Iterable[RowSet]]

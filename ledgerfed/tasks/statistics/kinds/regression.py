@@ -44,7 +44,8 @@ from ledgerfed.tasks.statistics.plans.planned_fits import (
 from ledgerfed.tasks.statistics.plans.terms import is_category
 from ledgerfed.tasks.statistics.row_sets import Condition, RowSet, define_column, list_groups, sources_of
 from ledgerfed.tasks.statistics.rows import Rows
-from ledgerfed.tasks.statistics.site_sums.cases import Cases, cases_of, columns_of
+from ledgerfed.tasks.statistics.site_sums.cases import Cases, cases_of, columns_of, select_cases
+from ledgerfed.tasks.statistics.site_sums.cell_counts import count_modelled
 from ledgerfed.tasks.statistics.site_sums.common_baseline import PooledTimes
 from ledgerfed.tasks.statistics.site_sums.counts import (
     Sums,
@@ -321,5 +322,7 @@ KIND: Final[Kind[Regression]] = Kind(
     weights=lambda fit: fit.weights,
     in_words=_in_words,
     answers=_Answers,
+    select=select_cases,
+    count_cells=count_modelled,
     row_sets=_row_sets,
 )

@@ -37,6 +37,7 @@ from ledgerfed.tasks.statistics.plans.variables import (
 )
 from ledgerfed.tasks.statistics.row_sets import Condition, RowSet, define_column, list_groups, sources_of
 from ledgerfed.tasks.statistics.rows import Rows
+from ledgerfed.tasks.statistics.site_sums.cell_counts import count_validated
 from ledgerfed.tasks.statistics.site_sums.counts import (
     Sums,
 )
@@ -105,5 +106,7 @@ KIND: Final[Kind[Validation]] = Kind(
     weights=lambda _: None,
     in_words=_in_words,
     answers=_Answers,
+    select=lambda _, analysis, rows: rows.has(analysis.columns),
+    count_cells=count_validated,
     row_sets=_row_sets,
 )

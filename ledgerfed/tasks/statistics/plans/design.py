@@ -39,7 +39,7 @@ from ledgerfed.tasks.statistics.plans.variables import (
     require_binary,
 )
 from ledgerfed.tasks.statistics.rows import PATIENT, Rows
-from ledgerfed.tasks.statistics.shape_guards import shape_guards
+from ledgerfed.tasks.statistics.shape_guards import interaction_cells, shape_guards
 
 _TRANSFORMS: Final[Mapping[str, Callable[[Floats], Floats]]] = {
     "": np.positive,
@@ -64,6 +64,7 @@ class Model:
         cross_table: the further cells that the coefficients give away (`cross_table_of`).
         uses: the columns of the table in which a complete row has a value.
         shapes: each guard of `shape_guards`, with the columns that rest on it.
+        interaction_cells: those that are only screened.
     """
 
     family: str
@@ -74,6 +75,7 @@ class Model:
     cross_table: tuple[Guard, ...]
     uses: tuple[str, ...]
     shapes: Mapping[Guard, Sequence[DesignColumn]]
+    interaction_cells: tuple[Guard, ...]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -85,6 +87,7 @@ class Design:
         y: the response [n], scaled only in a gaussian model.
         outcome: the outcome [n] in the user's units.
         guarded: the number of patients in each guard, and then in each cell of the cross table.
+        in_interactions: the number of patients in each of the `interaction_cells`.
         left_out: the number of rows that are not complete.
         response: the response [n], scaled like a term in every family, and without an offset.
         factors: for each slope, the positions among the slopes of those whose product it is.
@@ -94,6 +97,7 @@ class Design:
     y: Floats
     outcome: Floats
     guarded: tuple[int, ...]
+    in_interactions: tuple[int, ...]
     left_out: int
     response: Floats
     factors: tuple[tuple[int, ...], ...]
@@ -137,6 +141,7 @@ def model_of(
         cross_table=cross_table,
         uses=used_names,
         shapes=shapes,
+        interaction_cells=interaction_cells(columns, codebook) if plan_rules(rules).screens_cells else (),
     )
 
 
@@ -161,6 +166,7 @@ def design_of(model: Model, rows: Rows, codebook: Codebook) -> Design:
         y=scaled(response, model.response.term) if model.family == GAUSSIAN else response,
         outcome=response if model.outcome == model.response else complete.compute_column(model.outcome),
         guarded=tuple(map(complete.count_patients, (*model.guards, *model.cross_table))),
+        in_interactions=tuple(map(complete.count_patients, model.interaction_cells)),
         left_out=len(rows) - len(z),
         response=scaled(response, model.response.term),
         factors=_locate_factors(model.columns),

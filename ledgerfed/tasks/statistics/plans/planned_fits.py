@@ -171,6 +171,7 @@ def _make_plain_regression(name: str, formula: str, event: str | None, model: Mo
         terms=tuple(column.term for column in model.columns),
         guards=tuple(guard.name for guard in model.guards),
         cross_table=tuple(cell.name for cell in model.cross_table),
+        interaction_cells=tuple(cell.name for cell in model.interaction_cells),
     )
 
 

@@ -23,6 +23,7 @@ def as_written(plan: AnalysisPlan) -> WrittenPlan:
         round_to=plan.round_to or ROUND_TO,
         rows_per_column=plan.rows_per_column,
         min_sites=plan.min_sites,
+        keep_patients=plan.keep_patients,
         id_col=plan.id_col,
         cluster_col=plan.cluster_col,
         visit_col=plan.visit_col,

@@ -131,18 +131,25 @@ def columns_of(analysis: Curves | Regression) -> tuple[str, ...]:
     return tuple(dict.fromkeys(name for name in columns if name))
 
 
+def select_cases(plan: AnalysisPlan, fit: Curves | Regression, rows: Rows) -> Booleans:
+    """Return which rows [n] are cases if they pass the filters."""
+    codebook = plan.codebook
+    is_case = rows.has(columns_of(fit))
+    if fit.weights is not None:
+        is_case &= _read_numbers(rows, fit.weights.name, codebook) > 0
+    if isinstance(fit, Regression) and fit.methods.entry is not None:
+        entries = _read_numbers(rows, fit.methods.entry, codebook)
+        is_case &= entries < _read_numbers(rows, parse(fit.formula).outcome.column, codebook)
+    return is_case
+
+
 def complete_rows(plan: AnalysisPlan, fit: Curves | Regression, rows: Rows) -> tuple[Rows, int]:
     """Return the rows that are cases, and how many others have passed the filters."""
-    codebook = plan.codebook
     passed, _ = apply_filters(rows, fit.subset, plan)
     kept = Rows(passed.complete(columns_of(fit)))
-    if fit.weights is not None:
-        weights = _read_numbers(kept, fit.weights.name, codebook)
-        kept = kept[weights > 0]
-    if isinstance(fit, Regression) and fit.methods.entry is not None:
-        entries = _read_numbers(kept, fit.methods.entry, codebook)
-        exits = _read_numbers(kept, parse(fit.formula).outcome.column, codebook)
-        kept = kept[entries < exits]
+    is_case = select_cases(plan, fit, kept)
+    if not is_case.all():
+        kept = kept[is_case]
     return kept, len(passed) - len(kept)
 
 

@@ -7,8 +7,8 @@ from typing import Final
 
 from ledgerfed.consensus.totals.statistics.adjusted_curves import MOST_ENTRIES, entry_quantities
 from ledgerfed.consensus.totals.statistics.curves import curve_steps
-from ledgerfed.consensus.totals.statistics.kinds.kind import Kind
-from ledgerfed.consensus.totals.statistics.kinds.regression import widest_asks_of_model
+from ledgerfed.consensus.totals.statistics.kinds.kind import Cell, Kind, group_cells
+from ledgerfed.consensus.totals.statistics.kinds.regression import propensity_cells, widest_asks_of_model
 from ledgerfed.consensus.totals.statistics.life_tables import MOST_PARTS, Counting, first_spans
 from ledgerfed.consensus.totals.statistics.survival import survival_steps
 from ledgerfed.consensus.totals.steps import Consent, Steps
@@ -32,4 +32,9 @@ def _widest_asks(plan: AnalysisPlan, analysis: Curves) -> Iterator[Sequence[Quan
         yield from widest_asks_of_model(plan, analysis.propensity, nuisance=0)
 
 
-KIND: Final[Kind[Curves]] = Kind(steps=_steps, widest_asks=_widest_asks)
+def _cells(plan: AnalysisPlan, analysis: Curves) -> Iterator[Cell]:
+    yield from group_cells(plan, analysis.by)
+    yield from propensity_cells(analysis.propensity)
+
+
+KIND: Final[Kind[Curves]] = Kind(steps=_steps, widest_asks=_widest_asks, cells=_cells)

@@ -7,7 +7,7 @@ from typing import Final
 
 from ledgerfed.consensus.totals.statistics import quartile_search
 from ledgerfed.consensus.totals.statistics.describe import describe_steps
-from ledgerfed.consensus.totals.statistics.kinds.kind import Kind
+from ledgerfed.consensus.totals.statistics.kinds.kind import Cell, Kind, group_cells
 from ledgerfed.consensus.totals.steps import Consent, Steps
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Describe
 from ledgerfed.protocol.totals import COUNT, Quantity
@@ -29,4 +29,14 @@ def _widest_asks(plan: AnalysisPlan, analysis: Describe) -> Iterator[Sequence[Qu
     yield [Quantity(COUNT, 1 + cells * quartile_search.MOST_PARTS)]
 
 
-KIND: Final[Kind[Describe]] = Kind(steps=_steps, widest_asks=_widest_asks)
+def _cells(plan: AnalysisPlan, analysis: Describe) -> Iterator[Cell]:
+    """Yield the groups, and each number's values in each. The levels of a column are only counted."""
+    groups = [*group_cells(plan, analysis.by)]
+    yield from groups
+    places = [f" among the {group.name}" for group in groups] or [""]
+    for variable in plan.described(analysis):
+        if variable.is_numeric:
+            yield from (Cell(f"values of {variable.name}{place}") for place in places)
+
+
+KIND: Final[Kind[Describe]] = Kind(steps=_steps, widest_asks=_widest_asks, cells=_cells)

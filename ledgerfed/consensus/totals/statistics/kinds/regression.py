@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Final
 
 from ledgerfed.consensus.totals.statistics.closing import Sample, closing_sizes
+from ledgerfed.consensus.totals.statistics.cross_counts import numeric_columns
 from ledgerfed.consensus.totals.statistics.fits import first_quantities, fit_steps
-from ledgerfed.consensus.totals.statistics.kinds.kind import PLENTY, Kind
+from ledgerfed.consensus.totals.statistics.kinds.kind import PLENTY, Cell, Kind, group_cells
 from ledgerfed.consensus.totals.statistics.life_tables import BASELINE_BINS, MOST_PARTS, SPLITS, Counting
 from ledgerfed.consensus.totals.statistics.linear import triangle_size
 from ledgerfed.consensus.totals.statistics.mixed import mixed_quantities
@@ -50,4 +52,29 @@ def widest_asks_of_model(
         yield [Quantity(COUNT, 3 * triangle_size(len(fit.slopes) + 1))]
 
 
-KIND: Final[Kind[Regression]] = Kind(steps=fit_steps, widest_asks=_widest_asks)
+def _cells(plan: AnalysisPlan, fit: Regression) -> Iterator[Cell]:
+    yield from _model_cells(fit)
+    if plan.baselines(fit) > 1:  # each stratum has a life table
+        yield from group_cells(plan, *fit.methods.strata)
+    yield from propensity_cells(fit.propensity)
+
+
+def propensity_cells(model: Regression | None) -> Iterator[Cell]:
+    """Yield the levels of a propensity model, if there is one."""
+    if model is not None:
+        yield from (
+            replace(cell, name=f"{cell.name} in the propensity model") for cell in _model_cells(model)
+        )
+
+
+def _model_cells(fit: Regression) -> Iterator[Cell]:
+    """Yield a model's levels. The guards of shapes are none, and some are only counted within each site."""
+    of_shapes = {shape.guard for shape in fit.shapes}
+    yield from (Cell(name) for at, name in enumerate(fit.guards) if at not in of_shapes)
+    yield from map(Cell, fit.interaction_cells)
+    columns = (*fit.slopes, fit.outcome)
+    for position in numeric_columns(fit):
+        yield Cell(f"rows with {columns[position].name} off its commonest value", is_number=True)
+
+
+KIND: Final[Kind[Regression]] = Kind(steps=fit_steps, widest_asks=_widest_asks, cells=_cells)

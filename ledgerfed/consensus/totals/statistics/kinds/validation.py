@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from ledgerfed.consensus.totals.statistics.kinds.kind import Kind
+from ledgerfed.consensus.totals.statistics.kinds.kind import Cell, Kind, group_cells
 from ledgerfed.consensus.totals.statistics.validation.analysis import validation_steps
 from ledgerfed.consensus.totals.statistics.validation.questions import MOST_INTEGERS
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
@@ -17,4 +17,11 @@ def _widest_asks(_plan: AnalysisPlan, _analysis: Validation) -> Iterator[Sequenc
     yield [Quantity(COUNT, MOST_INTEGERS)]
 
 
-KIND: Final[Kind[Validation]] = Kind(steps=validation_steps, widest_asks=_widest_asks)
+def _cells(plan: AnalysisPlan, analysis: Validation) -> Iterator[Cell]:
+    yield from (Cell("events"), Cell("rows without an event"))
+    if analysis.trained is not None:
+        yield from (Cell("rows outside the training"), Cell("rows in the training"))
+    yield from group_cells(plan, analysis.by)
+
+
+KIND: Final[Kind[Validation]] = Kind(steps=validation_steps, widest_asks=_widest_asks, cells=_cells)

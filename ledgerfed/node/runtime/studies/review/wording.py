@@ -26,6 +26,7 @@ _SUBJECTS: Final = {
     "round_to": "counts are rounded to",
     "rows_per_column": "rows for each term of a model",
     "min_sites": "fewest sites for a spread between sites",
+    "keep_patients": "patients are kept where analyses differ by one or two",
     "id_col": "patients' ids",
     "visit_col": "visits",
     "cluster_col": "rows are clustered by",
