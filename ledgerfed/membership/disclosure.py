@@ -11,7 +11,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network.basis import read_network_basis
 from ledgerfed.protocol.risk.basis import read_risk_basis
 from ledgerfed.protocol.statistics.analysis_plan import ROUND_TO, AnalysisPlan, release_in_words
-from ledgerfed.protocol.statistics.plan_words import further_sums_in_words
+from ledgerfed.protocol.statistics.plan_words import further_sums_in_words, screening_in_words
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.versions import rules_of
 
@@ -162,6 +162,9 @@ def _of_answers(config: FederationConfig) -> Iterator[str]:
         "no row and no id is sent. Totals are exact, so members can work out some sites' figures and single "
         "patients from them; a least cell size protects against no member"
     )
+    if plan.rule_set.screens_cells:
+        yield "first, counts of patients; an analysis with a group or level of one or two patients ends"
+        yield screening_in_words(plan)
     if plan.rule_set.rounds_releases:
         yield release_in_words(plan)
         return
@@ -208,6 +211,8 @@ def _weakened_controls(config: FederationConfig) -> Iterator[str]:
         if value is not None and value < defaults[name]:
             limit = Wording(name, "its limit")
             yield abridged(compose("{} ({} is {}, not {})", effect, limit, value, defaults[name]), effect)
+    if plan.keep_patients:
+        yield screening_in_words(plan)
 
 
 def _worst_of_series(config: FederationConfig) -> str:

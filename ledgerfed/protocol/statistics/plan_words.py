@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from ledgerfed.display.wording import Wording, column_name, compose, join
+from ledgerfed.display.wording import Wording, column_name, compose, join, setting_key
 from ledgerfed.protocol.statistics.analysis_plan import COX, MILLION, AnalysisPlan, Curves, Regression
 from ledgerfed.protocol.statistics.certified_model import (
     FOLLOW_UP,

@@ -167,7 +167,7 @@ class PlanChoices:
         defined: derived columns, and those that an uploaded or earlier plan has otherwise than the codebook.
         subset: the conditions of all analyses.
         rows: one of `questions.ROWS`; `id_col` has the patients' ids for it.
-        controls: the numbers of disclosure control, by their names in a plan.
+        controls: the numbers of disclosure control and `keep_patients`, by their names in a plan.
         risk_model: the certified model of a validation, as TOML.
     """
 

@@ -37,12 +37,12 @@ class Leavers:
     def warnings(self) -> Iterator[str]:
         """Yield how a study of the whole plan would differ from its analyses, each run alone."""
         if self.patients:
-            pairs = (
+            pairs = "; ".join(
                 f"{first!r} and {second!r} differ by {counted(patients, 'patient')}"
                 for (first, second), patients in self.by_pair.items()
             )
             yield (
-                f"on nodes, {counted(self.patients, 'patient')} would leave the whole study: {'; '.join(pairs)}. "
+                f"on nodes, {counted(self.patients, 'patient')} would leave the whole study: {pairs}. "
                 "To keep them, as intention to treat needs, pass keep_patients=True; members can then read "
                 "their values"
             )

@@ -20,6 +20,7 @@ from ledgerfed.protocol.statistics.analysis_plan import (
 )
 from ledgerfed.protocol.statistics.plan_words import (
     name_column,
+    screening_in_words,
 )
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.protocol.versions import RULES, RULES_8
