@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from ledgerfed.display.wording import Wording, column_name, compose, join
+from ledgerfed.display.wording import Wording, column_name, compose, join, setting_key
 from ledgerfed.protocol.statistics.analysis_plan import COX, MILLION, AnalysisPlan, Curves, Regression
 from ledgerfed.protocol.statistics.certified_model import (
     FOLLOW_UP,
@@ -93,6 +93,17 @@ def tests_in_words(fit: Regression) -> Iterator[str]:
         yield "a balance table"
     for spline in fit.splines:
         yield f"a joint test and a curve for the restricted cubic spline of {spline.column}"
+
+
+def screening_in_words(plan: AnalysisPlan) -> str:
+    """Return what a screened plan does with the patients by whom two of its analyses differ."""
+    if plan.keep_patients:
+        return compose(
+            "all patients are kept{}, so where two analyses differ by one or two, members can subtract the "
+            "totals and read these patients' values",
+            setting_key("keep_patients"),
+        )
+    return "where two analyses differ by one or two patients, these leave the whole study"
 
 
 def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
