@@ -2407,19 +2407,30 @@ class PlanRun:
         need(plan.get("rules", 0) >= 10 or not any(consents.values()), "this plan names no sites")
         owned = [one for quantities in plan.get("sums", []) for one in quantities if "owner" in one]
         need(not owned, "a fixed plan has a slot")
-        self.steps = [fixed_steps(plan)] if is_fixed else statistics_steps(plan, max(self.sizes), consents)
-        self.tables, self.asks = [{}] if is_fixed else [*running_tables(plan)], {}
-        for k in range(len(self.steps)):
-            self.answer(k, None)
+        steps = [fixed_steps(plan)] if is_fixed else statistics_steps(plan, max(self.sizes), consents)
+        self.tables, self.asks = [{}] if is_fixed else running_tables(plan), {}
+        if plan.get("rules", 0) >= 13:
+            self.steps = {"screen": Screening(plan).steps(steps)}
+            self.answer("screen", None)
+        else:
+            self.begin(steps)
         if "round_to" in plan:
-            self.asks["salt"] = {"analysis": len(self.steps)} | asked("salt", [("count", 16, 1024)])
+            self.asks["salt"] = {"analysis": len(steps)} | asked("salt", [("count", 16, 1024)])
+
+    def begin(self, steps):
+        self.steps = dict(enumerate(steps))
+        for k in self.steps:
+            self.answer(k, None)
 
     def answer(self, k, reply):
         try:
             self.asks[k] = self.steps[k].send(reply)
         except StopIteration as end:
             self.asks.pop(k, None)
-            self.tables[k] = end.value
+            if k == "screen":
+                self.begin(end.value)
+            else:
+                self.tables[k] = end.value
 
     def add(self, total, declared):
         """Give each running analysis its part of a sum; `declared` has votes by registry index."""
@@ -4490,6 +4501,7 @@ def statistics_steps(plan, largest=1, consents=()):
     need(plan.get("rules", 0) >= 10 or "validations" not in plan, "a validation needs rules 10")
     if "risk_model" in plan:
         check_risk_model(plan["risk_model"])
+    need(plan.get("rules", 0) >= 13 or "keep_patients" not in plan, "a plan with keep_patients needs rules 13")
     plan = plan | {"largest": largest, "consents": dict(consents)}
 
     def filtered(analysis, table, steps_of):
@@ -4511,6 +4523,156 @@ def statistics_steps(plan, largest=1, consents=()):
             return table | dict(zip(("status", "about"), end.args, strict=True))
 
     return [to_its_end(k, *analysis) for k, analysis in enumerate(analyses_of(plan))]
+
+
+# --- statistics plans: the screening; a cell is its name and its number of counts ------------------------
+
+FEW = (1, 2)
+
+
+def group_cells(plan, columns):
+    conditions = [[]] if columns and None not in columns else []
+    for column in columns:
+        conditions = [[*before, name] for before in conditions for name in group_names(plan, column)]
+    return [("rows with " + " and ".join(own), 1) for own in conditions]
+
+
+def model_cells(fit, suffix=""):
+    shaped = {shape["guard"] for shape in fit.get("shapes", [])}
+    plain = [name for k, name in enumerate(fit["guards"]) if k not in shaped]
+    cells = [(name + suffix, 1) for name in plain + fit.get("interaction_cells", [])]
+    has_intercept = fit["family"] != "cox" and fit.get("methods", {}).get("site_effects") != "fixed"
+    numeric = [term for term in fit["terms"][has_intercept:] if not term["is_indicator"]]
+    if fit["family"] in ("gaussian", "poisson"):
+        numeric.append(fit["outcome"])
+    return cells + [(f"rows with {term['name']} off its commonest value{suffix}", 3) for term in numeric]
+
+
+def screened_cells(plan, analysis, kind):
+    cells = group_cells(plan, [analysis.get("by")])
+    if kind == "describe":
+        among = [f" among the {name}" for name, _ in cells] or [""]
+        for column in analysis["columns"]:
+            if codebook_entry(plan, column)["low"] is not None and column not in analysis.get("categorical", []):
+                cells += [(f"values of {column}{group}", 1) for group in among]
+    elif kind == "validate":
+        names = ["events", "rows without an event"]
+        if "trained" in analysis:
+            names += ["rows outside the training", "rows in the training"]
+        cells = [(name, 1) for name in names] + cells
+    elif kind in ("glm", "cox"):
+        cells, methods = model_cells(analysis), analysis.get("methods", {})
+        if methods.get("baseline") == "common":
+            strata = group_cells(plan, methods.get("strata", []))
+            cells += strata if len(strata) > 1 else []
+    if "propensity" in analysis:
+        cells += model_cells(analysis["propensity"], " in the propensity model")
+    return cells
+
+
+def compared_analyses(plan):
+    """Yield the two analyses of each difference; a replay need not know which of their sets it compares."""
+    sets = [[None, *(one["columns"] if kind == "describe" else [])] for one, kind, _ in analyses_of(plan)]
+    derived = {one["name"] for one in plan["variables"] if "expression" in one}
+    for a, b in combinations(range(len(sets)), 2):
+        for x in sets[a]:
+            yield from ((a, b) for y in sets[b] if None in (x, y) or x == y or x in derived or y in derived)
+
+
+def first_small(cells, totals, s):
+    """Return the name of the first small cell, or None; `totals` are those of all the cells."""
+    rest = iter(totals)
+    for name, size in cells:
+        o, *halves = islice(rest, size)
+        if (min(halves) < 3 and (o in FEW or (o == 0 and s > 0))) if halves else o in FEW:
+            return name
+    return None
+
+
+class Screening:
+    """The sums before a plan's analyses; `ended` has what each analysis that has ended is about."""
+
+    def __init__(self, plan):
+        self.analyses = [(analysis, kind) for analysis, kind, _ in analyses_of(plan)]
+        self.cells = [screened_cells(plan, *one) for one in self.analyses]
+        self.pairs = [] if plan.get("keep_patients") else [*compared_analyses(plan)]
+        widths = (2 + sum(size for _, size in cells) for cells in self.cells)
+        self.starts, self.ended = [0, *accumulate(widths)], {}
+        self.size = self.starts[-1] + len(self.pairs)
+        need(self.size + 1 + 16 <= 2**14, "the plan's screening does not fit into one sum")
+
+    def ask(self, modes, without):
+        """Return the small analyses of one sum, if any is open, the differences that are few, and p."""
+        quantities = [("count", self.size, 2**16 * (isqrt(self.size) + 1)), ("count", 1, 1)]
+        ask = {"analysis": len(modes)} | asked("screen", quantities, modes)
+        (totals, (p,)), _ = yield ask | ({"without": without} if without else {})
+        ends_if(min(totals) < 0 or p < 0, "inconsistent")
+        small, is_open = {}, False
+        for k in (k for k, mode in enumerate(modes) if mode):
+            r, s, *own = totals[self.starts[k] : self.starts[k + 1]]
+            if r in FEW:
+                small[k] = "rows"
+            elif modes[k] == 1 and s > 0:
+                is_open = True
+            elif (name := first_small(self.cells[k], own, s)) is not None:
+                small[k] = name
+        return small, is_open, [d for d, total in enumerate(totals[self.starts[-1] :]) if total in FEW], p
+
+    def make_pass(self, without):
+        places = range(len(self.analyses))
+        small, is_open, near, p = yield from self.ask([int(k not in self.ended) for k in places], without)
+        if is_open:
+            modes = [0 if k in self.ended or k in small else 2 for k in places]
+            more, _, near, p = yield from self.ask(modes, without)
+            small |= more
+        ends_if(any(d in without for d in near), "inconsistent")
+        return small, near, p
+
+    def settle(self):
+        """Fill `ended`, and return W and its p."""
+        without, passes = [], {}
+        while (key := tuple(without)) in passes or len(passes) < 12:
+            if key not in passes:
+                passes[key] = yield from self.make_pass(without)
+            small, near, p = passes[key]
+            if fresh := [k for k in small if k not in self.ended]:
+                involved = [k for k in fresh if any(k in self.pairs[d] for d in without)]
+                self.ended.update((k, small[k]) for k in involved or fresh)
+                without = []
+            elif joining := [d for d in near if self.ended.keys().isdisjoint(self.pairs[d])]:
+                without = sorted(without + joining)
+            else:
+                return without, p
+        for k in range(len(self.analyses)):
+            self.ended.setdefault(k, "differences")
+        return [], 0
+
+    def steps(self, later):
+        """Yield the screening's asks, and return what becomes of the analyses' `later` steps."""
+        try:
+            without, p = yield from self.settle()
+        except Ended:
+            return [at_once(new_table(*one) | {"status": "inconsistent"}) for one in self.analyses]
+        later = [omitting(steps, without, p) for steps in later] if without else [*later]
+        for k, about in self.ended.items():
+            ending = {"status": "too-few", "about": about, "is_screened": True}
+            later[k] = at_once(new_table(*self.analyses[k]) | ending)
+        return later
+
+
+def at_once(table):
+    """Be the steps of an analysis that asks nothing."""
+    yield from ()
+    return table
+
+
+def omitting(steps, without, p):
+    reply = None
+    try:
+        while True:
+            reply = yield steps.send(reply) | {"without": without}
+    except StopIteration as end:
+        return end.value | {"without": without, "left_study": p}
 
 
 # --- outcomes, and the whole bundle ----------------------------------------------------------------------

@@ -127,7 +127,9 @@ def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
         yield "a fine histogram of the predicted risks and of any existing score, without outcomes"
         yield "the outcomes in groups of ten or more rows with like risks, and between decision thresholds"
         yield "moments of this site's own AUROC, calibration intercept and slope, for their heterogeneity"
-        if plan.rule_set.ranks_within_sites:
+        if plan.rule_set.guards_pairs:
+            yield f"the pairs of patients within sites, if {plan.min_sites} sites or more have both outcomes"
+        elif plan.rule_set.ranks_within_sites:
             yield "the pairs of patients within sites, which among few sites can show this site's events"
     if plan.cluster_col is not None:
         yield "the number of patients, and products of each patient's scores"

@@ -19,7 +19,8 @@ class Controls:
     )
     rows_per_column: int = setting(10, "A model needs so many complete rows for each of its terms.")
     min_sites: int = setting(
-        MIN_SITES, "Random intercepts, errors by site and heterogeneity need so many members with rows."
+        MIN_SITES,
+        "Random intercepts, errors by site, heterogeneity and the AUROC within sites need so many members.",
     )
     keep_patients: bool = setting(
         False, "Keep the one or two patients by whom two analyses differ; members can then read their values."
