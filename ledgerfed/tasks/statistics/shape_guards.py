@@ -59,7 +59,7 @@ def shape_guards(columns: Sequence[DesignColumn], codebook: Codebook) -> dict[Gu
 
 
 def interaction_cells(columns: Sequence[DesignColumn], codebook: Codebook) -> tuple[Guard, ...]:
-    """Return the cells that interactions with numbers have, if these take only the ends of their ranges."""
+    """Return the cells that interactions with numbers have, if these have only two values."""
     cells: list[Guard] = []
     interactions = ((_list_numbers(column), _list_categories(column)) for column in columns)
     for numbers, categories in dict.fromkeys(interactions):

@@ -65,7 +65,9 @@ def steps(plan, analysis, index, consent):
     return certified_table(analysis, DONE, rows=rows, left_out=0) | {"above": above}
 
 
-OF_CONSENSUS = consensus.Kind(steps=steps, widest_asks=lambda plan, analysis: ())
+OF_CONSENSUS = consensus.Kind(
+    steps=steps, widest_asks=lambda plan, analysis: (), cells=lambda plan, analysis: ()
+)
 
 # 3. The task: the plan, and a site's answers.
 
@@ -94,6 +96,8 @@ OF_TASK = task.Kind(
     weights=lambda analysis: None,
     in_words=lambda analysis: f"count of {analysis.column} above {analysis.limit}",
     answers=Answers,
+    select=lambda plan, analysis, rows: rows.has([analysis.column]),
+    count_cells=lambda plan, analysis, rows: (),
     row_sets=lambda analysis, table, plan, whole: [
         replace(whole, columns=sources_of([analysis.column], plan))
     ],

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from math import inf
 from typing import Final
 
 import numpy as np
@@ -166,7 +167,7 @@ def design_of(model: Model, rows: Rows, codebook: Codebook) -> Design:
         y=scaled(response, model.response.term) if model.family == GAUSSIAN else response,
         outcome=response if model.outcome == model.response else complete.compute_column(model.outcome),
         guarded=tuple(map(complete.count_patients, (*model.guards, *model.cross_table))),
-        in_interactions=tuple(map(complete.count_patients, model.interaction_cells)),
+        in_interactions=tuple(map(complete.count_in_interaction, model.interaction_cells)),
         left_out=len(rows) - len(z),
         response=scaled(response, model.response.term),
         factors=_locate_factors(model.columns),
@@ -257,6 +258,18 @@ class _CompleteRows:
         if patients is not None:
             return count_patients(patients, selected)
         return int(selected.sum())
+
+    def count_in_interaction(self, cell: Guard) -> int:
+        """Return a cell's patients; if a number has just two values here, these stand for its range's ends."""
+        spans = []
+        for name, start, end in cell.spans:
+            numbers = numbers_of(self.values[name], self.codebook[name])
+            lowest, highest = numbers.min(initial=inf), numbers.max(initial=-inf)
+            if lowest < highest and np.isin(numbers, (lowest, highest)).all():
+                spans.append((name, highest, inf) if end == inf else (name, -inf, highest))
+            else:
+                spans.append((name, start, end))
+        return self.count_patients(replace(cell, spans=tuple(spans)))
 
     def _select_levels(self, levels: Sequence[tuple[str, int]]) -> Booleans:
         any_column = next(iter(self.values.values()))

@@ -14,6 +14,7 @@ from ledgerfed.sdk.outputs import decide_output, site_outputs, with_held_results
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(1200)]
 PLAN = """
 cluster_col = "unique_id"
+keep_patients = true
 
 [columns]
 age = {{range = [18, 110]}}
