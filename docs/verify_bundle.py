@@ -4501,7 +4501,9 @@ def statistics_steps(plan, largest=1, consents=()):
     need(plan.get("rules", 0) >= 10 or "validations" not in plan, "a validation needs rules 10")
     if "risk_model" in plan:
         check_risk_model(plan["risk_model"])
-    need(plan.get("rules", 0) >= 13 or "keep_patients" not in plan, "a plan with keep_patients needs rules 13")
+    fits = [fit for one, _, _ in analyses_of(plan) for fit in (one, one.get("propensity", {}))]
+    is_screened = "keep_patients" in plan or any("interaction_cells" in fit for fit in fits)
+    need(plan.get("rules", 0) >= 13 or not is_screened, "keep_patients and interaction_cells need rules 13")
     plan = plan | {"largest": largest, "consents": dict(consents)}
 
     def filtered(analysis, table, steps_of):
@@ -4553,7 +4555,9 @@ def screened_cells(plan, analysis, kind):
     if kind == "describe":
         among = [f" among the {name}" for name, _ in cells] or [""]
         for column in analysis["columns"]:
-            if codebook_entry(plan, column)["low"] is not None and column not in analysis.get("categorical", []):
+            if codebook_entry(plan, column)["low"] is not None and column not in analysis.get(
+                "categorical", []
+            ):
                 cells += [(f"values of {column}{group}", 1) for group in among]
     elif kind == "validate":
         names = ["events", "rows without an event"]
