@@ -87,7 +87,7 @@ def test_the_release_of_an_analysis_that_ends_names_no_level():
     plan = make_plan(named, COLUMNS | {"risk": {"range": [0, 1]}})
     for result in shown_of(run_plan(plan, with_rare_stage(1))).values():
         assert "III" in result.problem
-        assert release_analysis(result).problem.startswith("too few rows or events")
+        assert "stage" not in release_analysis(result).problem
 
 
 def test_a_number_with_two_values_in_a_group_ends_table_1():

@@ -260,7 +260,7 @@ class _CompleteRows:
         return int(selected.sum())
 
     def count_in_interaction(self, cell: Guard) -> int:
-        """Return a cell's patients; if a number has just two values here, these stand for its range's ends."""
+        """Return a cell's patients; a number's only two values stand for the ends of its range."""
         spans = []
         for name, start, end in cell.spans:
             numbers = numbers_of(self.values[name], self.codebook[name])
