@@ -23,7 +23,7 @@ from ledgerfed.sdk.drafting.plan_reading import read_plan
 from ledgerfed.sdk.drafting.plan_words import describe_plan
 from ledgerfed.sdk.drafting.plan_writing import merge_plan, write_plan
 from ledgerfed.sdk.drafting.preview import GENERATED, preview_draft
-from ledgerfed.sdk.drafting.questions import CONTROLS, METHODS
+from ledgerfed.sdk.drafting.questions import CONTROLS, KEEP, KEEP_PATIENTS, LEAVE, METHODS
 from ledgerfed.sdk.drafts import FieldError, SavedDraft, offered_settings
 from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.tasks.statistics.kinds.table import kinds_by_name
@@ -138,7 +138,9 @@ def test_the_questions_reach_every_kind_and_argument_of_a_plan():
     unreached = {name: {*kind.keys[name]} - reached[name] for name, kind in kinds_by_name().items()}
     assert {kind: keys for kind, keys in unreached.items() if keys} == {"cox": {"site_effects"}}  # a synonym
     of_rows = {"subset", "id_col", "cluster_col", "visit_col", "visit"}
-    assert {question.key for question in CONTROLS} | of_rows == offered_settings("statistics").keys()
+    assert {question.key for question in (*CONTROLS, KEEP_PATIENTS)} | of_rows == offered_settings(
+        "statistics"
+    ).keys()
 
 
 @pytest.mark.parametrize("method", METHODS)
@@ -228,6 +230,17 @@ def test_a_plan_whose_filter_excludes_the_first_level_opens_with_its_true_refere
 def test_a_column_that_a_kept_part_of_the_plan_uses_keeps_its_unit():
     with pytest.raises(FieldError, match="has numbers in months"):
         apply_action(read_plan(tomllib.loads(UPLOADED), CODEBOOK), "reset:age", CODEBOOK)
+
+
+@pytest.mark.parametrize("choice", [KEEP, LEAVE])
+def test_the_choice_to_keep_all_patients_comes_back_from_its_plan_and_is_told(choice):
+    document = written(replace(plan_of(analysis_of("cox")), controls={"keep_patients": choice}))
+    whole = merge_plan(document, None)
+    assert whole.finished().keep_patients == (choice == KEEP)
+    assert read_plan(document, CODEBOOK).controls.get("keep_patients", LEAVE) == choice
+    assert (
+        dict(describe_plan(document, whole, {}).general)[KEEP_PATIENTS.label] == KEEP_PATIENTS.options[choice]
+    )
 
 
 def test_a_plan_is_told_in_words():

@@ -48,13 +48,16 @@ def short_text(record):
 
 
 @pytest.mark.parametrize("privacy", ["open", "secure-sum"])
-@pytest.mark.parametrize("controls", ["", "min_cell = 0\nround_to = 1\n"], ids=["usual", "weakened"])
+@pytest.mark.parametrize(
+    "controls", ["", "min_cell = 0\nround_to = 1\nkeep_patients = true\n"], ids=["usual", "weakened"]
+)
 def test_a_papers_analyses(sites, privacy, controls):
     (plan := sites.root / "plan.toml").write_text(controls + paper_study.PLAN)
     text = short_text(propose(sites, task="statistics", privacy=privacy, options={"plan": str(plan)}))
     assert "2 regressions" in text
     assert "can work out single patients" in text
     assert ("no count is redacted; no count is rounded" in text) == bool(controls)
+    assert ("all patients are kept" in text) == bool(controls)
 
 
 @pytest.mark.parametrize("mode", MODES)
