@@ -4,7 +4,8 @@ Rules:
 - the entry is written before the first byte leaves. If it cannot be written, nothing leaves;
 - a page is a `view`, and anything else a `download`. An open page renews itself every few seconds, so the
   same view is noted once in VIEW_SECONDS;
-- an entry has the path without the query, which may name a patient;
+- an entry has the path without the query, which may name a patient, and says if the figures were exact;
+- a node without a `site.toml` records only exact figures;
 - at a site with people, who may share a browser, no cache keeps anything that needs a sign-in.
 """
 
@@ -21,6 +22,7 @@ from starlette.datastructures import MutableHeaders
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from ledgerfed.errors import StoreError
+from ledgerfed.node.runtime.results import is_members
 from ledgerfed.store.site_record import DOWNLOAD, VIEW, acting, note
 from ledgerfed.store.study_folders import is_study, study_name
 from ledgerfed_api.access import is_guarded, person_of, route_path
@@ -76,7 +78,8 @@ class Downloads:
         rights = [RIGHTS[content] for content in request.scope[_SHOWN]]
         is_at_site = request.app.state.setup is not None
         is_given = start["status"] < HTTPStatus.BAD_REQUEST
-        if is_at_site and is_given and is_recorded(request.scope):
+        is_exact = Content.EXACT in request.scope[_SHOWN] and is_members(self._directory)
+        if is_given and (is_exact or (is_at_site and is_recorded(request.scope))):
             await run_in_threadpool(self._note, request)
 
         start = {**start, "headers": list(start["headers"])}  # the memory keeps the original
@@ -92,11 +95,12 @@ class Downloads:
         study = study_name(self._directory) if is_study(self._directory) else ""
         person, path, now = person_of(request).in_record, route_path(request.scope), time.monotonic()
         is_page = not path.startswith("/v1/") and Content.REPORTS not in request.scope[_SHOWN]
+        what = f"{path} (exact)" if Content.EXACT in request.scope[_SHOWN] else path
         with self._lock, acting(person=person):
             self._last_views = {view: at for view, at in self._last_views.items() if now - at < VIEW_SECONDS}
             view = person, str(request.url)
             if not is_page:
-                note(self._directory, DOWNLOAD, study, what=path)
+                note(self._directory, DOWNLOAD, study, what=what, always=True)
             elif view not in self._last_views:
-                note(self._directory, VIEW, study, what=path)
+                note(self._directory, VIEW, study, what=what, always=True)
                 self._last_views[view] = now

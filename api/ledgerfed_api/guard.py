@@ -116,6 +116,7 @@ class Guard:
             raise OutOfScopeError(OUT_OF_SCOPE)
         if content in EXACT_IN_STATISTICS and _may_have_statistics(directory):
             content = Content.EXACT
+            mark_shown(request.scope, content)
         require_right(request, content)
 
 

@@ -90,11 +90,6 @@ class Person:
         return self.may(Content.OWN)
 
     @property
-    def reads_released(self) -> bool:
-        """Whether statistics are read only as they are released."""
-        return self.scope is not None and not self.may(Content.EXACT)
-
-    @property
     def is_member(self) -> bool:
         """Whether nothing is held back: no study's name, and no result from the member's own data."""
         return self.sees_own and self.role is Role.CUSTODIAN

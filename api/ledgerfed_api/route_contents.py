@@ -1,6 +1,6 @@
 """The kind of content that each route gives. A route that is not named here answers nobody.
 
-A route that gives more to some people, as `/results` gives exact figures to a custodian, is named with what
+A route that gives more to some people, as `/results?exact=true` does to a custodian, is named with what
 everybody gets. It asks `Person.may` for the rest, and tells `downloads.mark_shown`.
 """
 

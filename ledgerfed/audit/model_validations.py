@@ -11,7 +11,7 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
@@ -172,13 +172,17 @@ class ModelValidations:
         """Return the verdict, a paragraph for each study, and what to do."""
         return [self.verdict, *(" ".join(sentences) for _, sentences in self.findings()), *self.closing]
 
+    def screened(self, screen: Callable[[Study], Study]) -> ModelValidations:
+        """Return the same with each study's tables as `screen` gives them."""
+        studies = [
+            validation if validation.study is None else replace(validation, study=screen(validation.study))
+            for validation in self.studies
+        ]
+        return replace(self, studies=tuple(studies))
+
     def released(self) -> ModelValidations:
         """Return the same for outside readers, with tables redacted and rounded as their plans say."""
-        studies = []
-        for validation in self.studies:
-            released = None if validation.study is None else replace(validation.study, is_released=True)
-            studies.append(replace(validation, study=released))
-        return replace(self, studies=tuple(studies))
+        return self.screened(lambda study: replace(study, is_released=True, is_for_members=False))
 
     def tables(self) -> list[Table]:
         """Return the results that are of this model."""

@@ -3,6 +3,7 @@
 Rules:
 - the entry is written before the command runs, so a backup holds its own. A failure adds a second entry;
 - it has the names of written files without their folders, and no other argument, which may name a patient;
+- a node without a `site.toml` records only exact figures and bundles;
 - if it cannot be written, the command warns and goes on. Its account can read the files anyway, and a full or
   read-only disk must not prevent a backup.
 """
@@ -49,6 +50,8 @@ def record_exports(name: str, command: Callable[..., None]) -> Callable[..., Non
         if has_other_source or (name in _ONLY_WITH_FILE and not files):
             return command(**given)
         content = f"{EXPORTS[name]} for publication" if given.get("release") else EXPORTS[name]
+        if given.get("exact"):
+            content = f"exact {content}"
         what = f"{content}, to {' and '.join(files) or 'the terminal'}"
         _note(EXPORT, name, given, what)
         try:
@@ -61,12 +64,17 @@ def record_exports(name: str, command: Callable[..., None]) -> Callable[..., Non
 
 
 def _note(action: str, name: str, given: Mapping[str, Any], what: str) -> None:
+    from ledgerfed.node.runtime.results import is_members
     from ledgerfed.store.site_record import note
     from ledgerfed.store.study_folders import is_study, study_name
 
     directory = given["directory"] or (DEFAULT_NODE if DEFAULT_NODE.is_dir() else Path())
     study = study_name(directory) if is_study(directory) else ""
+    is_exact = bool(given.get("exact")) or EXPORTS[name] == "audit bundle"
+    always = is_exact and is_members(directory)
     try:
-        note(directory, action, given["name"] if name.startswith("study ") else study, what=what)
+        note(
+            directory, action, given["name"] if name.startswith("study ") else study, what=what, always=always
+        )
     except StoreError as error:
         say(f"warning: this export is not in the site's record, as {error}", "yellow")

@@ -19,7 +19,8 @@ from typing import Final, Literal
 
 from ledgerfed.consensus.totals.plan import blocking_leavers
 from ledgerfed.consensus.totals.quantities import UNIT_BITS, decode
-from ledgerfed.display.wording import change_both, compose
+from ledgerfed.display.notes import decisive
+from ledgerfed.display.wording import Wording, change_both, compose
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.replay.words import Names
@@ -42,6 +43,10 @@ HELD: Final = "held"
 """The status of a result that waits for a custodian, or that the custodian has refused."""
 NOT_RELEASED: Final = "it was not released; this site's custodian has checked it and decided against that"
 _WAITS: Final = "it waits until this site's custodian has checked and released it"
+_WAITS_FOR_OTHERS: Final = Wording(
+    "output checking keeps it from keys, reports and releases, until `ledgerfed study release`",
+    "others get it only once this site's custodian has checked and released it",
+)
 SIZES: Final = (
     "A size is the public limit of a member's rows, agreed at joining. It bounds what the member can add to "
     "a sum, and is no weight: every row counts once."
@@ -74,8 +79,10 @@ class Study:
         config: the newest configuration. Its `roster` has each member's size, 0 once the member has left.
         model: the newest certified model.
         is_released: its tables are redacted and rounded for readers outside the study; otherwise exact.
-        held: the analyses that the site's custodian has not released, which show only their titles.
+        is_for_members: its readers are members, who also get the figures of held analyses.
+        held: the analyses that the site's custodian has not released; others get only their titles.
         refused: those of them that the custodian has decided against; the others wait.
+        check_failure: a sentence for members, if it is not known which analyses are held.
         range_statements: what sites have signed on values outside the plan's ranges.
     """
 
@@ -85,6 +92,8 @@ class Study:
     held: frozenset[str] = frozenset()
     refused: frozenset[str] = frozenset()
     range_statements: frozenset[str] = frozenset()
+    is_for_members: bool = False
+    check_failure: str = ""
 
     @property
     def in_report(self) -> Study:
@@ -193,16 +202,14 @@ class Study:
             if self.is_released:
                 tables = tuple(release_analysis(table) for table in tables)
             tables = tuple(with_range_note(table, self.range_statements) for table in tables)
-            tables = tuple(
-                _withhold(table, self.refused) if table.name in self.held else table for table in tables
-            )
+            tables = tuple(map(self._apply_check, tables))
         return dict(zip(file_stems([table.name for table in tables]), tables, strict=True))
 
     def results(self, name: Names) -> Results:
         """Return the tables as they are rendered, with how far the plan is."""
         return Results(
             tables=tuple(map(table_of, self.tables(name).values())),
-            notes=(self.state_in_words(name), self.disclosure),
+            notes=tuple(filter(None, (self.state_in_words(name), self.disclosure, self.check_failure))),
             lists_sizes=self.messages is None,
             details={
                 "state": self.state,
@@ -211,6 +218,17 @@ class Study:
                 "members": [*map(asdict, self.members(name))],
             },
         )
+
+    def _apply_check(self, table: AnalysisResult) -> AnalysisResult:
+        """Return an analysis as output checking leaves it: if it is held, members get a note on that."""
+        if not self.is_for_members:
+            return _withhold(table, self.refused) if table.name in self.held else table
+        notes = table.notes
+        if table.name in self.refused:
+            notes = (decisive(NOT_RELEASED), *notes)
+        elif table.name in self.held and self.is_released:  # an exact result names its neighbours itself
+            notes = (decisive(_WAITS_FOR_OTHERS), *notes)
+        return replace(table, notes=notes, is_for_members=self.is_released)
 
     def _build_totals_table(self, plan: FixedPlan, number: int) -> AnalysisResult:
         """Return the table of a plug-in's sum with this `number`, from 0; empty until it is certified."""

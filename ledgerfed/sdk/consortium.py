@@ -43,6 +43,7 @@ from ledgerfed.sdk.data_keywords import Mapped, find_data_set, product_of_study,
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.keywords import ApproveKeywords, OfPropose, Place
 from ledgerfed.sdk.listed_columns import through_codebooks
+from ledgerfed.sdk.opening import with_figures
 from ledgerfed.sdk.review import Review, count_columns, review_approval, review_proposal
 from ledgerfed.sdk.signature import with_keywords
 from ledgerfed.sdk.studies import Draft, as_checked, contribution_of, draft, propose
@@ -86,8 +87,13 @@ class ConsortiumStudy:
         """How the study stands now: its row of `ledgerfed study list --json`."""
         return summary_named(self._directory, self.name)
 
-    def open(self) -> Any:
+    def open(self, *, exact: bool = False) -> Any:
         """Open the study's results at this site.
+
+        Parameters
+        ----------
+        exact : bool, default False
+            Whether statistics and validations have exact figures; the node records that.
 
         Returns
         -------
@@ -99,7 +105,8 @@ class ConsortiumStudy:
         NotFoundError
             The study has not run here.
         """
-        return open_member(named_directory(self._directory, self.name))
+        home = named_directory(self._directory, self.name)
+        return with_figures(open_member(home), home, exact=exact)
 
     @with_keywords
     def show(self, data: Place = "", *, mapped: Mapped = None, **given: Unpack[ApproveKeywords]) -> StudyView:

@@ -5,11 +5,14 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.runtime.results import open_member
+from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.choosing import is_bare, named_directory
+from ledgerfed.protocol.task import STATISTICS
 
 
-def open_directory(directory: str | Path, study: str | None = None) -> Any:
+def open_directory(directory: str | Path, study: str | None = None, *, exact: bool = False) -> Any:
     """Open a node's directory or one of its studies, to read its results, whether the node runs or not.
 
     Parameters
@@ -18,6 +21,9 @@ def open_directory(directory: str | Path, study: str | None = None) -> Any:
         A node's directory, or the workspace of a network's simulation.
     study : str, optional
         The name of a consortium's study; by default the study with which the federation was founded.
+    exact : bool, default False
+        Whether statistics and validations have exact figures, which can show single patients; the node
+        records that. Otherwise they are redacted and rounded.
 
     Returns
     -------
@@ -58,7 +64,20 @@ def open_directory(directory: str | Path, study: str | None = None) -> Any:
     """
     home = Path(directory) if study is None else named_directory(Path(directory), study)
     if not is_bare(home):
-        return open_member(home)
+        return with_figures(open_member(home), home, exact=exact)
+    if exact:
+        raise InvalidValueError(
+            f"exact figures are of one study, and {home} has a consortium; name the study"
+        )
     from ledgerfed.sdk.consortium import Consortium
 
     return Consortium(home)
+
+
+def with_figures(member: Any, home: Path, *, exact: bool) -> Any:
+    """Return what `open_member` gave for a directory, with exact statistics if they are asked for."""
+    if not exact or require_founded(home).config.task_name != STATISTICS:
+        return member
+    from ledgerfed.tasks.statistics.member import with_exact_figures
+
+    return with_exact_figures(member)

@@ -1,7 +1,8 @@
 """The site's record of who signed, released, viewed or exported what, and when. It never leaves the site.
 
 Rules:
-- a directory with a `site.toml` keeps one; entries are appended, one JSON object a line;
+- a directory with a `site.toml` keeps one. Any other node records only exact figures, bundles and releases;
+- entries are appended, one JSON object a line;
 - lines are chained by hashes (`record_chain`). Writers take turns, and store the head after the line. Readers
   and backups take no lock, and read the head before the lines;
 - who acts is said by `acting`. Otherwise it is the account that runs the command or the node.
@@ -55,9 +56,9 @@ def acting_person() -> str:
     return (_ACTOR.get() or {}).get("person") or _account()
 
 
-def note(directory: Path, action: str, study: str, **more: Any) -> None:
-    """Append an entry, if the directory keeps a record; StoreError: it cannot be written."""
-    if not has_setup(directory):
+def note(directory: Path, action: str, study: str, *, always: bool = False, **more: Any) -> None:
+    """Append an entry, at a site with a `site.toml` or `always`; StoreError: it cannot be written."""
+    if not (always or has_setup(directory)):
         return
     from ledgerfed.store.lock import locked
 
@@ -86,7 +87,7 @@ def check_record(directory: Path, head: str | None = None) -> Integrity:
     """
     home, kept = consortium_home(directory), None if head is None else Head.parse(head)
     if not (has_setup(home) or (home / FILE).exists() or (home / HEAD).exists()):
-        raise NotFoundError(f"{home} keeps no record, as it has no site.toml; name the node's directory")
+        raise NotFoundError(f"{home} has recorded nothing, and has no site.toml; name the node's directory")
     stored, content = _stored_head(home), _read(home / FILE)
     if stored is None and (home / HEAD).exists():  # the first entry has come between the two reads
         stored, content = _stored_head(home), _read(home / FILE)

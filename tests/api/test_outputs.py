@@ -14,8 +14,8 @@ from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.studies.ending.erasing import erase_study
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.results.statistics.text import NOT_FOR_PUBLICATION
-from ledgerfed.sdk.outputs import site_outputs
 from ledgerfed.store.site_record import entries
+from ledgerfed.tasks.statistics.outputs import site_outputs
 
 pytestmark = pytest.mark.ci
 ALL = {"name": "all", "kind": "glm", "family": "gaussian", "formula": "days ~ arm"}

@@ -18,8 +18,8 @@ from support.harness.ports import reserved_port
 from support.harness.waiting import until
 from support.statistics.shown_studies import ANALYSES, MARKUP, hostile_walk, study_of, trial, walk_of
 
-from ledgerfed.sdk.outputs import decide_output, site_outputs
 from ledgerfed.store.site_record import entries
+from ledgerfed.tasks.statistics.outputs import decide_output, site_outputs
 
 pytestmark = pytest.mark.ci
 ROLES = {

@@ -13,6 +13,7 @@ from ledgerfed.audit.networks import COVERED
 from ledgerfed.consensus.vector.gates import has_refitted_scores
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.ledger.transactions import ObservedTransaction
+from ledgerfed.node.runtime.screening import Tier
 from ledgerfed.node.runtime.storage.showcase import is_simulated
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -31,6 +32,7 @@ from ledgerfed.results.conduct import is_refusal
 from ledgerfed.results.member_models import has_families
 from ledgerfed.results.network.checks import harm_in_words
 from ledgerfed.results.risk.figures import RiskRound
+from ledgerfed.results.statistics.tables import AnalysisTable
 from ledgerfed.results.updates import ON_HIDDEN
 from ledgerfed.store.chain_log import canonical_block
 from ledgerfed.store.reading import (
@@ -81,6 +83,7 @@ from ledgerfed_api.statements import newest_statement
 from ledgerfed_api.studies import awaited, results_of, study_as_known
 from ledgerfed_api.sum_figures import sum_as_known, sum_figures, sum_of
 from ledgerfed_api.update_table import UpdateFilter, updates_of
+from ledgerfed_api.validations import tier_of
 from ledgerfed_api.view import View
 
 ROUNDS: Final = 20
@@ -267,13 +270,18 @@ class Page:
     def results(self, request: Request) -> Context:
         """Return the tables as far as they are certified; raises as `results_of`."""
         found, results, study = results_of(self.view, request)
+        analyses = [table.shows for table in results.tables if isinstance(table, AnalysisTable)]
+        is_exact = tier_of(request) is Tier.EXACT
+        path = f"{self._rest_path()}/results"
         return {
             "number": found.number,
             "study": study,
             "results": results,
             "awaited": awaited(self.view, study),
             "has_document": study is not None or self.view.risk is not None,
-            "sections": page_sections(results, self.reader(request), f"{self._rest_path()}/results"),
+            "offers_exact": any(analysis.is_for_members for analysis in analyses),
+            "is_exact": is_exact and bool(analyses),
+            "sections": page_sections(results, self.reader(request), path, is_exact=is_exact),
         }
 
     def sums(self, before: int | None) -> Context:

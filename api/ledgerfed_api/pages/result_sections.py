@@ -65,13 +65,20 @@ class Section:
 
 
 def page_sections(
-    results: Results, reader: PageReader, path: str | None = None, *, is_document: bool = False
+    results: Results,
+    reader: PageReader,
+    path: str | None = None,
+    *,
+    is_document: bool = False,
+    is_exact: bool = False,
 ) -> Markup:
     """Return the sections as well-formed XML, in which all text is escaped.
 
     With the `path` of the results in the REST API, tables and figures have links to their files. What
-    `is_document` has its long tables at the end, since paper cannot fold them away.
+    `is_document` has its long tables at the end, since paper cannot fold them away. The CSV files of
+    what `is_exact` are so too.
     """
+    query = "?exact=true" if is_exact else ""
     sections = [
         _section(stem, table, _reader_of_table(table, results, reader))
         for stem, table in results.by_stem().items()
@@ -83,7 +90,7 @@ def page_sections(
         page.render(
             sections=sorted(sections, key=lambda section: section.is_folded),
             members=results.listed_members,
-            csv_link=path and (lambda stem: f"{path}/{quote(stem)}.csv"),
+            csv_link=path and (lambda stem: f"{path}/{quote(stem)}.csv{query}"),
             figure_link=path and (lambda name: f"{path}/{quote(name)}.svg"),
             is_document=is_document,
             sizes=SIZES,

@@ -164,7 +164,7 @@ def _output_states(request: Request, study: ListedStudy) -> list[str]:
     summary = study.summary
     if request.app.state.setup is None or summary.task != STATISTICS or not summary.last_round:
         return []
-    from ledgerfed.sdk.outputs import site_outputs
+    from ledgerfed.tasks.statistics.outputs import site_outputs
 
     try:
         return [output.state for output in site_outputs(summary.folder) if output.study == summary.name]

@@ -26,7 +26,7 @@ from ledgerfed_api.routes.parameters import DeskOf
 from ledgerfed_api.routes.site import of_custodians, require_role
 
 if TYPE_CHECKING:
-    from ledgerfed.sdk.outputs import Output
+    from ledgerfed.tasks.statistics.outputs import Output
 
 router = APIRouter(prefix="/v1", tags=["site"], route_class=of_custodians.route_class)
 pages = APIRouter(route_class=PageRoute, tags=["dashboard"], default_response_class=HTMLResponse)
@@ -36,7 +36,7 @@ Named = Annotated[str, Query(description="Give study and result to check one")]
 @router.get("/outputs", summary="The results that need a custodian's release")
 def list_outputs(request: Request, desk: DeskOf, asked: WholeAsked) -> OutputList:
     """For custodians: each with its reasons, and who has released or refused it."""
-    from ledgerfed.sdk.outputs import site_outputs
+    from ledgerfed.tasks.statistics.outputs import site_outputs
 
     mark_shown(request.scope, Content.EXACT)
     outputs = sorted(site_outputs(desk.settings.workspace), key=_place)
@@ -48,7 +48,7 @@ def list_outputs(request: Request, desk: DeskOf, asked: WholeAsked) -> OutputLis
 @router.post("/releases", summary="Release a result, or keep it held")
 def release_result(request: Request, desk: DeskOf, release: NewRelease) -> CheckedOutput:
     """For custodians. This site's researchers and readers then get it; other sites decide for themselves."""
-    from ledgerfed.sdk.outputs import decide_output
+    from ledgerfed.tasks.statistics.outputs import decide_output
 
     with acting(person=person_of(request).in_record):
         output = decide_output(
@@ -64,7 +64,7 @@ def release_result(request: Request, desk: DeskOf, release: NewRelease) -> Check
 @pages.get("/outputs", summary="Page: output checking")
 def show_outputs(request: Request, desk: DeskOf, study: Named = "", result: Named = "") -> Response:
     """For custodians: the results that wait; or one, with its reasons and the button that releases it."""
-    from ledgerfed.sdk.outputs import output_named, site_outputs
+    from ledgerfed.tasks.statistics.outputs import output_named, site_outputs
 
     require_role(request, Role.CUSTODIAN)
     home = desk.settings.workspace

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from functools import partial
 from threading import Lock
 from typing import Annotated, Any, Literal, TypeVar
 
@@ -48,7 +47,7 @@ from ledgerfed_api.routes.parameters import (
     member_of,
 )
 from ledgerfed_api.update_table import UpdateFilter
-from ledgerfed_api.validations import audience_of, screen_study, validations_after
+from ledgerfed_api.validations import TAKES_EXACT, audience_of, validations_after
 from ledgerfed_api.view import Desk
 
 router = APIRouter(route_class=PageRoute)
@@ -225,9 +224,8 @@ def get_report(request: Request, ending: Literal["pdf", "html"]) -> Response:
             "reports are written here only while the server follows the chain; `ledgerfed audit report` "
             "writes one, too"
         )
-    screen = partial(screen_study, request, request.app.state.desk.settings.workspace)
     with _WRITING:
-        body = write(ending) if person_of(request).is_member else write(ending, screen, audience_of(request))
+        body = write(ending, audience_of(request))
     shown = {"Content-Disposition": f'attachment; filename="report.{ending}"'}
     kind = "application/pdf" if ending == "pdf" else "text/html"
     return Response(body, media_type=kind, headers={**HEADERS, **shown})
@@ -294,7 +292,7 @@ def show_model(
         return _rendered(request, page, "model.html", {**page.model(found, request), **validated})
 
 
-@router.get("/results", summary="Page: the results", **_PAGE)
+@router.get("/results", summary="Page: the results", dependencies=TAKES_EXACT, **_PAGE)
 def show_results(request: Request, desk: DeskOf) -> Response:
     """Any task's tables and figures, with links to CSV; of a plan also the sizes, and who is awaited."""
     with _page(request, desk) as page:

@@ -22,8 +22,9 @@ from ledgerfed_api.replies import reply_live
 from ledgerfed_api.result_schemas import Result, ResultAnswer, ResultList
 from ledgerfed_api.routes.parameters import DeskOf, FederationId
 from ledgerfed_api.studies import awaited, results_of
+from ledgerfed_api.validations import TAKES_EXACT
 
-router = APIRouter(prefix="/v1/federations/{federation}/results", tags=["results"])
+router = APIRouter(prefix="/v1/federations/{federation}/results", tags=["results"], dependencies=TAKES_EXACT)
 ResultId = Annotated[
     str, Path(description="A table's id, or its name if that has no / and no .csv", examples=["table1"])
 ]
@@ -33,8 +34,8 @@ ResultId = Annotated[
 def list_results(desk: DeskOf, federation: FederationId, asked: WholeAsked, request: Request) -> Response:
     """The newest certified tables; of a plan also how far it is, the members' sizes, and who is awaited.
 
-    Statistics are exact for the member and for a key for exact totals, and released for any other key. On the
-    member's machine, a request without a key also gets the tables that only the member knows.
+    Statistics are redacted and rounded. `exact=true` gives all figures to the member and to a key for exact
+    totals; any other key gets no result that is held. The member also gets the tables that only it knows.
     """
     with desk.look(federation) as view:
         record, results, study = results_of(view, request)

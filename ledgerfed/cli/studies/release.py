@@ -16,7 +16,7 @@ from ledgerfed.errors import InvalidValueError
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from ledgerfed.sdk.outputs import Output
+    from ledgerfed.tasks.statistics.outputs import Output
 
 
 def study_release(
@@ -32,16 +32,16 @@ def study_release(
 ) -> None:
     """Check the results that wait for a custodian.
 
-    At a site with a site.toml, researchers and readers get some statistics only after a release: those with
-    nearly the rows of another result, and those of a plan that redacts less than usual. This command shows
-    each with its reasons, and the command that releases it. The site's record says who did.
+    Keys, reports and `results --release` get some statistics only after a release: those with nearly the rows
+    of another result, and those of a plan that redacts less than usual. This command shows each with its
+    reasons, and the command that releases it. The site's record says who did.
 
     Example: ledgerfed study release  # All that wait, and why
 
     Example: ledgerfed study release aspirin odds  # One of them
     """
     from ledgerfed.node.runtime.storage.directory import require_founded
-    from ledgerfed.sdk.outputs import decide_output, output_named, site_outputs
+    from ledgerfed.tasks.statistics.outputs import decide_output, output_named, site_outputs
 
     require_founded(directory)
     if refuse and digest is None:

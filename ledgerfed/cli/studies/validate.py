@@ -115,6 +115,6 @@ def validate(
     document, lines = result.document(), result.lines(has_all_notes=details or release)
     if folder is not None:
         inputs = [model, *map(Path, (table, *(given["modalities"] or {}).values()))]
-        document["files"], said = write_tables({result.name: result}, folder, inputs)
+        document["files"], said = write_tables({result.name: result}, folder, inputs, release=release)
         lines = [*lines, "", *said]
     emit(document, as_json=as_json, lines=lines)

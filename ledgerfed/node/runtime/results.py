@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from ledgerfed.display.wording import compose, error_wording
 from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.node.runtime.screening import Tier, screen_study
 from ledgerfed.node.runtime.storage.backlog import read_backlog
 from ledgerfed.node.runtime.storage.directory import KEY, require_founded
 from ledgerfed.node.runtime.storage.last_audit import last_audit, record_audit
@@ -53,7 +54,7 @@ def open_member(directory: str | Path) -> Any:
     return task_for(read_federation_file(home / FOUNDED).config).open(home)
 
 
-def results_in(home: Path) -> Results:
+def results_in(home: Path, tier: Tier = Tier.MEMBER) -> Results:
     """Return the results in a member's directory, which needs no chain, or in a simulation's workspace."""
     from ledgerfed.audit.model_validations import last_fit
     from ledgerfed.node.runtime.studies.lost_site import with_lacking_sites
@@ -62,8 +63,8 @@ def results_in(home: Path) -> Results:
     config, name = require_founded(home).config, namer(read_names(home))
     manifests: Sequence[Manifest] = ()
     if config.plan is not None:
-        certified = with_lacking_sites(home, study_in(home, config).results(name))
-    elif _is_members(home):
+        certified = with_lacking_sites(home, screen_study(home, study_in(home, config), tier).results(name))
+    elif is_members(home):
         manifests = task_for(config).kept_manifests(home)
         certified = model_results(config, manifests, name, proposal=proposal_in(home))
     elif (audited := last_audit(home)) is not None and config.risk is None:
@@ -72,13 +73,15 @@ def results_in(home: Path) -> Results:
     else:  # a risk model's figures come from a replay of its updates
         report = _audit(home, None if audited is None else audited.bundle)
         manifests, certified = report.manifests, audited_results(report, name)
-    results = with_local_results(home, config, with_backlog(home, certified))
+    results = with_backlog(home, certified)
+    if tier is not Tier.OUTSIDE:
+        results = with_local_results(home, config, results)
     fitted = last_fit(manifests)
     if fitted is None:
         return results
-    from ledgerfed.node.runtime.studies.validations import site_validations
+    from ledgerfed.node.runtime.studies.validations import Audience, site_validations
 
-    return site_validations(home, fitted, read_validation).put_first(results)
+    return site_validations(home, fitted, read_validation, Audience(tier=tier)).put_first(results)
 
 
 def proposal_in(home: Path) -> StudyProposal | None:
@@ -110,7 +113,7 @@ def with_local_results(home: Path, config: FederationConfig, certified: Results)
 
     A workspace of the demo has its first member's record. No task is loaded for any other directory.
     """
-    has_member = _is_members(home) or (is_simulated(home) and (home / FILE).exists())
+    has_member = is_members(home) or (is_simulated(home) and (home / FILE).exists())
     try:
         return task_for(config).local_results(home, certified) if has_member else certified
     except LedgerFedError as error:
@@ -125,7 +128,7 @@ def study_in(home: Path, config: FederationConfig) -> Study:
     from ledgerfed.protocol.replay.events import Certified
     from ledgerfed.results.study import Study
 
-    if _is_members(home) and isinstance(task := task_for(config), RosterTask):
+    if is_members(home) and isinstance(task := task_for(config), RosterTask):
         try:
             return Study(config, task.kept_model(home), range_statements=range_statements_in(home))
         except NotFoundError:
@@ -147,7 +150,8 @@ def read_validation(folder: Path, model: CertifiedModel) -> ValidationStudy:
     return ValidationStudy(name=folder.name, model=model, study=study)
 
 
-def _is_members(home: Path) -> bool:
+def is_members(home: Path) -> bool:
+    """Return whether a directory is a member's node, or one of its studies."""
     return (consortium_home(home) / KEY).exists()
 
 

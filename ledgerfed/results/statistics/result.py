@@ -38,7 +38,8 @@ class AnalysisResult:
             up to 0.
         plan: the plan, without the levels of any empty groups; None where `analysis` is.
         neighbours: the analyses whose patients are 1 to NEAR more or fewer; a release names none.
-        is_released: whether it is meant for readers outside the study.
+        is_released: whether it is redacted and rounded, as for readers outside the study.
+        is_for_members: whether it is so, and yet not for others: output checking has not held it back.
         stratified_logrank: the log-rank test that is stratified by member, if there is one.
         parts: further tables, such as the flow of patients or the median survival.
         all_bins: the rows of every time bin, if curves have only those of the asked times as `rows`.
@@ -67,6 +68,7 @@ class AnalysisResult:
     plan: AnalysisPlan | None = None
     neighbours: tuple[str, ...] = ()
     is_released: bool = False
+    is_for_members: bool = False
     stratified_logrank: LogRank | None = None
     parts: tuple[Part, ...] = ()
     all_bins: tuple[Row, ...] = ()

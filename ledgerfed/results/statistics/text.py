@@ -20,6 +20,7 @@ from ledgerfed.results.statistics.words import p_value
 from ledgerfed.results.value import NO_FIGURE, Grid
 
 NOT_FOR_PUBLICATION: Final = "Exact figures, for the study's members and auditors: not for publication."
+FOR_MEMBERS: Final = "For the study's members, with the plan's redaction and rounding: publish only a release."
 RELEASED: Final = "Released: small counts are redacted and the others rounded, as the plan says."
 INTERVAL: Final = "{} ({} to {})"
 
@@ -34,6 +35,8 @@ def marking_of(result: AnalysisResult) -> str:
         return ""
     if not result.is_released:
         return NOT_FOR_PUBLICATION
+    if result.is_for_members:
+        return FOR_MEMBERS
     if result.plan.min_cell > 1:
         return RELEASED
     counts = "rounded" if is_rounded(result) else "exact"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from math import nan
 from numbers import Real
@@ -21,6 +21,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.statistics.analysis_plan import INTERCEPT, Regression
 from ledgerfed.results.csv_tables import Tabular, csv_of
+from ledgerfed.results.release_folder import require_no_release
 from ledgerfed.results.statistics import methods as study_methods
 from ledgerfed.results.statistics.curves import LogRank
 from ledgerfed.results.statistics.disclosure.release import release_analysis
@@ -89,7 +90,9 @@ class Simulated:
 
 @dataclass(frozen=True, eq=False, repr=False)
 class StatisticsResult:
-    """One finished analysis, exact and for members only; `release()` gives what may be published.
+    """One finished analysis, for members only; `release()` gives what may be published.
+
+    A simulation's is exact. A node's is redacted and rounded, unless the node was opened with `exact=True`.
 
     Of a simulation, `codebook` has the ranges and levels that it used, and `workspace` is where its ledger
     is, if it had one. Only a simulation has `members`, `model_hash`, `verdicts` and `rounds`; the result of a
@@ -100,6 +103,7 @@ class StatisticsResult:
     codebook: Mapping[str, Mapping[str, Any]] | None = None
     workspace: Path | None = None
     _simulated: Simulated | None = None
+    _release: Callable[[], AnalysisResult] | None = None
 
     def __repr__(self) -> str:
         return self.summary().as_text()
@@ -135,7 +139,7 @@ class StatisticsResult:
 
     @property
     def is_released(self) -> bool:
-        """Whether it has passed the disclosure control, and is meant for others than the members."""
+        """Whether its small counts are redacted, and the others rounded."""
         return self._shown.is_released
 
     @property
@@ -181,9 +185,9 @@ class StatisticsResult:
         Raises
         ------
         FitError
-            It rests on too few rows to be released.
+            It rests on too few rows to be released, or a node holds it until `ledgerfed study release`.
         """
-        released = release_analysis(self._shown)
+        released = release_analysis(self._shown) if self._release is None else self._release()
         if released.problem is not None:
             raise FitError(released.problem)
         return replace(self, _shown=released)
@@ -214,6 +218,8 @@ class StatisticsResult:
         text = csv_of(self._shown)
         if path is None:
             return text
+        if self._shown.is_for_members or not self.is_released:
+            require_no_release(Path(path).parent)
         write_output(Path(path), text.encode())
         return None
 
@@ -488,7 +494,7 @@ class RegressionResult(_ComparesSites):
             The result is released.
         """
         if self.is_released:
-            raise NotFoundError("a released model has no covariance matrix; a member's own result has it")
+            raise NotFoundError("a released model has no covariance matrix; open the node with exact=True")
         terms = self.params.index
         fit = cast("Regression", self._shown.analysis)
         return pd.DataFrame(covariance_of(fit, self._shown.table), terms, terms)

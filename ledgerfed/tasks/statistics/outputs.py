@@ -1,4 +1,4 @@
-"""Output checking at a site with people: which statistics wait for its custodian, and their release.
+"""Output checking at a site: which statistics wait for its custodian, and their release.
 
 Rules:
 - a result waits if `output_checks` has a reason, against all statistics studies that have run at this site;
@@ -20,8 +20,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Literal
 
-from ledgerfed.display.notes import decisive
-from ledgerfed.errors import ConflictError, LedgerFedError, NotFoundError, StoreError
+from ledgerfed.errors import ConflictError, LedgerFedError, NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.results import study_in
@@ -31,11 +30,10 @@ from ledgerfed.results.statistics.disclosure.release import WITHHELD, release_an
 from ledgerfed.results.statistics.outside_range import with_range_note
 from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.tables import table_of
-from ledgerfed.results.study import NOT_RELEASED, Study
-from ledgerfed.results.value import RUNNING, Results, Table
+from ledgerfed.results.study import Study
+from ledgerfed.results.value import RUNNING, Table
 from ledgerfed.store.releases import Decision, keep_decision, read_decisions
 from ledgerfed.store.site_record import HOLD, RELEASE, acting_person, note
-from ledgerfed.store.site_setup import has_setup
 from ledgerfed.store.study_folders import consortium_home, is_study, study_folders
 from ledgerfed.tasks.statistics.output_checks import reasons_to_check
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
@@ -110,14 +108,9 @@ def site_outputs(directory: Path, study: str | None = None) -> list[Output]:
     """Return the results that need a check, released or not: of all studies, or of one.
 
     Raises:
-        NotFoundError: the node has no `site.toml`, or no statistics of that study.
+        NotFoundError: the node has no statistics of that study.
         StoreError: its releases cannot be read.
     """
-    if not has_setup(directory):
-        raise NotFoundError(
-            f"{directory} has no site.toml, so no result waits; `ledgerfed results --release` "
-            "shows what its keys read"
-        )
     studies = tuple(_site_studies(directory))
     readable = [known for known in studies if isinstance(known, _SiteStudy)]
     chosen = [known for known in readable if study in (None, known.name)]
@@ -127,31 +120,12 @@ def site_outputs(directory: Path, study: str | None = None) -> list[Output]:
     return [output for known in chosen for output in _with_decisions(known, studies)]
 
 
-def with_held_results(folder: Path, study: Study) -> Study:
-    """Return the study in a folder as a site's researchers and readers get it."""
-    if not isinstance(study.config.plan, AnalysisPlan):
-        return replace(study, is_released=True)
-    checked = _site_study(folder, replace(study, is_released=False))
-    outputs = _with_decisions(checked, tuple(_site_studies(folder)))
-    held = frozenset(output.result.name for output in outputs if output.state != "released")
-    refused = frozenset(output.result.name for output in outputs if output.state == "refused")
-    return replace(study, is_released=True, held=held, refused=refused)
-
-
-def with_refusals(folder: Path, results: Results) -> Results:
-    """Return a study's results for those who get held ones too, with a note on each that was refused."""
-    try:
-        if not has_setup(folder) or all(decision.is_released for decision in read_decisions(folder).values()):
-            return results
-        outputs = [output for output in site_outputs(folder) if output.folder.samefile(folder)]
-    except StoreError as error:
-        return results.with_notes(f"It is not known which results were refused: {error}.")
-    refused = {output.result.name for output in outputs if output.state == "refused"}
-    tables = (
-        replace(table, notes=(decisive(NOT_RELEASED), *table.notes)) if table.name in refused else table
-        for table in results.tables
-    )
-    return replace(results, tables=tuple(tables))
+def study_outputs(folder: Path | None, exact: Study) -> list[Output]:
+    """Return the outputs of the `exact` study in a folder; a bundle's, without one, is checked alone."""
+    if folder is None:
+        outputs = _outputs(_SiteStudy(exact.config.name, Path(), exact), ())
+        return [output for output in outputs if output.reasons]
+    return _with_decisions(_site_study(folder, exact), tuple(_site_studies(folder, but=folder)))
 
 
 def output_named(directory: Path, study: str, result: str) -> Output:
@@ -175,14 +149,16 @@ def decide_output(directory: Path, study: str, result: str, digest: str, *, rele
     if output.decision is not None and output.decision.is_released == releases:
         return output
     decision = Decision(result, acting_person(), int(time.time()), [*output.reasons], is_released=releases)
-    note(directory, RELEASE if releases else HOLD, study, what=result, result=output.result_hash)
+    note(directory, RELEASE if releases else HOLD, study, what=result, result=output.result_hash, always=True)
     keep_decision(output.folder, output.result_hash, decision)
     return replace(output, decision=decision)
 
 
-def _site_studies(directory: Path) -> Iterator[_SiteStudy | _LostStudy]:
+def _site_studies(directory: Path, but: Path | None = None) -> Iterator[_SiteStudy | _LostStudy]:
     home = consortium_home(directory)
     for folder in (home, *study_folders(home)):
+        if but is not None and folder.resolve() == but.resolve():
+            continue
         try:
             if (folder / FOUNDED).exists():
                 config = read_federation_file(folder / FOUNDED).config
