@@ -14,8 +14,8 @@ from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.studies.ending.erasing import erase_study
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.results.statistics.text import NOT_FOR_PUBLICATION
-from ledgerfed.sdk.outputs import site_outputs
 from ledgerfed.store.site_record import entries
+from ledgerfed.tasks.statistics.outputs import site_outputs
 
 pytestmark = pytest.mark.ci
 ALL = {"name": "all", "kind": "glm", "family": "gaussian", "formula": "days ~ arm"}
@@ -132,7 +132,7 @@ def test_a_release_by_command_binds_what_was_read_and_survives_a_backup(home, tm
     assert "by the account" in called(*printed_command(home, "all")).out
 
     backup, restored = str(tmp_path / "backup.zip"), tmp_path / "restored"
-    assert called("backup", backup, "--dir", str(home)).code == 0
+    assert called("backup", backup, "--no-passphrase", "--dir", str(home)).code == 0
     assert called("restore", backup, "--dir", str(restored)).code == 0
     assert waiting(restored) == ["fewer", "fewer"]
     keep(restored, walk_of([ALL, FEWER], rows=trial().fillna({"age": 60}).iloc[1:]).finish())
