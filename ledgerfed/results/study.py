@@ -200,7 +200,7 @@ class Study:
             names = tuple(name(member) for member in range(len(self.config.roster)))
             tables = _build_analyses(self.config, self.model, names)
             if self.is_released:
-                tables = tuple(release_analysis(table) for table in tables)
+                tables = tuple(map(self._redact, tables))
             tables = tuple(with_range_note(table, self.range_statements) for table in tables)
             tables = tuple(map(self._apply_check, tables))
         return dict(zip(file_stems([table.name for table in tables]), tables, strict=True))
@@ -218,6 +218,13 @@ class Study:
                 "members": [*map(asdict, self.members(name))],
             },
         )
+
+    def _redact(self, exact: AnalysisResult) -> AnalysisResult:
+        """Return an analysis's release. If the screening has ended it, members still learn what to change."""
+        released = release_analysis(exact)
+        if self.is_for_members and exact.table.get("is_screened"):
+            return replace(released, status=exact.status, problem=exact.problem)
+        return released
 
     def _apply_check(self, table: AnalysisResult) -> AnalysisResult:
         """Return an analysis as output checking leaves it: if it is held, members get a note on that."""

@@ -171,6 +171,14 @@ def test_its_author_or_a_custodian_edits_a_draft_as_they_have_read_it(home, pers
     assert researcher.put("/v1/drafts/renamed", json=DRAFT | {"digest": digest}).status_code == 409
 
 
+def test_the_form_can_keep_all_patients_and_the_custodian_reads_that(researcher, custodian):
+    filled = ABOUT | {"plan": TABLE_ONE | {"controls": {"keep_patients": "keep"}}}
+    draft = researcher.post("/propose/draft", json=filled).json()
+    assert tomllib.loads(draft["plan"])["keep_patients"] is True
+    assert "Keep all patients" in custodian.get("/drafts/deaths").text
+    assert re.search(r"selected>Keep all patients", researcher.get("/propose?draft=deaths").text)
+
+
 def test_a_new_form_takes_the_place_of_no_draft(researcher):
     assert researcher.post("/propose/draft", json=ABOUT | {"plan": TABLE_ONE}).is_success
     assert pointers(researcher.post("/propose/draft", json=ABOUT | {"plan": TABLE_ONE})) == ["name"]

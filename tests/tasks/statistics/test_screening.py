@@ -1,6 +1,8 @@
 """A plan counts its patients first: an analysis with a cell of one or two ends, and lone patients leave."""
 
 import tomllib
+from dataclasses import replace
+from itertools import islice
 
 import numpy as np
 import pytest
@@ -16,23 +18,17 @@ from support.statistics.method_studies import (
     shown_of,
     study_of,
 )
+from support.statistics.shown_studies import study_of as study_of_walk
+from support.statistics.shown_studies import walk_of
 
 import ledgerfed as lf
-from benchmarks.statistics.statistics_runs import run_plan
-from ledgerfed.consensus.totals.plan import replay
-from ledgerfed.consensus.totals.quantities import decode
 from ledgerfed.consensus.totals.statistics import screening
 from ledgerfed.consensus.totals.steps import Reply
 from ledgerfed.display.wording import plain_of
 from ledgerfed.membership.disclosure import disclosure_for
-from ledgerfed.node.simulation.sum_run import SumRun
-from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.protocol.statistics.analysis_plan import read_plan
-from ledgerfed.protocol.totals import progress_of
 from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.tasks.statistics.plans.planning import make_plan
-from ledgerfed.tasks.statistics.rows import rows_of
-from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 BY_STAGE = {"kind": "glm", "formula": "y ~ stage"}
 ON_AGE = {"kind": "glm", "formula": "y ~ age"}
@@ -79,15 +75,16 @@ def test_a_rare_level_that_table_1_only_counts_is_redacted_and_ends_nothing():
     assert table.release().crosstab("stage").loc["III", ["control", "treated"]].isna().all()
 
 
-def test_the_release_of_an_analysis_that_ends_names_no_level():
+def test_only_members_learn_the_level_that_has_ended_an_analysis():
     weighted = LINEAR | {"propensity": "arm ~ stage"}
     validation = {"kind": "validate", "outcome": "dead", "risk": "risk", "by": "stage"}
     analyses = [TABLE | {"columns": ["age"], "by": "stage"}, CURVES | {"by": "stage"}, weighted, validation]
     named = [analysis | {"name": analysis["kind"]} for analysis in analyses]
-    plan = make_plan(named, COLUMNS | {"risk": {"range": [0, 1]}})
-    for result in shown_of(run_plan(plan, with_rare_stage(1))).values():
-        assert "III" in result.problem
-        assert "stage" not in release_analysis(result).problem
+    walk = walk_of(named, columns=COLUMNS | {"risk": {"range": [0, 1]}}, rows=with_rare_stage(1)).finish()
+    for is_for_members in (True, False):
+        study = replace(study_of_walk(walk), is_released=True, is_for_members=is_for_members)
+        problems = [result.problem for result in study.tables(str).values()]
+        assert ["stage = III" in problem for problem in problems] == [is_for_members] * 4
 
 
 def test_a_number_with_two_values_in_a_group_ends_table_1():
@@ -201,13 +198,8 @@ def test_write_plan_tells_who_would_leave(tmp_path):
 
 def first_counts(rows, analyses):
     """Return the counts that a plan's first sum opens."""
-    config = run_of(analyses, rows).config
-    plan = read_plan(config.basis)
-    sites = [rows_of(own, plan, place=name) for name, own in rows.groupby("site")]
-    run = SumRun(config, [AnsweringTask(SiteAnswers(plan, own, own.digest)) for own in sites])
-    run.play()
-    first, [answered] = replay(config, ()), progress_of(run.models[-1]).sums
-    return decode(first.quantities, answered.total, largest=first.largest)[0]
+    screen, _salt = islice(run_of(analyses, rows).opened(len(analyses)), 2)
+    return screen.totals[0]
 
 
 def test_a_secret_weight_stands_for_a_sites_count_of_three_or_more():
