@@ -12,7 +12,13 @@ from ledgerfed.results.statistics.parts import Counter
 from ledgerfed.results.statistics.words import Table
 
 KEEP_PATIENTS: Final = Wording("keep_patients = true", "the choice to keep all patients")
-_OF_ALL_ROWS: Final = (ROWS, "events", "rows without an event")
+_OF_ALL_ROWS: Final = (
+    ROWS,
+    "events",
+    "rows without an event",
+    "rows outside the training",
+    "rows in the training",
+)
 """The cells that neither merging nor a smaller model can enlarge."""
 
 

@@ -9,10 +9,13 @@ import pytest
 from scipy import stats
 
 import ledgerfed as lf
+from benchmarks.statistics.statistics_runs import run_plan
 from ledgerfed.results.statistics.analysis import build_result
 from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.results.statistics.group_tests import f_tail
 from ledgerfed.results.statistics.tables import table_of
+from ledgerfed.tasks.statistics.plans.planning import make_plan
+from ledgerfed.tasks.statistics.results import result_of
 
 CODEBOOK = {"arm": {"levels": ["a", "b", "c", "d"]}, "x": {"range": [-20, 20]}}
 
@@ -52,7 +55,6 @@ def test_two_groups_have_welchs_t_and_yates_correction_and_groups_without_rows_h
 @pytest.mark.parametrize(
     ("sizes", "change", "why"),
     [
-        ({"a": 20, "b": 1}, "x = x", "a group has no SD"),
         ({"a": 20, "b": 20}, "x = 2 + 4 * (arm == 'a')", "a group's values are all equal"),
         ({"a": 20, "b": 20, "c": 9}, "x = x * (arm != 'a')", "a group's values are all equal"),
         ({"a": 20, "b": 20}, "x = x.where(arm == 'a')", "fewer than two groups have values"),
@@ -62,6 +64,14 @@ def test_a_column_without_a_test_says_why(sizes, change, why):
     (test,) = study_of(rows_of(**sizes).eval(change)).describe("x", by="arm").tests.itertuples()
     assert test.test == f"none: {why}"
     assert np.isnan(test.p)
+
+
+def test_a_group_of_one_in_a_study_of_rules_12_has_no_test():
+    plan = make_plan([{"kind": "describe", "columns": ["x"], "by": "arm"}], CODEBOOK, rules=12)
+    [table] = run_plan(plan, rows_of(a=20, b=1).rename(columns={"member": "site"})).tables
+    assert (
+        result_of(build_result(plan.analyses[0], table, plan, {})).tests.test[0] == "none: a group has no SD"
+    )
 
 
 def test_a_category_with_rows_of_one_level_has_no_test():
@@ -139,7 +149,7 @@ def test_a_group_that_a_filter_has_emptied_gets_a_note():
 def test_a_released_table_reads_the_same_for_an_empty_group_and_a_small_one():
     releases = [
         study_of(rows_of(a=40, b=35, c=c, d=d)).describe(["x", "sex"], by="arm", subset="x > -19").release()
-        for c, d in ((0, 0), (0, 4), (1, 0), (3, 2))
+        for c, d in ((0, 0), (0, 4), (3, 0), (3, 4))
     ]
     documents = [table_of(release._shown).document() for release in releases]
     assert all(document == documents[0] for document in documents)

@@ -88,7 +88,9 @@ def test_a_repeated_study_is_held_only_if_a_row_has_changed():
 def test_as_many_rows_are_held_if_each_lacks_another_patient():
     rows = patients()
     rows.loc[3, "age"] = rows.loc[4, "stay"] = None
-    assert held(walk(model("a", "days ~ age"), model("b", "days ~ stay"), rows=rows).finish()) == {"a", "b"}
+    models = model("a", "days ~ age"), model("b", "days ~ stay")
+    assert held(walk(*models, rows=rows, keep_patients=True).finish()) == {"a", "b"}
+    assert held(walk(*models, rows=rows).finish()) == set()  # both patients have left
 
 
 def test_a_result_waits_for_an_unfinished_one_with_other_filters():

@@ -8,6 +8,7 @@ import pandas as pd
 import pytest
 
 from benchmarks.statistics.statistics_runs import run_plan
+from ledgerfed.protocol.versions import RULES, RULES_12
 from ledgerfed.results.statistics.analysis import build_result
 from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.results.statistics.disclosure.small_cells import short_combination
@@ -24,6 +25,8 @@ CODEBOOK = {
     "coded": {"expression": "2.5 - hiv / 4", "range": [1, 50]},
 }
 LOGISTIC, POISSON, COX = {"family": "binomial"}, {"family": "poisson"}, {"kind": "cox", "event": "dead"}
+UNSCREENED, NEWEST = RULES_12.version, RULES.version
+"""Only a stored study can have a result with a level of one."""
 
 
 def patients(few):
@@ -59,8 +62,8 @@ def fit(rows, formula, keys=(), **controls):
     ],
 )
 def test_a_cell_of_fewer_than_min_cell_rows_withholds_a_model_and_members_are_told(formula, keys):
-    for few, status in ((1, "withheld"), (4, "withheld"), (5, "done")):
-        exact = fit(patients(few), formula, keys)
+    for few, rules, status in ((1, UNSCREENED, "withheld"), (4, NEWEST, "withheld"), (5, NEWEST, "done")):
+        exact = fit(patients(few), formula, keys, rules=rules)
         assert (exact.status, release_analysis(exact).status) == ("done", status)
         assert any("a release withholds" in note for note in exact.notes) == (few < 5)
 
@@ -81,8 +84,8 @@ def shown_terms(exact):
     ],
 )
 def test_the_terms_that_single_out_a_small_cell_are_redacted_and_the_others_stand(formula, left):
-    for few in (1, 4):
-        assert shown_terms(exact := fit(patients(few), formula)) == left
+    for few, rules in ((1, UNSCREENED), (4, NEWEST)):
+        assert shown_terms(exact := fit(patients(few), formula, rules=rules)) == left
         assert any("a release redacts" in note for note in exact.notes)
     assert len(shown_terms(exact := fit(patients(5), formula))) == len(exact.rows)
 

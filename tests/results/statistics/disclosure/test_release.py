@@ -135,7 +135,7 @@ def test_no_released_table_figure_or_page_has_a_small_count_or_gives_one_by_subt
 
 
 def test_margins_and_percentages_are_those_of_the_rounded_cells():
-    stages = {"a": [23, 8, 3], "b": [41, 17, 12], "c": [2, 0, 0]}
+    stages = {"a": [23, 8, 3], "b": [41, 17, 12], "c": [3, 0, 0]}
     rows = [
         (arm, s)
         for arm, own in stages.items()
@@ -152,7 +152,7 @@ def test_margins_and_percentages_are_those_of_the_rounded_cells():
         [-1, 10, -1, 10],
     ]
     assert table.table.query("group == 'all'").percent.tolist() == [65, 25, 10]
-    assert (table.nobs, exact.nobs, table.is_released, exact.is_released) == (105, 106, True, False)
+    assert (table.nobs, exact.nobs, table.is_released, exact.is_released) == (105, 107, True, False)
     assert (RELEASED in table.summary(), NOT_FOR_PUBLICATION in exact.summary()) == (True, True)
 
 

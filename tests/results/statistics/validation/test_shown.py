@@ -70,9 +70,9 @@ def test_the_headline_names_only_the_faults_that_a_model_has(model, faults):
     [
         (None, "does not say whether"),
         (0, "none of whom was"),
-        (2, "of them from the model's training: this is no external"),
+        (3, "of them from the model's training: this is no external"),
         (200, "who were not in the model's training"),
-        (399, "of them from the model's training: this is no external"),
+        (397, "of them from the model's training: this is no external"),
         (400, "all of whom were"),
     ],
 )
