@@ -24,6 +24,7 @@ UNCHECKED: Final = (
     "a member that poisons the model is bounded, but nobody is rejected or named for its values"
 )
 """The other price of hidden forecasts."""
+_SINGLE_PATIENTS: Final = "members can work out single patients"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -38,7 +39,7 @@ class Disclosure:
     """
 
     terms: Callable[[FederationConfig], Mapping[str, int]]
-    at_worst: Callable[[FederationConfig], str] = lambda _: "members can work out single patients"
+    at_worst: Callable[[FederationConfig], str] = lambda _: _SINGLE_PATIENTS
     when_open: Callable[[FederationConfig], Iterable[str]] = lambda _: ()
     when_hidden: tuple[str, ...] = ()
     cases: str = "rows"
@@ -211,8 +212,13 @@ def _weakened_controls(config: FederationConfig) -> Iterator[str]:
         if value is not None and value < defaults[name]:
             limit = Wording(name, "its limit")
             yield abridged(compose("{} ({} is {}, not {})", effect, limit, value, defaults[name]), effect)
-    if plan.keep_patients:
-        yield screening_in_words(plan)
+
+
+def _worst_of_answers(config: FederationConfig) -> str:
+    plan = config.plan
+    if isinstance(plan, AnalysisPlan) and plan.keep_patients:
+        return abridged(screening_in_words(plan), f"all patients are kept, and {_SINGLE_PATIENTS}")
+    return _SINGLE_PATIENTS
 
 
 def _worst_of_series(config: FederationConfig) -> str:
@@ -273,6 +279,7 @@ DISCLOSURES: Final[Mapping[Exchange, Disclosure]] = {
         when_open=_about_answers,
         holds=_of_answers,
         cohort=_least_in_cell,
+        at_worst=_worst_of_answers,
         weakened=_weakened_controls,
     ),
 }

@@ -57,7 +57,7 @@ def test_a_papers_analyses(sites, privacy, controls):
     assert "2 regressions" in text
     assert "can work out single patients" in text
     assert ("no count is redacted; no count is rounded" in text) == bool(controls)
-    assert ("all patients are kept" in text) == bool(controls)
+    assert ("All patients are kept" in text) == bool(controls)
 
 
 @pytest.mark.parametrize("mode", MODES)

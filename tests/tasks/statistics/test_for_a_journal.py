@@ -73,7 +73,7 @@ def test_figures_have_the_words_of_the_codebook_and_steps_from_zero():
 
 
 def test_a_release_counts_patients_and_not_their_rows():
-    rows = ROWS.assign(patient=ROWS.index, gene=(ROWS.index < 2) * 1)
+    rows = ROWS.assign(patient=ROWS.index, gene=(ROWS.index < 3) * 1)
     study = study_of(
         pd.concat([rows.assign(y=rows.y + visit % 3) for visit in range(4)]), cluster_col="patient"
     )

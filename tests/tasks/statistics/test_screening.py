@@ -170,7 +170,7 @@ def test_a_plan_can_keep_its_patients_and_tells_those_who_sign_it():
     assert [table["rows"] for table in run.tables] == [200, 199]
     assert read_plan(run.config.basis).keep_patients
     disclosure = disclosure_for(run.config)
-    for lines in (disclosure.holds(run.config), disclosure.weakened(run.config)):
+    for lines in (disclosure.holds(run.config), [disclosure.at_worst(run.config)]):
         assert any(plain_of(line).startswith("all patients are kept, so") for line in lines)
 
 

@@ -75,7 +75,7 @@ NO_RESULT = [
     (lambda: logistic(having(x=ROWS.dead + ROWS.age / 1e3), "x + sex"), "separation", "'x'"),
     (lambda: logistic(having(months=12), "months"), "collinear", "'months'"),
     (
-        lambda: having(rare=(ROWS.index < 2) * 1).glm("pressure ~ rare").release(),
+        lambda: having(rare=(ROWS.index < 3) * 1).glm("pressure ~ rare").release(),
         "fewer patients than min_cell = 5",
         "the remedy in the exact result",
     ),
