@@ -11,7 +11,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network.basis import read_network_basis
 from ledgerfed.protocol.risk.basis import read_risk_basis
 from ledgerfed.protocol.statistics.analysis_plan import ROUND_TO, AnalysisPlan, release_in_words
-from ledgerfed.protocol.statistics.plan_words import further_sums_in_words
+from ledgerfed.protocol.statistics.plan_words import further_sums_in_words, screening_in_words
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.versions import rules_of
 
@@ -24,6 +24,7 @@ UNCHECKED: Final = (
     "a member that poisons the model is bounded, but nobody is rejected or named for its values"
 )
 """The other price of hidden forecasts."""
+_SINGLE_PATIENTS: Final = "members can work out single patients"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -38,7 +39,7 @@ class Disclosure:
     """
 
     terms: Callable[[FederationConfig], Mapping[str, int]]
-    at_worst: Callable[[FederationConfig], str] = lambda _: "members can work out single patients"
+    at_worst: Callable[[FederationConfig], str] = lambda _: _SINGLE_PATIENTS
     when_open: Callable[[FederationConfig], Iterable[str]] = lambda _: ()
     when_hidden: tuple[str, ...] = ()
     cases: str = "rows"
@@ -162,6 +163,9 @@ def _of_answers(config: FederationConfig) -> Iterator[str]:
         "no row and no id is sent. Totals are exact, so members can work out some sites' figures and single "
         "patients from them; a least cell size protects against no member"
     )
+    if plan.rule_set.screens_cells:
+        yield "first, counts of patients; an analysis with a group or level of one or two patients ends"
+        yield screening_in_words(plan)
     if plan.rule_set.rounds_releases:
         yield release_in_words(plan)
         return
@@ -208,6 +212,13 @@ def _weakened_controls(config: FederationConfig) -> Iterator[str]:
         if value is not None and value < defaults[name]:
             limit = Wording(name, "its limit")
             yield abridged(compose("{} ({} is {}, not {})", effect, limit, value, defaults[name]), effect)
+
+
+def _worst_of_answers(config: FederationConfig) -> str:
+    plan = config.plan
+    if isinstance(plan, AnalysisPlan) and plan.keep_patients:
+        return abridged(screening_in_words(plan), f"all patients are kept, and {_SINGLE_PATIENTS}")
+    return _SINGLE_PATIENTS
 
 
 def _worst_of_series(config: FederationConfig) -> str:
@@ -268,6 +279,7 @@ DISCLOSURES: Final[Mapping[Exchange, Disclosure]] = {
         when_open=_about_answers,
         holds=_of_answers,
         cohort=_least_in_cell,
+        at_worst=_worst_of_answers,
         weakened=_weakened_controls,
     ),
 }

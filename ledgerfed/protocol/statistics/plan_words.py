@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from ledgerfed.display.wording import Wording, column_name, compose, join
+from ledgerfed.display.wording import Wording, column_name, compose, join, setting_key
 from ledgerfed.protocol.statistics.analysis_plan import COX, MILLION, AnalysisPlan, Curves, Regression
 from ledgerfed.protocol.statistics.certified_model import (
     FOLLOW_UP,
@@ -95,6 +95,17 @@ def tests_in_words(fit: Regression) -> Iterator[str]:
         yield f"a joint test and a curve for the restricted cubic spline of {spline.column}"
 
 
+def screening_in_words(plan: AnalysisPlan) -> str:
+    """Return what a screened plan does with the patients by whom two of its analyses differ."""
+    if plan.keep_patients:
+        return compose(
+            "all patients are kept{}, so where two analyses differ by one or two, members can subtract the "
+            "totals and read these patients' values",
+            setting_key("keep_patients"),
+        )
+    return "where two analyses differ by one or two patients, these leave the whole study"
+
+
 def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
     """Yield what the methods of a plan without flags ask of a member, besides counts and derivatives."""
     methods = [fit.methods for fit in plan.regressions]
@@ -116,7 +127,9 @@ def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
         yield "a fine histogram of the predicted risks and of any existing score, without outcomes"
         yield "the outcomes in groups of ten or more rows with like risks, and between decision thresholds"
         yield "moments of this site's own AUROC, calibration intercept and slope, for their heterogeneity"
-        if plan.rule_set.ranks_within_sites:
+        if plan.rule_set.guards_pairs:
+            yield f"the pairs of patients within sites, if {plan.min_sites} sites or more have both outcomes"
+        elif plan.rule_set.ranks_within_sites:
             yield "the pairs of patients within sites, which among few sites can show this site's events"
     if plan.cluster_col is not None:
         yield "the number of patients, and products of each patient's scores"
