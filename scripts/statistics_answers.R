@@ -386,10 +386,10 @@ patients_with <- function(rows, outcome) length(unique(rows$patient[rows$y == ou
 
 # The sites' own AUROCs, weighted by their pairs. With one patient of an outcome, the error is the distance
 # from chance.
-areas_within_sites <- function(rows, scores) {
+areas_within_sites <- function(rows, scores, min_sites) {
   fewest <- function(own) min(patients_with(own, 0), patients_with(own, 1))
   paired <- Filter(function(own) fewest(own) > 0, split(rows, rows$member))
-  if (length(paired) < 4) return(NULL) # the default of min_sites
+  if (length(paired) < min_sites) return(NULL)
   pairs <- sapply(paired, function(own) sum(own$w * own$y) * sum(own$w * (1 - own$y)))
   by_site <- lapply(paired, function(own) {
     areas <- areas_by_pairs(own, scores, function(rows) patients_with(rows, rows$y[1]))
@@ -423,7 +423,7 @@ net_benefit <- function(risk, rows) {
 }
 
 validation <- function(outcome, risk, against = NULL, by = NULL, trained = NULL, time = NULL, horizon = NULL,
-                       competing = NULL, cluster_col = NULL) {
+                       competing = NULL, cluster_col = NULL, min_sites = 4) {
   columns <- c(
     y = outcome, auroc = risk, against = against, by = by, trained = trained, time = time, competing = competing,
     site = "site", patient = c(cluster_col, "row")[1]
@@ -452,7 +452,7 @@ validation <- function(outcome, risk, against = NULL, by = NULL, trained = NULL,
     }
     means <- with(rows, list(expected = mean(auroc), observed = mean(w * y), brier = mean(w * (y - auroc)^2)))
     figures <- list(rows = nrow(rows), events = patients_with(rows, 1), means = means, areas = areas, calibration = calibration(rows, is_robust))
-    figures$within <- areas_within_sites(rows, scores)
+    figures$within <- areas_within_sites(rows, scores, min_sites)
     figures
   }
   leading <- groups[[if (is.null(trained)) "all" else "not in the training"]]

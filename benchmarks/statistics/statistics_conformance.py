@@ -5,8 +5,8 @@
 A CASE is a name from tests/support/statistics/conformance_cases.py, or a pattern such as '*-random*'. Each
 gets a line with its worst error, as a share of its limit; a table of the worst errors by method follows.
 Released figures have their errors as shares of what rounding allows, and the withheld ones are counted.
-The exit code is 1 if a figure misses its limit, an analysis is refused, or too much of the whole suite is
-withheld. R itself is not needed.
+The exit code is 1 if a figure misses its limit, too much of the whole suite is withheld, or other analyses
+are refused than those that the screening must end. R itself is not needed.
 If LEDGERFED_IST names the file of the International Stroke Trial, 17 analyses of that are added.
 """
 
@@ -23,7 +23,7 @@ from math import inf
 
 from support.statistics.conformance import Deviation, analyse, r_answers
 from support.statistics.conformance_cases import CASES as PACKAGED
-from support.statistics.conformance_cases import STROKE, Case, rows_of
+from support.statistics.conformance_cases import SCREENED, STROKE, Case, rows_of
 from support.statistics.conformance_release import MOST_WITHHELD, all_deviations, withheld
 
 from ledgerfed.errors import LedgerFedError
@@ -60,8 +60,12 @@ def measured(case: Case) -> tuple[list[Deviation], dict[str, bool], int, float]:
         result = analyse(case, rows)
         seconds = time.perf_counter() - start
         errors = [*all_deviations(case, result, r_answers()[case.name])]
+        if case.label in SCREENED:
+            errors.append(Deviation("not ended by the screening", SCREENED[case.label], inf, 0))
         return errors, withheld(case, result), len(result.rounds()), seconds
     except (LedgerFedError, TypeError, AttributeError, KeyError) as error:
+        if case.label in SCREENED and SCREENED[case.label] in str(error):
+            return [Deviation("ended by the screening", SCREENED[case.label], 0, 0)], {}, 0, 0.0
         return [Deviation("no result", repr(error), inf, 0)], {}, 0, time.perf_counter() - start
 
 
@@ -100,7 +104,9 @@ def main() -> int:
         sys.stdout.write("\n".join(lines) + "\n")
         sys.stdout.flush()
     missed = sum(worst_of(own).is_miss for own in found.values())
-    total = f"{len(found) - missed} of {len(found)} cases are within their limits"
+    ended = sum(label in SCREENED and not worst_of(own).is_miss for label, own in found.items())
+    total = f"{len(found) - missed - ended} of {len(found)} cases are within their limits"
+    total += f", and the screening ends {ended}"
     sys.stdout.write("\n".join(["", *table_lines(found), "", total, ""]))
     for widening, lacks in sorted(by_widening.items()):
         counted = f"{sum(lacks)} of {len(lacks)} summaries and main terms are withheld"

@@ -13,7 +13,6 @@ import sys
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 import pandas as pd
@@ -56,27 +55,35 @@ def generated(seed: int) -> pd.DataFrame:
     return frame
 
 
-def _run(frame: pd.DataFrame, *analyses: dict[str, Any]) -> Run:
-    return run_plan(make_plan([{"name": f"a{k}", **one} for k, one in enumerate(analyses)], CODEBOOK), frame)
+def _run_two_models(frame: pd.DataFrame, *, keep_patients: bool) -> Run:
+    formulas = {"crude": "dead ~ age", "adjusted": "dead ~ age + weight"}
+    analyses = [
+        {"name": name, "kind": "glm", "family": "binomial", "formula": formula}
+        for name, formula in formulas.items()
+    ]
+    return run_plan(make_plan(analyses, CODEBOOK, keep_patients=keep_patients), frame)
 
 
 def _products(run: Run, analysis: int) -> Floats:
     return next(one.totals[0] for one in run.opened(analysis) if one.ask.step == "first")
 
 
-def lone_patient(frame: pd.DataFrame) -> tuple[float, float]:
-    """Return age and outcome of the one patient who is in one model and not in another."""
-    logistic = {"kind": "glm", "family": "binomial"}
-    run = _run(frame, logistic | {"formula": "dead ~ age"}, logistic | {"formula": "dead ~ age + weight"})
-    (_, age, dead, *_), (_, age_without, _, dead_without, *_) = _products(run, 0), _products(run, 1)
-    return 60 * (1 + age - age_without), dead - dead_without
+def subtract_models(frame: pd.DataFrame, *, keep_patients: bool) -> tuple[float, float, float]:
+    """Return the number, total age and deaths of the patients who are in one model and not in another."""
+    run = _run_two_models(frame, keep_patients=keep_patients)
+    crude, adjusted = _products(run, 0), _products(run, 1)
+    rows, scaled_age, dead = crude[:3] - adjusted[[0, 1, 3]]
+    return rows, 60 * (rows + scaled_age), dead
 
 
 def differences(seeds: int) -> Iterator[str]:
     """Yield what exact totals show by subtraction."""
     frames = [*map(generated, range(seeds))]
-    errors = np.abs([np.subtract(lone_patient(one), (one.age[0], one.dead[0])) for one in frames]).max(0)
-    yield f"models that differ by one patient: age within {errors[0]:.0e}, outcome within {errors[1]:.0e}"
+    largest = np.abs([subtract_models(frame, keep_patients=False) for frame in frames]).max()
+    yield f"by default, the totals of two models that are one patient apart differ by at most {largest:.0e}"
+    found = [subtract_models(frame, keep_patients=True) for frame in frames]
+    _, age, dead = np.abs(np.subtract(found, [(1, frame.age[0], frame.dead[0]) for frame in frames])).max(0)
+    yield f"with keep_patients, they give that patient's age within {age:.0e}, and outcome within {dead:.0e}"
 
 
 def main() -> None:

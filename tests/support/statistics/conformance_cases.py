@@ -1642,6 +1642,16 @@ NOT_ESTIMABLE = (
         r="keep(service > 0); derive(old = +(service < 100));"
         " estimable(model(glm(incidents ~ factor(year) + old, poisson, d)))",
     ),
+    glm(
+        "ships-separated-five-rows",
+        "incidents ~ factor(year) + old",
+        "poisson",
+        derived={"old": "service < 200"},
+        subset="service > 0",
+        controls={"rows_per_column": 5},
+        r="keep(service > 0); derive(old = +(service < 200));"
+        " estimable(model(glm(incidents ~ factor(year) + old, poisson, d)))",
+    ),
     cox(
         "colon-separated-cox",
         "time ~ rx + age + late",
@@ -1745,6 +1755,9 @@ VALIDATIONS = (
     validation("flchain_risks-miscalibrated", "death", against="decile", by="sex"),
     validation("early_risks-rare", "early", against="creatinine", by="sex"),
     validation("visits_risks-by-patient", "good", against="month", controls=_BY_PATIENT),
+    validation(
+        "visits_risks-within-two-sites", "good", against="month", controls=_BY_PATIENT | {"min_sites": 2}
+    ),
     validation("flchain_risks-censored", "death", against="simple", by="sex", time="years", horizon=13),
     validation("rotterdam_risks-censored", "death", against="nodes", by="meno", time="dtime", horizon=3652),
     validation("dnase_risks-censored-tiny-sites", "event", by="trt", time="time", horizon=168),
@@ -1791,3 +1804,13 @@ STROKE = {
     )
 }
 """A trial's outcomes and subgroups, with one adjustment set. No package has its rows; no test runs them."""
+
+SCREENED = {
+    "ships-separated-poisson": "rows with old above 0",
+    "ships-separated-poisson-tenfold": "rows with old above 0",
+    "stroke-subgroup-5": "rows with STYPE = OTH",
+    # Properties of sites in one half of their range, beside a site with one or two rows.
+    "exam-random-tenfold": "rows with schavg off its commonest value",
+    "ticks-random-large-variance-tenfold": "rows with cHEIGHT off its commonest value",
+}
+"""The labels of the cases that the screening must end, each with the cell that it names."""

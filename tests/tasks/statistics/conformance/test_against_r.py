@@ -1,4 +1,5 @@
-"""On real data, a study gives and releases what R gives on the pooled rows. A refusal is a failure.
+"""On real data, a study gives and releases what R gives on the pooled rows. A refusal is a failure,
+but for the listed cases that the screening ends.
 
 benchmarks/statistics/statistics_conformance.py prints the errors of the same cases.
 """
@@ -6,8 +7,12 @@ benchmarks/statistics/statistics_conformance.py prints the errors of the same ca
 import pandas as pd
 import pytest
 from support.statistics.conformance import R_ANSWERS, analyse, exact_curve, r_answers
-from support.statistics.conformance_cases import ANALYSES, CASES, CURVES, STROKE, rows_of
+from support.statistics.conformance_cases import ANALYSES, CASES, CURVES, SCREENED, STROKE, rows_of
 from support.statistics.conformance_release import MOST_WITHHELD, misses, withheld
+
+import ledgerfed as lf
+
+ANSWERED = {label: case for label, case in CASES.items() if label not in SCREENED}
 
 QUICK = {
     "opt-table-scores",
@@ -16,6 +21,7 @@ QUICK = {
     "bmt-curves-plateau",
     "colon-curves-five-years",
     "ships-exposure",
+    "ships-separated-poisson",
     "bmt-linear-hc1",
     "indo-fixed-site-without-events",
     "opt-random-four-sites",
@@ -81,16 +87,22 @@ def marked(label):
     return pytest.param(CASES[label], marks=marks, id=label)
 
 
-@pytest.mark.parametrize("case", [*map(marked, CASES)])
+@pytest.mark.parametrize("case", [*map(marked, ANSWERED)])
 def test_an_analysis_agrees_with_r(case):
     missed = misses(case, rows_of(case), r_answers()[case.name])
     assert not missed, "\n".join(missed[:20])
 
 
+@pytest.mark.parametrize("case", [marked(label) for label in SCREENED if label in CASES])
+def test_the_screening_ends_a_listed_analysis_and_names_its_cell(case):
+    with pytest.raises(lf.FitError, match=SCREENED[case.label]):
+        analyse(case, rows_of(case))
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("widening", [1, 10])
 def test_a_release_withholds_few_summaries_and_main_terms_of_large_groups(widening):
-    cases = [case for case in CASES.values() if case.widening == widening]
+    cases = [case for case in ANSWERED.values() if case.widening == widening]
     figures = [lacks for case in cases for lacks in withheld(case, analyse(case, rows_of(case))).values()]
     assert len(figures) > 500
     assert sum(figures) <= MOST_WITHHELD * len(figures)
