@@ -64,17 +64,22 @@ def record_exports(name: str, command: Callable[..., None]) -> Callable[..., Non
 
 
 def _note(action: str, name: str, given: Mapping[str, Any], what: str) -> None:
-    from ledgerfed.node.runtime.results import is_members
-    from ledgerfed.store.site_record import note
     from ledgerfed.store.study_folders import is_study, study_name
 
     directory = given["directory"] or (DEFAULT_NODE if DEFAULT_NODE.is_dir() else Path())
     study = study_name(directory) if is_study(directory) else ""
+    if name.startswith("study "):
+        study = given["name"]
     is_exact = bool(given.get("exact")) or EXPORTS[name] == "audit bundle"
-    always = is_exact and is_members(directory)
+    note_export(directory, action, study, what, is_exact=is_exact)
+
+
+def note_export(directory: Path, action: str, study: str, what: str, *, is_exact: bool) -> None:
+    """Write an entry, or warn that it cannot be written."""
+    from ledgerfed.node.runtime.results import is_members
+    from ledgerfed.store.site_record import note
+
     try:
-        note(
-            directory, action, given["name"] if name.startswith("study ") else study, what=what, always=always
-        )
+        note(directory, action, study, what=what, always=is_exact and is_members(directory))
     except StoreError as error:
         say(f"warning: this export is not in the site's record, as {error}", "yellow")

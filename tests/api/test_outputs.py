@@ -170,12 +170,13 @@ def test_a_result_without_redaction_waits_and_is_never_called_redacted(home):
             assert (WAITS in text, "are redacted" in text, "redacted and" in text) == (False, False, False)
 
 
-def test_a_readers_report_of_rules_7_has_no_exact_table(home):
+def test_no_report_of_rules_7_has_an_exact_table(home):
     keep(home, walk := finished(TABLE_ONE, round_to=None))
     exact = NOT_FOR_PUBLICATION.partition(",")[0]
     with serving(home, {"pair": walk}) as app:
-        assert exact in client_of(app, "--exact").get("/studies/pair/report.html").text
-        assert exact not in client_of(app).get("/studies/pair/report.html").text
+        assert exact in client_of(app, "--exact").get("/studies/pair/results?exact=true").text
+        for client in (client_of(app), client_of(app, "--exact")):
+            assert exact not in client.get("/studies/pair/report.html").text
 
 
 def test_a_refused_result_says_everywhere_that_it_was_not_released(home):

@@ -40,8 +40,8 @@ def served(walk, tmp_path, empty_store):
         yield client, path, issued
 
 
-def stage_four(client, path, key):
-    result = client.get(f"{path}/results/table1", headers=key).json()["result"]
+def stage_four(client, path, key, query=""):
+    result = client.get(f"{path}/results/table1{query}", headers=key).json()["result"]
     return result["released"], result["rows"][-1][:4]
 
 
@@ -58,8 +58,11 @@ def test_a_key_reads_released_tables_unless_it_is_issued_for_exact_totals_and_sa
     (tmp_path / "readers.json").write_text(json.dumps(stored))
     earlier = {"Authorization": "Bearer earlier"}
     for key in (inner, earlier):
-        assert stage_four(client, path, key) == (False, ["stage", "IV", "all", 2])
-        assert NOT_FOR_PUBLICATION in client.get("/results", headers=key).text.replace("&#39;", "'")
+        assert stage_four(client, path, key) == (True, ["stage", "IV", "all", None])
+        assert stage_four(client, path, key, "?exact=true") == (False, ["stage", "IV", "all", 2])
+        assert NOT_FOR_PUBLICATION in client.get("/results?exact=true", headers=key).text.replace(
+            "&#39;", "'"
+        )
         assert client.get(f"{path}/rounds/1/evidence", headers=key).status_code == 200
     assert "stage,IV,all,,," in client.get(f"{path}/results/table1.csv", headers=outer).text
     assert RELEASED in client.get("/results", headers=outer).text
@@ -87,19 +90,21 @@ def test_no_route_gives_such_a_key_an_exact_total(served, walk):
     values["model_hash"] = to_hex(walk.standing.model.hash())
     routes = [route for route in client.app.openapi()["paths"] if not route.endswith("/events")]
 
-    def leaking(key):
+    def leaking(key, query=""):
         asked = (re.sub(r"{(\w+)}", lambda part: values.get(part[1], "1"), route) for route in routes)
-        answers = {one: client.get(one, headers=key) for one in asked}
+        answers = {one: client.get(one + query, headers=key) for one in asked}
         assert sum(one.status_code == 200 for one in answers.values()) > 30
         return {one.removeprefix(path) for one, got in answers.items() if any(x in got.text for x in exact)}
 
-    assert leaking(issued("auditor", "--exact")[0]) >= {
+    assert leaking(auditor := issued("auditor", "--exact")[0], "?exact=true") >= {
         "/results",
         "/results/table1.csv",
         "/rounds/1/evidence",
     }
     fixed = {"/docs", "/openapi.json"}  # their examples are of the same generated rows
-    assert leaking(issued("journal")[0]) - fixed == set()
+    for query in ("", "?exact=true"):
+        assert leaking(issued(f"journal{len(query)}" if query else "journal")[0], query) - fixed == set()
+    assert [route for route in leaking(auditor) if "results" in route] == []
     assert (
         "reader:"
         in json.loads((client.app.state.desk.settings.workspace / "readers.json").read_text())["journal"]

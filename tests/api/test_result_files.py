@@ -98,7 +98,7 @@ def test_every_role_gets_the_figures_and_the_document_of_a_readers_pages(site, s
         assert [getattr(site, role).get(file).content for file in files] == wanted, role
     assert (entries(site.home)[-1]["action"], entries(site.home)[-1]["study"]) == ("download", study)
     if study == "trial":  # the exact curves are others, and so the comparison above can fail
-        assert plots(site.custodian.get(pages[0]).text) != plots(shown)
+        assert plots(site.custodian.get(f"{pages[0]}?exact=true").text) != plots(shown)
         assert text.index("Life table of survival") > text.index("hazard ratio")
 
 
@@ -165,7 +165,7 @@ def test_the_audit_report_says_where_to_get_a_bundle(tmp_path):
     (sites.home(HERE) / "site.toml").write_text(f'url = "{ORIGIN}"')
     with serving(sites.home(HERE), {"one": walk}) as app:
         report = client_of(app, *ROLES["researcher"]).get("/studies/one/report.html").text
-    assert ("get the audit bundle from the author" in report, "came with" in report) == (True, False)
+    assert ("stays in the author's node" in report, "came with" in report) == (True, False)
 
 
 @pytest.mark.slow

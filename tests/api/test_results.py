@@ -68,15 +68,15 @@ def words(page):
 def test_the_resources_and_the_page_have_the_certified_tables(serve, pages):
     study = study_of(finished_walk())
     client, path = serve(finished_walk())
-    answer, wanted = client.get(f"{path}/results").json(), study.results(namer(NAMES)).document()
+    answer, wanted = client.get(f"{path}/results?exact=true").json(), study.results(namer(NAMES)).document()
     tables = wanted.pop("results")
     assert ({key: answer[key] for key in wanted}, answer["items"]) == (wanted, tables)
-    assert pages(client, f"{path}/results?limit=4") == [tables[:4], tables[4:]]
+    assert pages(client, f"{path}/results?limit=4&exact=true") == [tables[:4], tables[4:]]
     assert (answer["state"], answer["awaited"], answer["round"]) == ("finished", [], answer["sums"])
     assert [member["size"] for member in answer["members"]] == [256, 128, 256, 64, 128]
-    assert client.get(f"{path}/results/hazard").json()["result"] == answer["items"][4]
-    page = client.get("/results")
-    links = re.findall('href="([^"]*.csv)"', page.text)
+    assert client.get(f"{path}/results/hazard?exact=true").json()["result"] == answer["items"][4]
+    page = client.get("/results?exact=true")
+    links = re.findall(r'href="([^"]*.csv\?exact=true)"', page.text)
     tables = [csv_of(shown) for shown in study.tables(namer(NAMES)).values() if shown.rows]
     assert [client.get(link).text for link in links] == tables
     assert page.text.count('<svg class="plot"') == 4

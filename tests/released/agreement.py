@@ -12,6 +12,9 @@ WORDS = frozenset({"detail", "notes", "sections", "remedy", "leaves", "how_often
 
 
 def run(*arguments):
+    """Return the answer of today's command. Of `results`, it asks for what earlier releases gave: all."""
+    if arguments[0] == "results" and "--release" not in arguments:
+        arguments = (*arguments, "--exact")
     ended = called(*map(str, arguments), "--json")
     assert ended.code == 0, ended.err
     return ended.document

@@ -209,7 +209,7 @@ def require_pooled_hazards(folder, study):
     terms = pd.DataFrame({"treated": rows["arm"] == "treated", "age": rows["age"]}).astype(float)
     pooled = sm.PHReg(rows["days"], terms, rows["dead"] == "yes", strata=rows["site"], ties="efron").fit()
     for name in (FOUNDER, "south"):
-        ours = lf.open(folder / name, study=study).results["hazards"].params
+        ours = lf.open(folder / name, study=study, exact=True).results["hazards"].params
         assert ours.to_numpy() == pytest.approx(pooled.params, abs=1e-5)
 
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from ledgerfed.cli import options
+from ledgerfed.cli.exports import note_export
 from ledgerfed.cli.output import emit
 from ledgerfed.display.shell import shell_words
 from ledgerfed.display.text import visible
@@ -41,6 +42,7 @@ def study_release(
     Example: ledgerfed study release aspirin odds  # One of them
     """
     from ledgerfed.node.runtime.storage.directory import require_founded
+    from ledgerfed.store.site_record import EXPORT
     from ledgerfed.tasks.statistics.outputs import decide_output, output_named, site_outputs
 
     require_founded(directory)
@@ -56,6 +58,9 @@ def study_release(
         outputs = [output_named(directory, name, result)]
     else:
         outputs = [decide_output(directory, name, result, digest, releases=not refuse)]
+    if outputs and digest is None:  # the reasons have exact counts
+        what = "exact counts of output checking, to the terminal"
+        note_export(directory, EXPORT, name or "", what, is_exact=True)
     lines = []
     for output in outputs:
         state = f"is {output.state} by {output.decision.person}" if output.decision else "waits for a release"

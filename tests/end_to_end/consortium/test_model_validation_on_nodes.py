@@ -59,7 +59,7 @@ def approve_and_wait(sites, study, files):
         sites.hear(name, "proposed", study)
         sites.done(name, "study", "approve", study, *words, "--yes")
     sites.hear("south", "converged", study)
-    return lf.consortium(sites.home("south")).studies[study].shown()[-1]
+    return lf.consortium(sites.home("south")).studies[study].open(exact=True).shown()[-1]
 
 
 def test_one_table_under_secure_aggregation(sites):

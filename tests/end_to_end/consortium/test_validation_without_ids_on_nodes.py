@@ -56,7 +56,7 @@ def test_no_new_patient_is_said_to_have_been_in_the_training(tmp_path):
         run("risk", "survey")
         name = at["north"].studies["risk"].validate("later").name
         run(name, "later")
-        shown = at["south"].studies[name].shown()[-1]
+        shown = at["south"].studies[name].open(exact=True).shown()[-1]
         reaches = {one.study: one.reach for one in at["south"].withdraw("P70007", wait=0).studies}
 
     assert shown.inputs == {"not in training": 3 * LATER, "perhaps in training": LATER, "all": 4 * LATER}

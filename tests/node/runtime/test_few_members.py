@@ -88,7 +88,10 @@ def test_two_sites_get_the_pooled_fit_from_hidden_updates_and_are_told_once(tmp_
         ok("audit", "report", "--dir", "south", "-o", "report.html")
 
     for name in ("north", "south"):
-        assert max(fit_errors(lf.open(name).results["deaths"], pooled_glm(rows, MODEL, "binomial"))) < 0.01
+        assert (
+            max(fit_errors(lf.open(name, exact=True).results["deaths"], pooled_glm(rows, MODEL, "binomial")))
+            < 0.01
+        )
     assert "no fault is tolerated" in Path("report.html").read_text()
 
 

@@ -104,7 +104,9 @@ def test_json_files_rest_and_the_page_have_the_same_parts_and_keep_names_as_text
     (home / "key.json").write_text("{}")
     (home / STATISTICS).mkdir()
     (home / STATISTICS / MODEL).write_bytes(encode_model(walk.standing.model))
-    said = json.loads(called("results", "--dir", str(home), "--json", "--csv", str(tmp_path / "out")).out)
+    said = json.loads(
+        called("results", "--dir", str(home), "--exact", "--json", "--csv", str(tmp_path / "out")).out
+    )
     parts = {f"{one['name']}.{part['name']}": part for one in said["results"] for part in one["parts"]}
     assert [*parts] == ["curves.at_times", "curves.medians", "fit.flow", "fit.heterogeneity", "fit.balance"]
     for name, part in parts.items():
@@ -115,8 +117,8 @@ def test_json_files_rest_and_the_page_have_the_same_parts_and_keep_names_as_text
     with TestClient(
         create_app(Settings(workspace=home)), "http://localhost", client=("127.0.0.1", 1)
     ) as client:
-        assert client.get(f"{path}/results").json()["items"] == said["results"]
-        page = client.get("/results").text
+        assert client.get(f"{path}/results?exact=true").json()["items"] == said["results"]
+        page = client.get("/results?exact=true").text
     assert MARKUP not in page
     shown = dict(map(unescape, pair) for pair in re.findall("(?s)<h3>(.*?)</h3>(.*?)</table>", page))
     for part in parts.values():

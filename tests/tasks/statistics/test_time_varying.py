@@ -130,7 +130,7 @@ def test_real_nodes_give_the_fit_of_r_and_the_tests_of_table_one(tmp_path, monke
         for node in nodes:
             node.expect(lambda line: line["event"] == "converged", 600)
 
-    results, case = lf.open("south").results, CASES["heart-time-varying"]
+    results, case = lf.open("south", exact=True).results, CASES["heart-time-varying"]
     errors = deviations(case, results["intervals"], r_answers()[case.name])
     assert [str(error) for error in errors if error.is_miss] == []
     assert "172 rows of 103 patients from 3 of 3 sites, 75 patients" in results["intervals"].summary()

@@ -53,8 +53,9 @@ def test_python_text_csv_rest_page_and_report_have_the_simulations_result(tmp_pa
     assert refusal(Path("bundle.zip")) is None
     public = exact.release()
     assert public.table[["auroc_within", "against_within", "gain_within"]].notna().all(axis=None)
-    pd.testing.assert_frame_equal(lf.open("site0").results["check"].table, exact.table)
-    assert "\n".join(exact.headline) in run("results", *home).out
+    pd.testing.assert_frame_equal(lf.open("site0", exact=True).results["check"].table, exact.table)
+    pd.testing.assert_frame_equal(lf.open("site0").results["check"].table, public.table)
+    assert "\n".join(exact.headline) in run("results", "--exact", *home).out
     run("results", "--release", "--csv", "paper", *home)
     pd.testing.assert_frame_equal(pd.read_csv("paper/check.csv"), public.table)
     (document,) = run("results", "--release", "--json", *home).document["results"]

@@ -64,7 +64,7 @@ def assert_pooled(sites, rows, survivors):
     pooled = sm.PHReg(rows["days"], rows[["age"]], rows["dead"], strata=rows["site"], ties="efron").fit()
     tolerance = 0.001 * pooled.bse[0]  # the accuracy that docs/measurements/statistics.md states
     for name in survivors:
-        fit = lf.open(sites.home(name) / "studies" / "liver-2").results["survival"]
+        fit = lf.open(sites.home(name) / "studies" / "liver-2", exact=True).results["survival"]
         np.testing.assert_allclose([fit.params, fit.bse], [pooled.params, pooled.bse], atol=tolerance)
 
 

@@ -9,7 +9,8 @@ from support.statistics.repeated_visits import SITES, patients, repeated
 import ledgerfed as lf
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.node.runtime.results import study_in
-from ledgerfed.sdk.outputs import decide_output, site_outputs, with_held_results
+from ledgerfed.node.runtime.screening import Tier, screen_study
+from ledgerfed.tasks.statistics.outputs import decide_output, site_outputs
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(1200)]
 PLAN = """
@@ -51,7 +52,6 @@ def test_both_are_held_and_the_released_one_does_not_tell_what_the_refused_one_f
             lf.consortium(sites.home("south")).studies[study].wait(timeout=900)
 
     home = sites.home("south")
-    (home / "site.toml").write_text('url = "https://node.example"')
     outputs = {(output.study, output.result.name): output for output in site_outputs(home)}
     assert outputs.keys() == {(study, name) for study in LIMITS for name in ("main", "probe")}
     assert "It has 160 patients, and 'probe' has 159 patients" in outputs["finds", "main"].reasons[0]
@@ -62,13 +62,13 @@ def test_both_are_held_and_the_released_one_does_not_tell_what_the_refused_one_f
     for study in LIMITS:
         folder = home / "studies" / study
         exact = study_in(folder, read_federation_file(folder / FOUNDED).config)
-        results = with_held_results(folder, exact).results(str)
+        results = screen_study(folder, exact, Tier.OUTSIDE).results(str)
         assert not results.named("probe")[1].rows
         read[study] = results.named("main")[1].lines(has_all_notes=True)
         assert results.named("main")[1].rows
     assert read["finds"] == read["misses"]
 
     here = "--study", "finds", "--dir", str(home)
-    assert "more or fewer" in called("results", *here).out
+    assert "more or fewer" in called("results", "--exact", *here).out
     released = called("results", "--release", *here)
-    assert ("more or fewer" in released.out, "more or fewer" in released.err) == (False, True)
+    assert ("more or fewer" in released.out, "it was not released" in released.out) == (False, True)
