@@ -52,7 +52,8 @@ def test_python_text_csv_rest_page_and_report_have_the_simulations_result(tmp_pa
     assert run("audit", "verify", "bundle.zip", "--json").document["passed"]
     assert refusal(Path("bundle.zip")) is None
     public = exact.release()
-    assert public.table[["auroc_within", "against_within", "gain_within"]].notna().all(axis=None)
+    lacks_within = public.table[["auroc_within", "against_within", "gain_within"]].isna().any(axis=1)
+    assert public.table["group"][lacks_within].tolist() == ["in the training"]  # it has only three sites
     pd.testing.assert_frame_equal(lf.open("site0", exact=True).results["check"].table, exact.table)
     pd.testing.assert_frame_equal(lf.open("site0").results["check"].table, public.table)
     assert "\n".join(exact.headline) in run("results", "--exact", *home).out
