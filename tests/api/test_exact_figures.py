@@ -1,5 +1,6 @@
 """On a node without a `site.toml`: exact figures are asked for and recorded, and flagged results are held."""
 
+import re
 import shlex
 import shutil
 from functools import cache
@@ -23,7 +24,6 @@ pytestmark = pytest.mark.ci
 ALL = {"name": "all", "kind": "glm", "family": "gaussian", "formula": "days ~ arm"}
 FEWER = ALL | {"name": "fewer", "subset": "age < 99"}
 ROWS = trial().fillna({"age": 60}).assign(age=lambda rows: rows["age"].mask(rows.index == 0, 99))
-EXACT = "679 rows"
 WAITS = "custodian has checked and released it"
 
 
@@ -33,10 +33,15 @@ def pair():
     return walk_of([ALL, FEWER], rows=ROWS, keep_patients=True).finish()
 
 
-@cache
-def figure():
-    """Return the first digits of a coefficient of the model `all`, which a release has too."""
-    return repr(study_of(pair()).tables(str)["all"].rows[0][1])[:5]
+def has_count(text, count=679):
+    """Return whether a text says that a result has so many rows; the model `fewer` has 679."""
+    return bool(re.search(rf'{count} rows|"rows_used": ?{count}', text))
+
+
+def has_figure(text):
+    """Return whether a text has the intercept of the model `all`: as people read it, or with all digits."""
+    table = study_of(pair()).results(str).named("all")[1]
+    return table.readable.rows[0][1].split()[0] in text or repr(table.rows[0][1])[:8] in text
 
 
 @pytest.fixture(scope="module")
@@ -77,13 +82,13 @@ def recorded(home):
 
 def test_a_member_sees_rounded_results_that_are_not_held_until_it_asks_for_exact_ones(home):
     printed = results(home, "--study", "pair", "--details")
-    assert (EXACT in printed, WAITS in printed, figure() in printed) == (False, False, True)
+    assert (has_count(printed), WAITS in printed, has_figure(printed)) == (False, False, True)
     assert ("until `ledgerfed study release`" in printed, "--exact gives" in printed) == (True, True)
     member = lf.open(home, study="pair")
     assert (member.results["fewer"].nobs, member.status["fewer"]) == (680, "done")
     assert not (home / FILE).exists()
 
-    assert EXACT in results(home, "--study", "pair", "--exact")
+    assert has_count(results(home, "--study", "pair", "--exact"))
     assert lf.open(home, study="pair", exact=True).results["fewer"].nobs == 679
     assert lf.consortium(home).studies["pair"].open(exact=True).results["fewer"].nobs == 679
     assert recorded(home) == ["exact results, to the terminal", *["exact results, to Python"] * 2]
@@ -99,13 +104,13 @@ def test_pages_and_rest_give_exact_figures_only_when_asked_by_those_with_the_rig
             client = client_of(app, *options, name=f"person{number}")
             for way in (f"{path}/fewer", "/studies/pair/results", "/studies/pair/overview"):
                 text = client.get(way).raise_for_status().text
-                assert (EXACT in text, WAITS in text, "About 680 rows" in text) == (False, False, True), way
+                assert (has_count(text), WAITS in text, has_count(text, 680)) == (False, False, True), way
             assert "/studies/pair/results?exact=true" in client.get("/studies/pair/results").text
             assert len(entries(home)) == 3 * number
 
-            assert EXACT in client.get(f"{path}/fewer?exact=true").text
+            assert has_count(client.get(f"{path}/fewer?exact=true").text)
             page = client.get("/studies/pair/results?exact=true")
-            assert (EXACT in page.text, "fewer.csv?exact=true" in page.text) == (True, True)
+            assert (has_count(page.text), "fewer.csv?exact=true" in page.text) == (True, True)
             assert page.headers["cache-control"] == "no-store"
             assert client.get(path.replace("results", "rounds/1/evidence")).is_success
             noted = [(entry["person"], entry["what"].endswith(" (exact)")) for entry in entries(home)[-3:]]
@@ -127,13 +132,13 @@ def test_a_flagged_result_is_held_on_every_way_out_until_it_is_released(home):
             yield from (member.get(way).text for way in (f"{path}.html", "/studies/pair/report.html"))
             yield results(home, "--study", "pair", "--release")
 
-        assert {(WAITS in text, figure() in text) for text in ways_out()} == {(True, False)}
+        assert {(WAITS in text, has_figure(text)) for text in ways_out()} == {(True, False)}
         for exact in (False, True):
             with pytest.raises(lf.FitError, match=WAITS):
                 lf.open(home, study="pair", exact=exact).results["all"].release()
 
         release(home, "pair", "all")
-        assert all(figure() in text for text in ways_out())
+        assert all(has_figure(text) for text in ways_out())
         assert reader.get(f"{path}/fewer").json()["result"]["status"] == "held"
     assert "Released: " in lf.open(home, study="pair").results["all"].release().summary()
     assert recorded(home)[-2:] == ["exact counts of output checking, to the terminal", "all"]
@@ -142,15 +147,15 @@ def test_a_flagged_result_is_held_on_every_way_out_until_it_is_released(home):
 def test_a_federation_outside_a_consortium_holds_and_releases_too(lone):
     path = f"/v1/federations/0x{pair().federation.contract.hex()}/results/all"
     with TestClient(create_app(Settings(workspace=lone)), "http://10.0.0.1") as stranger:
-        assert (figure() in results(lone, "--release"), figure() in stranger.get(path).text) == (False, False)
+        assert (has_figure(results(lone, "--release")), has_figure(stranger.get(path).text)) == (False, False)
         release(lone, pair().config.name, "all")
-        assert (figure() in results(lone, "--release"), figure() in stranger.get(path).text) == (True, True)
+        assert (has_figure(results(lone, "--release")), has_figure(stranger.get(path).text)) == (True, True)
 
 
 def test_damaged_releases_hold_everything_from_others_and_nothing_from_the_member(lone):
     (lone / "releases.json").write_text("[1]")
     printed = results(lone)
-    assert (figure() in printed, "is damaged" in printed) == (True, True)
+    assert (has_figure(printed), "is damaged" in printed) == (True, True)
     assert "is damaged" in called("results", "--release", "--dir", str(lone)).err
 
 
@@ -158,10 +163,10 @@ def test_a_bundle_is_rounded_by_default_and_gives_others_no_flagged_result(tmp_p
     write_bundle(pair().history(), bundle := tmp_path / "bundle.zip")
     for command in (("results", "--bundle"), ("audit", "verify", "--details"), ("audit", "verify", "--json")):
         usual, exact = (called(*command, str(bundle), *flags).out for flags in ((), ("--exact",)))
-        assert (EXACT in usual, figure() in usual, EXACT in exact) == (False, True, True), command
+        assert (has_count(usual), has_figure(usual), has_count(exact)) == (False, True, True), command
     called("audit", "verify", str(bundle), "--exact", "--report", str(report := tmp_path / "report.html"))
     for text in (report.read_text("utf-8"), called("results", "--bundle", str(bundle), "--release").out):
-        assert (WAITS in text, figure() in text) == (True, False)
+        assert (WAITS in text, has_figure(text)) == (True, False)
 
 
 def test_no_interface_writes_a_members_file_into_a_release(lone, tmp_path):
