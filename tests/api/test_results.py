@@ -86,7 +86,7 @@ def test_the_resources_and_the_page_have_the_certified_tables(serve, pages):
     assert client.get(path).json()["federation"]["task"] == "statistics"
     for wrong, detail in (
         (f"{path}/results/nothing", "no table 'nothing'; choose one of 'table1', 'survival'"),
-        (f"{path}/results/twice.csv", "'twice' has no table: the term 'twin'"),
+        (f"{path}/results/twice.csv?exact=true", "'twice' has no table: the term 'twin'"),
         (f"{path}/rounds/1/coefficients", "computes statistics, and has no risk model; see results"),
         ("/v1/forecasts", "computes statistics, and has no forecasts or risks; see results"),
     ):

@@ -64,7 +64,8 @@ def test_two_studies_that_are_one_patient_apart_are_held_until_one_is_released(t
                     typed("results", "--study", study, "--release").out,
                     (tmp_path / "report.html").read_text("utf-8"),
                 ]
-                shows = {f"{figures[study]:.4g}" in text for text in texts}
+                as_read, as_json = f"{figures[study]:.4g}", f"{figures[study]:.6f}"[:6]
+                shows = {as_read in text or as_json in text for text in texts}
                 assert {WAITS not in text for text in texts} == shows
                 return shows
 
