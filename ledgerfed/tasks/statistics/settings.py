@@ -20,6 +20,7 @@ from ledgerfed.protocol.statistics.analysis_plan import (
 )
 from ledgerfed.protocol.statistics.plan_words import (
     name_column,
+    screening_in_words,
 )
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.protocol.versions import RULES, RULES_8
@@ -98,6 +99,8 @@ def disclosure_in_words(plan: AnalysisPlan) -> Iterator[str]:
     if plan.rule_set.opens_all_cells:
         yield "members and holders of an audit bundle see exact totals, however few rows stand behind them"
         yield release_in_words(plan)
+        if plan.rule_set.screens_cells:
+            yield screening_in_words(plan)
     elif plan.min_cell > 1:
         yield f"cells of fewer than {plan.min_cell} rows are merged before their counts are summed (min_cell)"
     else:
