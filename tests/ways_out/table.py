@@ -1,0 +1,180 @@
+"""Every way out of a node, and who may see the planted patient by it.
+
+A way shows the patient to nobody, unless `SIGHTS` says to whom, what, and why. The walk must find exactly
+that: no more, which would be a leak, and no less, which would mean that its search is blind.
+"""
+
+from dataclasses import dataclass
+from enum import Enum
+
+from ways_out.search import Trace
+from ways_out.studies import STUDIES, WAITING
+
+
+class Reader(Enum):
+    """Who gets something. All keys are those of the patient's own site."""
+
+    NOBODY = "a caller without a key"
+    READER = "a reader's key"
+    RESEARCHER = "a researcher's key"
+    SERVICE_KEY = "a key with --service"
+    EXACT_KEY = "a key with --exact"
+    CUSTODIAN = "a custodian's key"
+    OWN_SITE = "the account of the patient's own site"
+    PARTNER = "the account of a partner site"
+    SERVICE = "the account of the linked study's service, whose user the patient is"
+    AUDITOR = "an auditor who was given the bundle"
+    IT = "whoever reads logs and mails"
+
+
+@dataclass(frozen=True)
+class Run:
+    """How the walk runs a command line: as each of these readers, once for each of these studies."""
+
+    studies: tuple = ("",)
+    readers: tuple = (Reader.OWN_SITE, Reader.PARTNER)
+
+
+_STATISTICS = ("rare", "apart", "risk-validation")
+_AT_HOME = (Reader.OWN_SITE,)
+_AUDITOR = (Reader.AUDITOR,)
+_ALL_SITES = (Reader.OWN_SITE, Reader.PARTNER, Reader.SERVICE)
+
+COMMANDS = {
+    # Results. Each line is run in a site's directory, and what it writes below {out} is searched too.
+    "results --study {study} --details --csv {out}": Run(STUDIES),
+    "results --study {study} --json": Run(STUDIES, _ALL_SITES),
+    "results --study {study} --exact --details --csv {out}": Run(_STATISTICS),
+    "results --study {study} --release --csv {out}": Run(_STATISTICS),
+    "results --study {study} --release --json": Run(_STATISTICS),
+    "study release": Run(),
+    "study release --json": Run(),
+    "model --study {study} --details": Run(("risk",)),
+    "model --study {study} --json": Run(("risk",)),
+    "models --study {study} --json": Run(("forecast", "network")),
+    "models --study {study} --history": Run(("network",)),
+    "models --study {study} --export {root}/kept/{site}.json": Run(("risk",)),
+    "validate {root}/kept/{site}.json {table} --target died --release --csv {out}": Run(),
+    "predict --study {study} --details --output {out}/risks.csv": Run(("risk",)),
+    "predict {root}/linked/users.csv --study {study} --json": Run(("linked",), (Reader.SERVICE,)),
+    "forecast --study {study} --details --output {out}/forecasts.csv": Run(("forecast",)),
+    "accuracy --study {study}": Run(("forecast",)),
+    # What is made to be handed on.
+    "audit report --study {study} --output {out}/report.pdf": Run(STUDIES, _AT_HOME),
+    "audit report --study {study} --output {out}/report.html --json": Run(("rare",), (Reader.PARTNER,)),
+    "audit export --study {study} --output {root}/kept/{study}.zip": Run(STUDIES, _AT_HOME),
+    "audit hashes --study {study}": Run(("rare",)),
+    "audit verify {root}/kept/{study}.zip --details --report {out}/report.html": Run(STUDIES, _AUDITOR),
+    "results --bundle {root}/kept/{study}.zip --json": Run(_STATISTICS, _AUDITOR),
+    "results --bundle {root}/kept/{study}.zip --release --csv {out}": Run(("rare", "apart"), _AUDITOR),
+    "results --bundle {root}/kept/{study}.zip --exact --json": Run(_STATISTICS, _AUDITOR),
+    "init {table} --task risk --target died --members 4 --file {out}/federation.toml": Run(readers=_AT_HOME),
+    "init {readings} --members 4 --file {out}/federation.toml": Run(readers=_AT_HOME),
+    "study propose new {table} --task risk --target died --purpose Learn --dry-run --details": Run(),
+    "study validate risk --name new --dry-run": Run(),
+    "backup {out}/node.backup --passphrase-file {root}/passphrase": Run(readers=_AT_HOME),
+    "backup {out}/node.backup --no-passphrase": Run(),
+    # The state of a node.
+    "status": Run(),
+    "status --study {study} --json": Run(STUDIES),
+    "peers --json": Run(),
+    "motions --json": Run(),
+    "terms --study {study} --json": Run(("risk",)),
+    "config show --study {study} --json": Run(STUDIES),
+    "study list --json": Run(),
+    "study show {study}": Run((*STUDIES, WAITING)),
+    "study show {study} --json": Run((*STUDIES, WAITING)),
+    "study show {study} --data {table}": Run((WAITING,)),
+    "statement show --study {study}": Run(("risk",)),
+    "policy": Run(),
+    "key show": Run(),
+    "key list": Run(),
+    "key sessions": Run(),
+    "key signing": Run(),
+    "site check": Run(readers=_AT_HOME),
+    "site record": Run(readers=_AT_HOME),
+    "withdraw": Run(),
+}
+"""The command lines that the walk runs, in this order."""
+
+IN_THE_STUDIES = ("up", "join", "invite", "approve", "study propose", "study approve", "study validate")
+"""The commands by which the studies were run. What they printed is searched; of `up` and `join`, as the log."""
+FOR_THE_ROUTES = ("serve", "key reader")
+"""The commands by which the routes are reached."""
+
+NOT_RUN = {
+    "it reads no node, and none of the user's tables": (
+        *("demo", "evaluate", "pretrained", "version", "devnet", "relay", "statement template"),
+        *("chain key", "chain init", "chain check"),
+    ),
+    "it reads only tables that its caller names, and shows the figures to that caller": ("simulate", "compare"),
+    "it signs or stores a decision, and reads neither rows nor results": (
+        *("remove", "study decline", "study leave", "study start", "study invite", "chain move"),
+        *("config propose", "owner replace", "owner renounce", "owner propose", "owner accept"),
+        *("policy init", "policy accept", "terms accept", "statement sign", "statement check", "key link"),
+    ),
+    "it writes the bundle of `audit export`, and changes the study for good": ("study close", "audit move"),
+    "it unpacks a backup, which is searched": ("restore",),
+    "it needs a network's client that scores others' models": ("study cross-site",),
+}
+"""The commands that the walk leaves out, by the reason."""
+
+_FEDERATION = "/v1/federations/{federation}"
+_ROUND = _FEDERATION + "/rounds/{round_id}"
+
+
+def _get(paths, below=""):
+    return (f"GET {below}{path}" for path in paths.split())
+
+
+ROUTES = (
+    *_get("/healthz /readyz /v1/node/health /metrics /openapi.json /static/{name} /problems/{code} /docs"),
+    *_get("/sign-in /sign-in/provider /signed-in / /banner /overview /history /peers /search /trail /sums"),
+    *_get("/rounds /rounds/{number} /members/{node} /results /model /report.{ending} /risks /forecasts"),
+    *_get("/studies/{name} /data /data/{name}/codebook /propose /drafts/{name} /drafts/{name}/preview"),
+    *_get("/record /outputs /withdraw"),
+    *_get("/studies /studies/{name} /federations /record /outputs", "/v1"),
+    *_get("/risks /forecasts /forecasts/models /history", "/v1"),
+    *_get("/datasets /datasets/{name} /datasets/{name}/codebook", "/v1"),
+    *_get("/drafts /drafts/{name} /drafts/{name}/preview", "/v1"),
+    *(f"GET {_FEDERATION}", f"GET {_ROUND}"),
+    *_get("/abi /rounds /updates /sums /events /epochs /epochs/{epoch_id} /owner /disputes", _FEDERATION),
+    *_get("/nodes /nodes/{node} /nodes/{node}/reputation /nodes/{node}/statement", _FEDERATION),
+    *_get("/proofs/inclusion /proofs/exclusion /proofs/reputation", _FEDERATION),
+    *_get("/results /results/{result_id} /results/{result_id}.csv /results.{ending}", _FEDERATION),
+    *_get("/results/{result_id}/{name}.svg /models /models/{model_hash} /convergence /network", _FEDERATION),
+    *_get("/audit/trail /audit/events.{ending} /audit/updates.{ending} /bundle", _FEDERATION),
+    *_get("/updates /updates/{update_id} /scores /certificate /certificates /manifest /evidence", _ROUND),
+    *_get("/model /weights /coefficients /validation /modalities /export /figures/{name}.svg", _ROUND),
+    *("POST /sign-in", "DELETE /sign-in", "POST /v1/risks", "POST /v1/linked-risks"),
+    *("POST /propose/form", "POST /propose/preview", "POST /propose/draft"),
+    *("POST /v1/drafts", "PUT /v1/drafts/{name}", "DELETE /v1/drafts/{name}"),
+    *("POST /v1/drafts/{name}/check", "POST /v1/drafts/{name}/return", "POST /v1/datasets/{name}/codebook"),
+    *("POST /studies/{name}", "POST /v1/studies", "POST /v1/releases", "POST /v1/withdrawals"),
+    *(
+        f"POST /v1/studies/{{name}}/{action}"
+        for action in (
+            *("check", "approval", "decline", "start", "invitations", "removals", "close", "continuation"),
+            *("terms", "validation", "validation/check"),
+        )
+    ),
+)
+"""The routes that the walk asks for. One that takes `exact` is also asked as the way "ROUTE?exact"."""
+
+ONLY_REFUSED = {}
+"""The routes of which the walk gets only refusals, by the reason."""
+
+LOG, MAIL, DISK = "a node's log", "a mail", "the files of a node"
+
+
+@dataclass(frozen=True)
+class Sight:
+    """By these ways, these readers see these traces of the patient, and `why` that is right."""
+
+    ways: tuple
+    readers: tuple
+    traces: Trace
+    why: str
+
+
+SIGHTS = ()
