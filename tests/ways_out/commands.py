@@ -11,7 +11,7 @@ from typer.main import get_command
 
 from ledgerfed.cli.app import app
 from ways_out.findings import Finding
-from ways_out.table import COMMANDS
+from ways_out.table import COMMANDS, files_of
 
 
 @cache
@@ -47,7 +47,7 @@ def run_lines(lines, reader, root, site):
 
             ended, source = called(*words), f"{site}: {shlex.join(words)}"
             yield Finding(line, reader, source, (ended.out + ended.err).encode(), ended.code == 0)
-            yield from files_in(out, line, reader, source)
+            yield from files_in(out, files_of(line), reader, source)
 
 
 def files_in(folder, way, reader, source):

@@ -2,6 +2,7 @@
 
 Each number has eight digits, in a unit that makes it so. No port, block number or coordinate is that large,
 so a search can take even its first three digits for the patient's.
+None is close to a time of the survival curves' grid.
 """
 
 import numpy as np
@@ -15,14 +16,14 @@ PATIENTS_A_SITE, DAYS = 100, 120
 
 ID = "MRN-TELLING"
 DIAGNOSIS = "Erdheim-Chester"
-AGE = 54_391_327
-"""In minutes: 103 years. Everybody else is under 90."""
+AGE = 55_391_327
+"""In minutes: 105 years. Everybody else is under 90."""
 VIRAL_LOAD = 73_418_529
 DEATH = 41_736_583
 """In seconds after admission."""
 READING = 68_257_941
 """The newest value of the patient's series."""
-COST = 11_375_942
+COST = 12_675_942
 """Everybody else has cost about 85 million."""
 NUMBERS = AGE, VIRAL_LOAD, DEATH, READING, COST
 RANGES = {
@@ -61,6 +62,11 @@ def mean_costs():
     """Return the mean of all sites' patients, and the same without the planted one."""
     everybody = pd.concat(map(patients, SITES))
     return everybody.cost.mean(), everybody.cost[everybody.patient_id != ID].mean()
+
+
+def share_in_arm():
+    """Return the patient's share of the treated, which is that of the patients with HIV."""
+    return 1 / sum((patients(site).arm == "treated").sum() for site in SITES)
 
 
 def readings(site):

@@ -41,7 +41,9 @@ _QUERIES = {
 def served_routes():
     """Return the parameters of each route that the server has, by method and path."""
     return {
-        f"{method.upper()} {path}": {parameter["name"]: parameter for parameter in about.get("parameters", ())}
+        f"{method.upper()} {path}": {
+            parameter["name"]: parameter for parameter in about.get("parameters", ())
+        }
         for path, methods in bare_app().openapi()["paths"].items()
         for method, about in methods.items()
     }
@@ -166,7 +168,9 @@ def _ask(server, reader, way, address, body=None):
         is_endless = answer.headers.get("content-type", "").startswith("text/event-stream")
         content = _until_a_block(answer) if is_endless else answer.read()
     assert answer.status_code not in (429, 500), (server.place, reader, address, content)
-    return Finding(way, reader, f"{server.place}: {address}", content, answer.is_success, str(answer.headers).encode())
+    return Finding(
+        way, reader, f"{server.place}: {address}", content, answer.is_success, str(answer.headers).encode()
+    )
 
 
 def _until_a_block(stream):
@@ -192,7 +196,10 @@ def draft_a_study(server):
     yield from _send(server, "POST /v1/datasets/{name}/codebook", {"entries": entries}, name="patients")
 
     about = {"purpose": "Learn", "data": "patients"}
-    plan = {"analyses": [{"columns": ["weight"], "by": "arm"}], "columns": {"weight": {"low": "30", "high": "300"}}}
+    plan = {
+        "analyses": [{"columns": ["weight"], "by": "arm"}],
+        "columns": {"weight": {"low": "30", "high": "300"}},
+    }
     for route in ("POST /propose/form", "POST /propose/preview", "POST /propose/draft"):
         yield from _send(server, route, about | {"name": "form", "plan": plan})
     draft = about | {"name": "draft", "task": "statistics", "plan": COLUMNS + APART}

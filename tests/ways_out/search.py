@@ -27,9 +27,20 @@ class Trace(Flag):
     """The diagnosis, or a number of the patient's record."""
     MEAN = auto()
     """The mean cost of all patients, or of all others. The two together give the patient's cost."""
+    COUNT = auto()
+    """That exactly one of the treated has HIV."""
+    RARITY = auto()
+    """That one or two patients have HIV."""
 
 
-_WORDS = {patient.ID: Trace.ID, patient.DIAGNOSIS: Trace.VALUE}
+_PERCENT = 100 * patient.share_in_arm()
+_WORDS = {
+    patient.ID: Trace.ID,
+    patient.DIAGNOSIS: Trace.VALUE,
+    f"1 ({_PERCENT:.2f})": Trace.COUNT,
+    str(_PERCENT)[2:12]: Trace.COUNT,
+    "hiv = yes are of only one or two": Trace.RARITY,
+}
 _NUMBERS = dict.fromkeys(patient.NUMBERS, Trace.VALUE) | dict.fromkeys(patient.mean_costs(), Trace.MEAN)
 _COARSEST = 100_000
 """A number that is rounded to this unit keeps three digits, and still counts as the patient's."""
@@ -56,8 +67,9 @@ def traces_in(content: bytes) -> Trace:
         found |= traces_in(part)
 
     text = html.unescape(content.decode(errors="replace"))
+    lower_case = text.lower()
     for word, trace in _WORDS.items():
-        if word.lower() in text.lower():
+        if word.lower() in lower_case:
             found |= trace
     spelled = {match for spelling in _SPELLINGS for match in spelling.findall(text)}
     for number, trace in _NUMBERS.items():
@@ -77,7 +89,9 @@ def _is_spelling_of(number, spelling):
 def _as_bytes(number):
     """Return a number in 64 bits. Among so many hashes, 32 bits would be found by chance."""
     whole = round(number)
-    return *(struct.pack(f"{order}d", number) for order in "<>"), *(struct.pack(f"{order}q", whole) for order in "<>")
+    return *(struct.pack(f"{order}d", number) for order in "<>"), *(
+        struct.pack(f"{order}q", whole) for order in "<>"
+    )
 
 
 def _parts_of(content):

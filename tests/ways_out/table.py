@@ -24,7 +24,7 @@ class Reader(Enum):
     PARTNER = "the account of a partner site"
     SERVICE = "the account of the linked study's service, whose user the patient is"
     AUDITOR = "an auditor who was given the bundle"
-    IT = "whoever reads logs and mails"
+    ADDRESSEE = "whoever gets the site's mails"
 
 
 @dataclass(frozen=True)
@@ -97,21 +97,25 @@ COMMANDS = {
 }
 """The command lines that the walk runs, in this order."""
 
-IN_THE_STUDIES = ("up", "join", "invite", "approve", "study propose", "study approve", "study validate")
-"""The commands by which the studies were run. What they printed is searched; of `up` and `join`, as the log."""
-FOR_THE_ROUTES = ("serve", "key reader")
-"""The commands by which the routes are reached."""
+IN_THE_STUDIES = ("invite", "approve", "study propose", "study approve", "study validate")
+"""The commands by which the studies were run. What they have printed is searched."""
+SERVERS = ("up", "join", "serve")
+"""What these print is searched as `LOG`."""
 
 NOT_RUN = {
     "it reads no node, and none of the user's tables": (
         *("demo", "evaluate", "pretrained", "version", "devnet", "relay", "statement template"),
         *("chain key", "chain init", "chain check"),
     ),
-    "it reads only tables that its caller names, and shows the figures to that caller": ("simulate", "compare"),
+    "it reads only tables that its caller names, and shows the figures to that caller": (
+        "simulate",
+        "compare",
+    ),
     "it signs or stores a decision, and reads neither rows nor results": (
         *("remove", "study decline", "study leave", "study start", "study invite", "chain move"),
         *("config propose", "owner replace", "owner renounce", "owner propose", "owner accept"),
-        *("policy init", "policy accept", "terms accept", "statement sign", "statement check", "key link"),
+        *("policy init", "policy accept", "terms accept", "statement sign", "statement check"),
+        *("key link", "key reader"),
     ),
     "it writes the bundle of `audit export`, and changes the study for good": ("study close", "audit move"),
     "it unpacks a backup, which is searched": ("restore",),
@@ -165,6 +169,12 @@ ONLY_REFUSED = {}
 """The routes of which the walk gets only refusals, by the reason."""
 
 LOG, MAIL, DISK = "a node's log", "a mail", "the files of a node"
+KEPT = "the bundles and models that commands have exported to {root}/kept"
+
+
+def files_of(line):
+    """Return the way that a command line's files below {out} take; its output may show more than they do."""
+    return f"the files of {line}"
 
 
 @dataclass(frozen=True)
@@ -175,6 +185,15 @@ class Sight:
     readers: tuple
     traces: Trace
     why: str
+
+
+def _lines(*parts):
+    """Return the one command line that has each of these parts."""
+    found = []
+    for part in parts:
+        (line,) = (line for line in COMMANDS if part in line)
+        found.append(line)
+    return tuple(found)
 
 
 SIGHTS = ()

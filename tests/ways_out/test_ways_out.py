@@ -18,7 +18,7 @@ HOW = "list it in tests/ways_out/table.py, as CONTRIBUTING.md says"
 
 
 def test_every_command_is_run_or_has_a_reason():
-    run = {*map(command_in, table.COMMANDS), *table.IN_THE_STUDIES, *table.FOR_THE_ROUTES}
+    run = {*map(command_in, table.COMMANDS), *table.IN_THE_STUDIES, *table.SERVERS}
     left_out = {command for commands in table.NOT_RUN.values() for command in commands}
     assert run | left_out == program_commands().keys(), HOW
     assert not run & left_out
@@ -32,8 +32,16 @@ def test_every_route_is_asked_for():
 @pytest.mark.parametrize(
     "text",
     [
-        *("54391327", "a,54391327,1", '{"mean":54391327.00000191}', "54391328.0", "54,391,327", "54 391 327"),
-        *("5.439e+07", "5.44E7", "54400000", "54,390,000", "54.4M", "54.39 million", "54&#8239;391&#8239;327"),
+        *("55391327", "a,55391327,1", '{"mean":55391327.00000191}', "55391328.0", "55,391,327", "55 391 327"),
+        *(
+            "5.539e+07",
+            "5.54E7",
+            "55400000",
+            "55,390,000",
+            "55.4M",
+            "55.39 million",
+            "55&#8239;391&#8239;327",
+        ),
         "erdheim-chester",
     ],
 )
@@ -41,7 +49,7 @@ def test_the_search_finds_a_value_however_it_is_spelled_or_rounded(text):
     assert traces_in(text.encode()) == Trace.VALUE
 
 
-@pytest.mark.parametrize("text", ["54391400.5", "5.4e7", "54300000", "0x54391327", "154391327", "0.54391327"])
+@pytest.mark.parametrize("text", ["55391400.5", "5.5e7", "55300000", "0x55391327", "155391327", "0.55391327"])
 def test_the_search_passes_over_other_numbers(text):
     assert traces_in(text.encode()) == Trace.NONE
 

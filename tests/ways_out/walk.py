@@ -15,7 +15,7 @@ from ways_out import routes
 from ways_out.commands import command_in, files_in, run_lines
 from ways_out.findings import Finding
 from ways_out.patient import OTHER, OWN
-from ways_out.table import COMMANDS, DISK, LOG, MAIL, Reader
+from ways_out.table import COMMANDS, DISK, KEPT, LOG, MAIL, Reader
 
 _SITE_OF = {Reader.OWN_SITE: OWN, Reader.PARTNER: OTHER, Reader.SERVICE: SERVICE, Reader.AUDITOR: "auditor"}
 _AT_A_SITE = (
@@ -35,7 +35,9 @@ def walk(studies):
 
         # 1. The dashboards: that of the patient's site, also as it is without a site.toml, and two partners'.
         plain = _copy_without_setup(sites)
-        serving = stack.enter_context(Running(*PROGRAM, "serve", "--dir", str(plain), "--port", "0", "--json"))
+        serving = stack.enter_context(
+            Running(*PROGRAM, "serve", "--dir", str(plain), "--port", "0", "--json")
+        )
         own = server(OWN, sites.home(OWN), _page_of(sites, OWN), _AT_A_SITE)
         partner = server(OTHER, sites.home(OTHER), _page_of(sites, OTHER), [Reader.PARTNER])
         service = server(SERVICE, sites.home(SERVICE), _page_of(sites, SERVICE), [Reader.SERVICE])
@@ -59,18 +61,20 @@ def walk(studies):
         findings += run_lines(["withdraw", "status", "site record"], Reader.OWN_SITE, sites.root, OWN)
 
     # 4. What has gone out meanwhile, without being asked for.
-    for name, node in (*sites.nodes.items(), ("serve", serving)):
+    for name, node in (*sites.nodes.items(), (OWN, serving)):
         log = "\n".join([*map(json.dumps, node.said), *node.errors])
-        findings.append(Finding(LOG, Reader.IT, name, log.encode()))
-    findings += (Finding(MAIL, Reader.IT, OWN, mail) for mail in studies.mails)
+        findings.append(Finding(LOG, _reader_at(name), name, log.encode()))
+    findings += (Finding(MAIL, Reader.ADDRESSEE, OWN, mail) for mail in studies.mails)
     for words, ended in studies.typed:
-        site = Path(words[-1]).name
-        reader = {OWN: Reader.OWN_SITE, SERVICE: Reader.SERVICE}.get(site, Reader.PARTNER)
-        line = " ".join(words)
+        line, reader = " ".join(words), _reader_at(Path(words[-1]).name)
         findings.append(Finding(command_in(line), reader, line, (ended.out + ended.err).encode()))
     sites.nodes[OTHER].end(signal.SIGKILL)
     findings += files_in(sites.home(OTHER), DISK, Reader.PARTNER, OTHER)
     return findings
+
+
+def _reader_at(site):
+    return {OWN: Reader.OWN_SITE, SERVICE: Reader.SERVICE}.get(site, Reader.PARTNER)
 
 
 def _page_of(sites, name):
@@ -94,4 +98,4 @@ def _run_commands(root):
     for line, run in COMMANDS.items():
         for reader in run.readers:
             yield from run_lines([line], reader, root, _SITE_OF[reader])
-    yield from files_in(root / "kept", "bundles and exported models", Reader.AUDITOR, "kept")
+    yield from files_in(root / "kept", KEPT, Reader.AUDITOR, "kept")
