@@ -16,8 +16,8 @@ from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.versions import rules_of
 
 PRICE_OF_HIDING: Final = (
-    "until there are several sums, forecasts gain less than from open updates; on weekly influenza a "
-    "member's error was up to 12 % larger"
+    "until there are several sums, forecasts gain less than from open updates; on weekly influenza, the "
+    "error of members with six months of rows was a fifth larger"
 )
 """From docs/measurements/privacy.md."""
 UNCHECKED: Final = (

@@ -24,7 +24,7 @@ from ledgerfed.node.runtime.members.owner import require_next_epoch
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.storage.directory import Startup, own_signer, remember
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.tasks.risk.founding import shown_basis
+from ledgerfed.tasks.risk.founding import settled_basis, shown_basis
 from ledgerfed.tasks.risk.settings import RiskDecisions
 from ledgerfed.transport import Links, Peer
 
@@ -63,6 +63,15 @@ def decided(members: int = 7) -> RiskDecisions:
     run(f"{SECURE} --members {members}")
     founder = read_founder(FILE)
     return replace(founder.decisions, basis=shown_basis(HOME, founder, CallbackReporter(lambda _: None)))
+
+
+@pytest.mark.parametrize(("privacy", "min_units"), [("secure-sum", 2), ("open", 5)])
+def test_a_basis_with_the_min_units_of_0_5_0_is_kept_until_the_founding_only_if_hidden(privacy, min_units):
+    run(f"{INIT} --privacy {privacy} --members 4")
+    founder, quiet = read_founder(FILE), CallbackReporter(lambda _: None)
+    HOME.mkdir(exist_ok=True)
+    settled_basis(HOME, replace(founder, plan=replace(founder.plan, min_units=2)), quiet)
+    assert settled_basis(HOME, founder, quiet).min_units == min_units
 
 
 def peer(index: int) -> Peer:
