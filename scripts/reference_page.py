@@ -15,7 +15,7 @@ from typing import Any, Final
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
 
-from ledgerfed_api.rights import RIGHTS, Holder
+from ledgerfed_api.rights import RIGHTS, Content, Holder
 from ledgerfed_api.route_contents import ROUTES
 from support.federations.founding_settings import DECISIONS
 from typer.main import get_command
@@ -46,7 +46,7 @@ A role gets the same by a cookie, a password or a bearer token, for the studies 
 predictions only as a bearer token. [Who may read](rest.md#who-may-read) explains the keys, and what \
 strangers get.
 
-*Site* means only where the node has a `site.toml`. There, some results also wait for \
+*Site* means only where the node has a `site.toml`. On every node, some results wait for \
 [a custodian's release](../how-to/output-checking.md), unless the key is exact.
 """
 WIDTH: Final = 80
@@ -229,11 +229,16 @@ def rights_page() -> str:
     lines.append("|---" * (len(Holder) + 2) + "|")
     for content, right in RIGHTS.items():
         gets = dict.fromkeys(right.at_site, "site") | dict.fromkeys(right.holders, "yes")
-        cells = [*(gets.get(holder, "no") for holder in Holder), "site" if right.is_recorded else "no"]
+        recorded = "site" if right.is_recorded else "no"
+        cells = [
+            *(gets.get(holder, "no") for holder in Holder),
+            "yes" if content is Content.EXACT else recorded,
+        ]
         lines.append(f"| {content.value} | {' | '.join(cells)} |")
     about = (
-        "Of statistics, the routes of models and bundles count as exact statistics. Results and overviews "
-        "add exact figures and the member's own tables for those who get them. A hospital's scores in "
+        "Of statistics, the routes of models and bundles count as exact statistics. Results have exact "
+        "figures only with `?exact=true`. Results and overviews add the member's own tables for those who "
+        "get them. A hospital's scores in "
         "the task `linked` are such a table."
     )
     lines += [
