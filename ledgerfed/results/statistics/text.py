@@ -20,7 +20,9 @@ from ledgerfed.results.statistics.words import p_value
 from ledgerfed.results.value import NO_FIGURE, Grid
 
 NOT_FOR_PUBLICATION: Final = "Exact figures, for the study's members and auditors: not for publication."
-FOR_MEMBERS: Final = "For the study's members, with the plan's redaction and rounding: publish only a release."
+FOR_MEMBERS: Final = (
+    "For the study's members, with the plan's redaction and rounding: publish only a release."
+)
 RELEASED: Final = "Released: small counts are redacted and the others rounded, as the plan says."
 INTERVAL: Final = "{} ({} to {})"
 
