@@ -94,7 +94,9 @@ def walk():
     subset = f"arm == '{MARKUP}' or age > 35"
     fit = LINEAR | WEIGHTED | {"name": "fit", "heterogeneity": "arm", "subset": subset}
     columns = COLUMNS | {"arm": {"levels": [*levels.values()]}}
-    return walk_of([CURVES | {"name": "curves"}, fit], columns=columns, rows=rows).finish()
+    return walk_of(
+        [CURVES | {"name": "curves"}, fit], columns=columns, rows=rows, keep_patients=True
+    ).finish()
 
 
 @pytest.mark.slow
