@@ -38,9 +38,11 @@ def rows_at(own, plan, name):
 
 def play_and_verify(methods, directory, **controls):
     plan, workspace = plan_of_methods(methods, min_sites=3, **controls), directory / "workspace"
+    frame = sites(len(NAMES))
+    frame.loc[:2, "spike"] = frame["spike"].max()  # in fewer than three rows, it would end its model
     answers = (
         SiteAnswers(plan, rows_at(own, plan, name), keccak(name.encode()))
-        for name, (_, own) in zip(NAMES, sites(len(NAMES)).groupby("site"), strict=True)
+        for name, (_, own) in zip(NAMES, frame.groupby("site"), strict=True)
     )
     run = SumRun(configuration_of(plan, [128] * len(NAMES)), [*map(AnsweringTask, answers)])
     played = play_task(
