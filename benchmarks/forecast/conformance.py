@@ -2,7 +2,8 @@
 
     python -m benchmarks.forecast.conformance DIRECTORY [--parts panels weekends sales shifts]
 
-The module of each part defines its figures and limits, and names its files in the directory.
+The module of each part defines its figures and limits, and names its files in the directory. Each measures
+hidden updates, the default, and then open ones.
 The exit status is 1 if a figure is beyond its limit, unless it is among the KNOWN_MISSES.
 """
 
@@ -20,14 +21,20 @@ from ledgerfed.tasks.forecast.model.parallel import one_thread
 
 PARTS = {"panels": panels.checks, "weekends": weekends.checks, "sales": sales.checks, "shifts": shifts.checks}
 KNOWN_MISSES = {
-    "a rise, with a flatter week, over last week's value": 0.97,
-    "no shift, over last week's value": 0.87,
-    "a fall's first two weeks, over last week's value": 0.86,
-    "the lockdown's first two weeks, coverage": 0.395,
-    "a fall's first two weeks, coverage": 0.575,
-    "a rise's first two weeks, coverage": 0.515,
+    "no shift, hidden, over last week's value": 0.885,
+    "a fall's first two weeks, hidden, over last week's value": 0.875,
+    "a rise's first two weeks, hidden, over last week's value": 1.125,
+    "the lockdown's first two weeks, hidden, coverage": 0.395,
+    "a fall's first two weeks, hidden, coverage": 0.565,
+    "a rise's first two weeks, hidden, coverage": 0.51,
+    "a rise, with a flatter week, open, over last week's value": 0.97,
+    "no shift, open, over last week's value": 0.87,
+    "a fall's first two weeks, open, over last week's value": 0.86,
+    "the lockdown's first two weeks, open, coverage": 0.395,
+    "a fall's first two weeks, open, coverage": 0.575,
+    "a rise's first two weeks, open, coverage": 0.515,
     "influenza, weeks, young, open / naive": 1.11,
-    "influenza, weeks, young, hidden / naive": 1.15,
+    "influenza, weeks, young, hidden / naive": 1.11,
 }
 """The worst figure with which each check that is known to miss its limit still passes."""
 

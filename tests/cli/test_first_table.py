@@ -167,7 +167,7 @@ def test_unclear_roles_are_asked_for_with_the_likely_answers(table, command, lis
 
 def test_a_follow_up_time_among_the_predictors_is_named_above_the_verdict():
     ended = simulated(BASE.assign(hospital=ROW % 2, time=TIMES, died=Y), f"{RISK} died --member-col hospital")
-    heading, alarm, _, answer, *_ = ended.out.splitlines()
+    heading, _mode, alarm, _, answer, *_ = ended.out.splitlines()
     assert f"died = 1 ({Y.sum()} events) in 160 subjects" in heading
     assert heading.endswith("age, cholesterol, time.")
     assert alarm.startswith("warning: t.csv: the predictor 'time' seems to be the follow-up time")
@@ -339,7 +339,7 @@ def test_the_verdict_claims_only_what_its_interval_shows(gain, answer):
 @pytest.mark.slow
 def test_the_verdict_is_followed_by_at_most_15_rows_and_then_the_notes():
     table = WALKS.assign(date=DAYS)
-    first, *tables, notes = simulated(table, "--family ar").out.split("\n\n")
+    _mode, first, *tables, notes = simulated(table, "--family ar").out.split("\n\n")
     assert "joining" in first.lower()
     assert 4 <= len(re.findall(r"(?m)^[abcd]  ", "\n".join(tables))) <= 15
     assert 1 <= sum(line.startswith("note: ") for line in notes.splitlines()) <= 3
