@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from ledgerfed.consensus.totals.statistics.kinds.kind import OFF_COMMONEST
 from ledgerfed.consensus.totals.statistics.screening import DIFFERENCES, ROWS
 from ledgerfed.display.notes import decisive
 from ledgerfed.display.wording import Wording, compose
@@ -30,6 +31,11 @@ def explain_screened(table: Table) -> str:
             "ever more patients would leave the study, because its analyses differ by one or two; give them "
             "the same rows, or propose it with {}",
             KEEP_PATIENTS,
+        )
+    if OFF_COMMONEST in about:  # the counts cannot tell a lone value from a range that is far too wide
+        return (
+            f"the {about} may be of only one or two patients, whose values a sum would show; narrow the "
+            "column's range if all its values lie in one half of it, or else drop the term"
         )
     if about in _OF_ALL_ROWS:
         remedy = "check its columns and conditions, or add patients"

@@ -98,9 +98,9 @@ def test_a_number_with_two_values_in_a_group_ends_table_1():
 def test_a_number_with_two_values_within_a_wider_range_counts_as_a_category(code):
     rows = cohort().assign(start=1)
     rows.loc[[0, 40], "start"] = code
-    assert (
-        "start off its commonest" in shown_of(run_of([LINEAR | {"formula": "y ~ start"}], rows))["0"].problem
-    )
+    problem = shown_of(run_of([LINEAR | {"formula": "y ~ start"}], rows))["0"].problem
+    assert "start off its commonest value may be" in problem
+    assert "narrow the column's range" in problem
 
 
 @pytest.mark.parametrize(("low", "high"), [(0, 10), (1, 2)])

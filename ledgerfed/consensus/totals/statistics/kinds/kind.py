@@ -13,6 +13,8 @@ from ledgerfed.protocol.totals import Quantity
 
 PLENTY: Final = 1 << 40
 """A count that passes every least size, so that an analysis goes on to its widest ask."""
+OFF_COMMONEST: Final = "off its commonest value"
+"""Is in the name of each cell that `is_number`."""
 _Analysis = TypeVar("_Analysis")
 
 

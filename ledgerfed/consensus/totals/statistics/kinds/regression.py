@@ -9,7 +9,7 @@ from typing import Final
 from ledgerfed.consensus.totals.statistics.closing import Sample, closing_sizes
 from ledgerfed.consensus.totals.statistics.cross_counts import numeric_columns
 from ledgerfed.consensus.totals.statistics.fits import first_quantities, fit_steps
-from ledgerfed.consensus.totals.statistics.kinds.kind import PLENTY, Cell, Kind, group_cells
+from ledgerfed.consensus.totals.statistics.kinds.kind import OFF_COMMONEST, PLENTY, Cell, Kind, group_cells
 from ledgerfed.consensus.totals.statistics.life_tables import BASELINE_BINS, MOST_PARTS, SPLITS, Counting
 from ledgerfed.consensus.totals.statistics.linear import triangle_size
 from ledgerfed.consensus.totals.statistics.mixed import mixed_quantities
@@ -74,7 +74,7 @@ def _model_cells(fit: Regression) -> Iterator[Cell]:
     yield from map(Cell, fit.interaction_cells)
     columns = (*fit.slopes, fit.outcome)
     for position in numeric_columns(fit):
-        yield Cell(f"rows with {columns[position].name} off its commonest value", is_number=True)
+        yield Cell(f"rows with {columns[position].name} {OFF_COMMONEST}", is_number=True)
 
 
 KIND: Final[Kind[Regression]] = Kind(steps=fit_steps, widest_asks=_widest_asks, cells=_cells)
