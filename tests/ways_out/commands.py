@@ -8,10 +8,10 @@ from pathlib import Path
 
 from support.harness.node_processes import called
 from typer.main import get_command
-
-from ledgerfed.cli.app import app
 from ways_out.findings import Finding
 from ways_out.table import COMMANDS, files_of
+
+from ledgerfed.cli.app import app
 
 
 @cache

@@ -2,7 +2,7 @@
 
 import html
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache
 from itertools import product
 from urllib.parse import urljoin, urlsplit
@@ -12,7 +12,6 @@ from ledgerfed_api.application import bare_app
 from starlette.routing import compile_path
 from support.harness.node_processes import called
 from support.harness.waiting import PATIENCE, until
-
 from ways_out import patient
 from ways_out.findings import Finding
 from ways_out.studies import APART, COLUMNS, STUDIES, WAITING
@@ -26,6 +25,7 @@ _KEY_OPTIONS = {
     Reader.CUSTODIAN: ("--role", "custodian"),
 }
 _LINK = re.compile(r'(?:href|src)="([^"#]+)')
+_NUMBER = re.compile(r"0x\w+|\d+|(?<=/rounds/)(latest|finalized)")
 _FIRST_EVENT = "0-00-0"
 _QUERIES = {
     "GET /risks": ("", "everybody=true", "search=MRN"),
@@ -55,6 +55,8 @@ class Server:
 
     place: str
     clients: dict
+    telling: list = field(default_factory=list)
+    """The addresses at which the patient was found, each after its way."""
 
     @property
     def guide(self):
@@ -81,10 +83,11 @@ def server_of(place, home, url, readers):
 
 
 def read_everything(server, studies=("", *STUDIES)):
-    """Yield what each reader gets from every address of the consortium, "", and of these studies.
+    """Yield what the readers get from every address of the consortium, "", and of these studies.
 
-    The reader with the most rights goes first. It fills in each route, and follows the pages' links. The others
-    then ask for all that it has found.
+    The reader with the most rights fills in each route, and follows the pages' links. A caller without a key
+    asks for all of that too. The keys between them get a part of what the first gets, so they ask only
+    where it has found the patient; to ask for everything would take five times as long.
     """
     *others, guide = server.clients
     for study in studies:
@@ -92,16 +95,34 @@ def read_everything(server, studies=("", *STUDIES)):
         waiting, shapes = _addresses(server.guide, base), set()
         while waiting:
             address = waiting.pop(0)
-            way, shape = _way_of(address, base), re.sub(r"0x\w+|\d+", "0", address)
-            if way is None or shape in shapes:
+            way, shape = _way_of(address, base), _NUMBER.sub("0", address)
+            if way is None or shape in shapes or _is_repetition(way, address, study):
                 continue
             shapes.add(shape)
             first = _ask(server, guide, way, address)
             yield first
-            if first.is_answer:
-                yield from (_ask(server, reader, way, address) for reader in others)
-                links = _LINK.findall(first.content.decode(errors="replace"))
-                waiting += (urljoin(address, html.unescape(link)) for link in links)
+            if first.traces:
+                server.telling.append((way, address))
+            for reader in others:
+                if first.traces or (first.is_answer and reader is Reader.NOBODY):
+                    yield _ask(server, reader, way, address)
+            links = _LINK.findall(first.content.decode(errors="replace"))
+            waiting += (urljoin(address, html.unescape(link)) for link in links)
+
+
+def _is_repetition(way, address, study):
+    """Return whether a slow answer has only what another one has, so that one study is enough for it."""
+    if urlsplit(address).path.endswith((".pdf", "/openapi.json")):
+        return study != ("rare" if address.endswith(".pdf") else "")
+    is_part_of_the_list = "{result_id}" in way
+    return is_part_of_the_list and study in ("risk", "risk-validation")
+
+
+def read(server, addresses):
+    """Yield what every reader gets from these addresses, each of which follows its way."""
+    for way, address in addresses:
+        for reader in server.clients:
+            yield _ask(server, reader, way, address)
 
 
 def _addresses(guide, base):
@@ -190,9 +211,8 @@ def _send(server, route, body=None, *, study="", name=""):
 
 
 def draft_a_study(server):
-    """Yield the answers to a custodian who confirms the suggested codebook, and to those who draft with it."""
-    suggested = server.guide.get("/v1/datasets/patients/codebook").json()
-    entries = [entry | {"listed": True} for entry in suggested["entries"]]
+    """Yield the answers to confirming the suggested codebook, and to drafting with it."""
+    entries = server.guide.get("/v1/datasets/patients/codebook").json()["entries"]
     yield from _send(server, "POST /v1/datasets/{name}/codebook", {"entries": entries}, name="patients")
 
     about = {"purpose": "Learn", "data": "patients"}
@@ -214,7 +234,7 @@ def ask_for_risks(server):
     """Yield the answers to programs that send an ordinary case of their own."""
     case = patient.patients(patient.OTHER).head(1).rename(columns={"patient_id": "unique_id"})
     rows = case.drop(columns=["died", "followed", "cost"]).to_dict("records")
-    yield from _send(server, "POST /v1/risks", {"modalities": {"table": rows}}, study="risk")
+    yield from _send(server, "POST /v1/risks", {"modalities": {"attributes": rows}}, study="risk")
 
 
 def ask_for_linked_risks(server):

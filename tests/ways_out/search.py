@@ -14,7 +14,6 @@ from enum import Flag, auto
 from functools import cache
 
 import pyarrow.parquet
-
 from ways_out import patient
 
 

@@ -16,7 +16,6 @@ from support.federations import consortium
 from support.harness.node_processes import called
 from support.harness.ports import reserved_port
 from support.statistics.generated_studies import reaches
-
 from ways_out import patient
 from ways_out.patient import OTHER, OWN, RANGES, SITES
 

@@ -1,7 +1,7 @@
 """Every way out of a node, and who may see the planted patient by it.
 
-A way shows the patient to nobody, unless `SIGHTS` says to whom, what, and why. The walk must find exactly
-that: no more, which would be a leak, and no less, which would mean that its search is blind.
+A way shows the patient to nobody, unless `SIGHTS` says to whom, what, and why. More would be a leak.
+The walk must also find the patient by each way, reader and trace of a row, or its search would be blind.
 """
 
 from dataclasses import dataclass
@@ -196,4 +196,99 @@ def _lines(*parts):
     return tuple(found)
 
 
-SIGHTS = ()
+def _results(query=""):
+    """Return the routes of a study's results that take `exact`."""
+    paths = "/results", *(f"{_FEDERATION}/results{end}" for end in ("", "/{result_id}", "/{result_id}.csv"))
+    return tuple(f"GET {path}{query}" for path in paths)
+
+
+_RECORD = Trace.ID | Trace.VALUE
+_FOR_MEMBERS = Trace.MEAN | Trace.RARITY
+_SITE = Reader.OWN_SITE, Reader.CUSTODIAN
+_MEMBERS = *_SITE, Reader.PARTNER, Reader.SERVICE
+_RESULTS, _AS_JSON, _EXACT = _lines(
+    "{study} --details --csv", "results --study {study} --json", "--exact --d"
+)
+_PREDICTIONS = _lines("predict --study", "forecast --study")
+_BUNDLE_RELEASE, _VERIFY = _lines(".zip --release", "audit verify")
+
+SIGHTS = (
+    # The patient's record.
+    Sight(
+        (
+            *(_RESULTS, files_of(_RESULTS), _AS_JSON, *_PREDICTIONS, *map(files_of, _PREDICTIONS)),
+            *_lines("models --study {study} --json", "--history"),
+            *(*_results(), *_results("?exact"), *_get("/overview /history /risks /forecasts")),
+        ),
+        _SITE,
+        _RECORD,
+        "a site reads its own patients' risks, forecasts and linked scores, and its client's metrics",
+    ),
+    Sight(
+        tuple(_get("/v1/risks /v1/forecasts /v1/forecasts/models /v1/history /metrics")),
+        (*_SITE, Reader.SERVICE_KEY),
+        _RECORD,
+        "a key with --service is issued to the program that acts on those",
+    ),
+    Sight(
+        (
+            *_lines("init {table}", "init {readings}", "study propose new", "study validate risk"),
+            *("study propose", "study validate", LOG),
+        ),
+        (Reader.OWN_SITE,),
+        _RECORD,
+        "the notes on a site's table name its series and unknown levels, so that the site can correct them",
+    ),
+    Sight(
+        (
+            *_get("/data/{name}/codebook /v1/datasets/{name}/codebook"),
+            *("POST /v1/datasets/{name}/codebook", "POST /v1/drafts/{name}/check"),
+        ),
+        (Reader.CUSTODIAN,),
+        Trace.VALUE,
+        "a custodian checks the site's levels and extremes before signing",
+    ),
+    Sight(
+        (files_of(*_lines("--no-passphrase")),),
+        (Reader.OWN_SITE,),
+        _RECORD,
+        "a backup has the site's rows, and this one was asked for without encryption",
+    ),
+    Sight(
+        ("POST /v1/linked-risks", *_lines("linked/users.csv")),
+        (Reader.SERVICE,),
+        Trace.ID,
+        "the service predicts for its own users; no result tells it that this one is a hospital's patient",
+    ),
+    # What totals over all sites show. No reader outside the patient's site gets an id or a value from them.
+    Sight(
+        (_RESULTS, files_of(_RESULTS), _AS_JSON, "study release", *_results(), "GET /overview"),
+        (*_MEMBERS, Reader.EXACT_KEY),
+        _FOR_MEMBERS,
+        "members have signed a data-sharing agreement: they get held results, and why an analysis has ended",
+    ),
+    Sight(
+        (_EXACT, files_of(_EXACT), *_results("?exact")),
+        (*_MEMBERS[:-1], Reader.EXACT_KEY),
+        _FOR_MEMBERS | Trace.COUNT,
+        "exact figures were asked for, and the site's record says by whom",
+    ),
+    Sight(
+        ("GET /outputs",),
+        (Reader.CUSTODIAN,),
+        Trace.MEAN,
+        "a custodian reads a held result, to decide on its release",
+    ),
+    Sight(
+        (_VERIFY, *_lines(".zip --json", ".zip --exact")),
+        _AUDITOR,
+        _FOR_MEMBERS | Trace.COUNT,
+        "a bundle has the exact totals; only `audit export` and keys with --exact take it out of a node",
+    ),
+    Sight(
+        (_BUNDLE_RELEASE, files_of(_BUNDLE_RELEASE), files_of(_VERIFY)),
+        _AUDITOR,
+        Trace.MEAN,
+        "a bundle has one study, so its output checking cannot hold a result for another study's sake",
+    ),
+)

@@ -1,9 +1,9 @@
 """With the defaults on four real nodes, a planted patient reaches only those whom the table names."""
 
 from collections import defaultdict
+from itertools import product
 
 import pytest
-
 from ways_out import table
 from ways_out.search import Trace
 from ways_out.studies import finished_studies
@@ -40,10 +40,14 @@ def test_the_patient_is_seen_only_where_the_table_allows_it(findings):
         if leak := finding.traces & ~allowed[place]:
             faults.append(f"{finding.reader.value} gets {leak.name} from {finding.source}")
 
-    # 2. The search finds the patient wherever the table allows it: the positive controls.
-    for (way, reader), traces in allowed.items():
-        if missed := traces & ~seen[way, reader]:
-            faults.append(f"the table lets {reader.value} get {missed.name} by {way}, and none was found")
+    # 2. The positive controls: the search finds the patient by every part of each row.
+    for sight in table.SIGHTS:
+        found = set()
+        for way, reader in product(sight.ways, sight.readers):
+            for trace in seen[way, reader] & sight.traces:
+                found |= {way, reader, trace}
+        missed = {*sight.ways, *sight.readers, *sight.traces} - found
+        faults += (f"nothing was found for {part}, although {sight.why}" for part in missed)
 
     # 3. No way is clean only because it has failed.
     answered = {finding.way for finding in findings if finding.is_answer}

@@ -8,11 +8,11 @@ from email.message import EmailMessage
 import pandas as pd
 import pytest
 from ledgerfed_api.route_contents import CONTENT_OF
-
-from ledgerfed.report.pdf.document import pdf_of
 from ways_out import patient, table
 from ways_out.commands import command_in, program_commands
 from ways_out.search import Trace, traces_in
+
+from ledgerfed.report.pdf.document import pdf_of
 
 HOW = "list it in tests/ways_out/table.py, as CONTRIBUTING.md says"
 

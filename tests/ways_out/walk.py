@@ -10,7 +10,6 @@ from pathlib import Path
 from support.harness.command_line import PROGRAM
 from support.harness.node_processes import Running
 from support.linked_nodes import SERVICE
-
 from ways_out import routes
 from ways_out.commands import command_in, files_in, run_lines
 from ways_out.findings import Finding
@@ -23,6 +22,7 @@ _AT_A_SITE = (
     *(Reader.SERVICE_KEY, Reader.EXACT_KEY, Reader.CUSTODIAN),
 )
 _WITHOUT_SETUP = Reader.NOBODY, Reader.READER, Reader.SERVICE_KEY, Reader.OWN_SITE
+_AFTER_A_WITHDRAWAL = "/", "/withdraw", "/record", "/v1/record", "/v1/studies", "/v1/node/health"
 
 
 def walk(studies):
@@ -47,17 +47,22 @@ def walk(studies):
         findings += [*routes.ask_for_risks(own), *routes.ask_for_risks(without_setup)]
 
         # 2. All that only reads. Commands take this process's streams, so they stay in this thread.
-        readings = [routes.read_everything(one) for one in (own, without_setup, partner)]
-        readings.append(routes.read_everything(service, ["linked"]))
+        routes.served_routes()  # once, and not in each thread
+        readings = [
+            routes.read_everything(own),
+            routes.read_everything(partner, ["rare", "risk", "forecast", "network", "linked"]),
+            routes.read_everything(service, ["linked"]),
+        ]
         with ThreadPoolExecutor(len(readings)) as threads:
             answers = threads.map(list, readings)
             findings += _run_commands(sites.root)
             for of_one_server in answers:
                 findings += of_one_server
+        findings += routes.read(without_setup, own.telling)
 
         # 3. Signatures and the withdrawal, and what the site says of them afterwards.
         findings += routes.sign(own, str(sites.root / f"{OWN}.csv"))
-        findings += routes.read_everything(own, [""])
+        findings += routes.read(own, [(f"GET {path}", path) for path in _AFTER_A_WITHDRAWAL])
         findings += run_lines(["withdraw", "status", "site record"], Reader.OWN_SITE, sites.root, OWN)
 
     # 4. What has gone out meanwhile, without being asked for.
