@@ -112,7 +112,7 @@ def read_everything(server, studies=("", *STUDIES)):
 
 def _is_repetition(way, address, study):
     """Return whether a slow answer has only what another one has, so that one study is enough for it."""
-    if urlsplit(address).path.endswith((".pdf", "/openapi.json")):
+    if urlsplit(address).path.endswith((".pdf", "/openapi.json", "/docs", "/v1/node/health")):
         return study != ("rare" if address.endswith(".pdf") else "")
     is_part_of_the_list = "{result_id}" in way
     return is_part_of_the_list and study in ("risk", "risk-validation")
@@ -159,7 +159,7 @@ def _addresses(guide, base):
         for chosen, query in product(product(*choices), queries):
             path = template.format(**dict(zip(names, chosen, strict=True)))
             addresses.append(f"{base}{path}?{query}".removesuffix("?"))
-    return addresses
+    return sorted(addresses, key=lambda address: address.endswith("/bundle"))  # a report leaves the bundle
 
 
 def _items(guide, address):

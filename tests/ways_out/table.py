@@ -165,7 +165,16 @@ ROUTES = (
 )
 """The routes that the walk asks for. One that takes `exact` is also asked as the way "ROUTE?exact"."""
 
-ONLY_REFUSED = {}
+ONLY_REFUSED = {
+    "the walk's readers have keys, and no session": (
+        *("GET /sign-in/provider", "GET /signed-in", "POST /sign-in", "DELETE /sign-in"),
+    ),
+    "no study is in the state for it": tuple(
+        f"POST /v1/studies/{{name}}/{action}" for action in ("continuation", "invitations", "start", "terms")
+    ),
+    "the site's codebook does not list a predictor of the model": ("POST /v1/studies/{name}/validation",),
+    "a site with a site.toml takes no table by its path": ("POST /studies/{name}",),
+}
 """The routes of which the walk gets only refusals, by the reason."""
 
 LOG, MAIL, DISK = "a node's log", "a mail", "the files of a node"
@@ -219,6 +228,7 @@ SIGHTS = (
             *(_RESULTS, files_of(_RESULTS), _AS_JSON, *_PREDICTIONS, *map(files_of, _PREDICTIONS)),
             *_lines("models --study {study} --json", "--history"),
             *(*_results(), *_results("?exact"), *_get("/overview /history /risks /forecasts")),
+            f"GET {_FEDERATION}/results/{{result_id}}/{{name}}.svg",
         ),
         _SITE,
         _RECORD,
@@ -243,10 +253,17 @@ SIGHTS = (
         (
             *_get("/data/{name}/codebook /v1/datasets/{name}/codebook"),
             *("POST /v1/datasets/{name}/codebook", "POST /v1/drafts/{name}/check"),
+            "POST /v1/studies/{name}/check",
         ),
         (Reader.CUSTODIAN,),
         Trace.VALUE,
         "a custodian checks the site's levels and extremes before signing",
+    ),
+    Sight(
+        ("POST /v1/withdrawals",),
+        (Reader.CUSTODIAN,),
+        Trace.ID,
+        "the answer repeats the id that the custodian has sent",
     ),
     Sight(
         (files_of(*_lines("--no-passphrase")),),
