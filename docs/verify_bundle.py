@@ -4578,7 +4578,12 @@ def compared_analyses(plan):
     """Yield the two analyses of each difference; a replay need not know which of their sets it compares."""
     sets = [[None, *(one["columns"] if kind == "describe" else [])] for one, kind, _ in analyses_of(plan)]
     derived = {one["name"] for one in plan["variables"] if "expression" in one}
-    for a, b in combinations(range(len(sets)), 2):
+    analyses, pairs = [one for one, _, _ in analyses_of(plan)], [*combinations(range(len(sets)), 2)]
+    for a, grouped in enumerate(analyses):
+        for b, other in enumerate(analyses):
+            if any(text not in grouped.get("subset", []) for text in other.get("subset", [])):
+                pairs += [(a, b)] * len(group_cells(plan, [grouped.get("by")]))
+    for a, b in pairs:
         for x in sets[a]:
             yield from ((a, b) for y in sets[b] if None in (x, y) or x == y or x in derived or y in derived)
 

@@ -28,6 +28,7 @@ NO_VOTES = {
     "ledgerfed/protocol/replay/epochs.py:require_applicable": "compares a setting with the registry's size",
     "ledgerfed/protocol/replay/founding.py:_begin": "compares a setting with the size of the registry",
     "ledgerfed/tasks/forecast/simulation/rounds.py:play": "decides what to play, and receives no messages",
+    "ledgerfed/tasks/risk/simulation/sums.py:can_sum": "decides what to play, likewise",
     "ledgerfed/tasks/transformer/simulation/forecast.py:play_transformer": "decides what to play, likewise",
 }
 

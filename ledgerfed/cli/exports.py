@@ -3,6 +3,7 @@
 Rules:
 - the entry is written before the command runs, so a backup holds its own. A failure adds a second entry;
 - it has the names of written files without their folders, and no other argument, which may name a patient;
+- a file with exact totals or patients' values is refused in the folder of a release;
 - a node without a `site.toml` records only exact figures and bundles;
 - if it cannot be written, the command warns and goes on. Its account can read the files anyway, and a full or
   read-only disk must not prevent a backup.
@@ -34,6 +35,7 @@ EXPORTS: Final = {
     "study close": "audit bundle",
 }
 """What each command gives away."""
+_NEVER_RELEASED: Final = ("predictions", "forecasts", "backup", "audit bundle")
 _ONLY_WITH_FILE: Final = ("audit verify", "study close")
 _FILE_PARAMETERS: Final = ("output", "folder", "export", "report", "html")
 
@@ -43,9 +45,14 @@ def record_exports(name: str, command: Callable[..., None]) -> Callable[..., Non
 
     @wraps(command)
     def run(**given: Any) -> None:
+        from ledgerfed.results.release_folder import require_no_release
         from ledgerfed.store.site_record import EXPORT, EXPORT_FAILED
 
-        files = [Path(given[key]).absolute().name for key in _FILE_PARAMETERS if given.get(key)]
+        paths = [Path(given[key]) for key in _FILE_PARAMETERS if given.get(key)]
+        if EXPORTS[name] in _NEVER_RELEASED:
+            for path in paths:
+                require_no_release(path.parent)
+        files = [path.absolute().name for path in paths]
         has_other_source = given.get("files") or (given.get("bundle") and not given["directory"])
         if has_other_source or (name in _ONLY_WITH_FILE and not files):
             return command(**given)

@@ -17,7 +17,6 @@ from ledgerfed.errors import ConflictError, LedgerFedError, NotFoundError, WaitT
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
-from ledgerfed.node.runtime.results import open_member
 from ledgerfed.node.runtime.storage.default_paths import DEFAULT_NODE
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.choosing import named_directory
@@ -43,7 +42,7 @@ from ledgerfed.sdk.data_keywords import Mapped, find_data_set, product_of_study,
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.keywords import ApproveKeywords, OfPropose, Place
 from ledgerfed.sdk.listed_columns import through_codebooks
-from ledgerfed.sdk.opening import with_figures
+from ledgerfed.sdk.members import open_study
 from ledgerfed.sdk.review import Review, count_columns, review_approval, review_proposal
 from ledgerfed.sdk.signature import with_keywords
 from ledgerfed.sdk.studies import Draft, as_checked, contribution_of, draft, propose
@@ -106,7 +105,7 @@ class ConsortiumStudy:
             The study has not run here.
         """
         home = named_directory(self._directory, self.name)
-        return with_figures(open_member(home), home, exact=exact)
+        return open_study(home, exact=exact)
 
     @with_keywords
     def show(self, data: Place = "", *, mapped: Mapped = None, **given: Unpack[ApproveKeywords]) -> StudyView:

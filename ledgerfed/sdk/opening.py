@@ -6,10 +6,8 @@ from pathlib import Path
 from typing import Any
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.node.runtime.results import open_member
-from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.choosing import is_bare, named_directory
-from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.sdk.members import open_study
 
 
 def open_directory(directory: str | Path, study: str | None = None, *, exact: bool = False) -> Any:
@@ -64,7 +62,7 @@ def open_directory(directory: str | Path, study: str | None = None, *, exact: bo
     """
     home = Path(directory) if study is None else named_directory(Path(directory), study)
     if not is_bare(home):
-        return with_figures(open_member(home), home, exact=exact)
+        return open_study(home, exact=exact)
     if exact:
         raise InvalidValueError(
             f"exact figures are of one study, and {home} has a consortium; name the study"
@@ -72,12 +70,3 @@ def open_directory(directory: str | Path, study: str | None = None, *, exact: bo
     from ledgerfed.sdk.consortium import Consortium
 
     return Consortium(home)
-
-
-def with_figures(member: Any, home: Path, *, exact: bool) -> Any:
-    """Return what `open_member` gave for a directory, with exact statistics if they are asked for."""
-    if not exact or require_founded(home).config.task_name != STATISTICS:
-        return member
-    from ledgerfed.tasks.statistics.member import with_exact_figures
-
-    return with_exact_figures(member)

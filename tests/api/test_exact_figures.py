@@ -175,7 +175,15 @@ def test_no_interface_writes_a_members_file_into_a_release(lone, tmp_path):
     assert "may be exact" in refused.err
 
     results(lone, "--release", "--csv", paper := tmp_path / "paper")
-    for words in (("results", "--csv", paper), ("audit", "export", "-o", paper / "bundle.zip")):
+    for words in (
+        ("results", "--csv", paper),
+        ("audit", "export", "-o", paper / "bundle.zip"),
+        ("audit", "move", "-o", paper / "bundle.zip"),
+        ("study", "close", "one", "-o", paper / "bundle.zip"),
+        ("backup", paper / "node.backup", "--no-passphrase"),
+        ("predict", "-o", paper / "risks.csv"),
+        ("forecast", "-o", paper / "forecasts.csv"),
+    ):
         assert "has a release" in called(*map(str, words), "--dir", str(lone)).err
     with pytest.raises(lf.LedgerFedError, match="has a release"):
         lf.open(lone).results["all"].to_csv(paper / "all.csv")

@@ -69,7 +69,8 @@ def here(tmp_path: Path, monkeypatch) -> Path:
 
 def _refused(line: str, named: str = "", **environment: str) -> None:
     def files() -> dict[Path, bytes | None]:
-        return {path: path.read_bytes() if path.is_file() else None for path in Path().rglob("*")}
+        paths = (path for path in Path().rglob("*") if path.stem != "record")  # it notes the failed export
+        return {path: path.read_bytes() if path.is_file() else None for path in paths}
 
     before, ended = files(), called(*line.split(), **environment)
     assert (ended.code, ended.out, ended.err.count("\n")) == (2, "", 1), ended.err

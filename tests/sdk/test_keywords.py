@@ -10,6 +10,7 @@ import ledgerfed as lf
 from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.sdk import init, node
+from ledgerfed.sdk.earlier_signatures import record_known_values
 
 TABLE = {"target": "y", "time": "t", "series": "s", "query": "q", "freq": "D", "agg": "sum"}
 TABLE |= {"timezone": "UTC", "country": "DE", "sheet": "one"}
@@ -81,7 +82,7 @@ def test_join_passes_each_option_on(calls):
     line = ["join", "text", "a.csv", *TABLE_FLAGS, *CLIENT_FLAGS.split(), *flags.split()]
     found = both(calls, line, lambda: lf.join("text", "a.csv", **keywords))
     partner = node.Partner(invitation="text", source=SOURCE, client=OwnClient(**CLIENT), **same)
-    assert found == (Path("d"), partner, node.Run(rounds=2, poll=0.5), {})
+    assert found == (Path("d"), partner, node.Run(rounds=2, poll=0.5, upgrade_study=record_known_values), {})
 
 
 def test_a_member_that_names_its_task_needs_no_table(calls, monkeypatch):
@@ -100,7 +101,7 @@ def test_up_passes_each_option_on(calls):
     same |= {"family": "auto", "private": True, "listen": "h:1"}
     keywords = CLIENT | same | port | {"directory": "d", "file": "f.toml", "following": ["e.json"]}
     found = both(calls, ["up", *CLIENT_FLAGS.split(), *flags.split()], lambda: lf.up(**keywords))
-    run = node.Run(rounds=None, poll=1.0, following=(Path("e.json"),))
+    run = node.Run(rounds=None, poll=1.0, following=(Path("e.json"),), upgrade_study=record_known_values)
     values = {"client": OwnClient(**CLIENT), "port": node.PortOptions(**port), "peers": ()}
     assert found == (Path("d"), Path("f.toml"), run, same | values)
 

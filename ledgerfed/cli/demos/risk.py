@@ -46,7 +46,7 @@ from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.last_audit import record_audit
 from ledgerfed.node.runtime.storage.showcase import Showcase, write_showcase
 from ledgerfed.node.simulation.progress import progress_bar
-from ledgerfed.results.risk.defence_notes import REJECTED
+from ledgerfed.results.risk.defence_notes import FAILED_TEST, REJECTED
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -127,8 +127,7 @@ def _train(seed: int, workspace: Path | None, on_progress: Callable[[str], None]
     with warnings.catch_warnings(record=True) as warned:
         demo = train_clinics(seed, workspace, on_progress)
     for warning in warned:
-        is_in_story = kind_of(from_warning(warning)) == REJECTED or FLIPPER in str(warning.message)
-        if not is_in_story:
+        if kind_of(from_warning(warning)) not in (REJECTED, FAILED_TEST):  # the story tells of these
             warnings.warn(warning.message, stacklevel=1)
     return demo
 

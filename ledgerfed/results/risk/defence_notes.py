@@ -74,6 +74,8 @@ _CAUSES: Final = {
 """How a sentence gives the short reasons of tables and JSON; any other stands as it is."""
 
 # The kinds of notes, by which code can find a note without reading its words.
+FAILED_TEST: Final = "failed test"
+"""The kind of the notes on who has failed the test for a reversed gradient."""
 REJECTED: Final = "rejected updates"
 _SEPARATED: Final = "separation"
 _LIGHTER: Final = "lighter updates"
@@ -256,7 +258,7 @@ def _note_descent(defences: Defences, name: Name) -> Iterator[str]:
     progress, members = defences.progress, defences.members
     if progress is None:
         return
-    yield from map(decisive, progress.findings(name))  # who has failed the test for a reversed gradient
+    yield from (decisive(finding, FAILED_TEST) for finding in progress.findings(name))
     if absent := _members_with(members, counted_cases.NOT_IN_FIT):
         yield decisive(
             f"fit {progress.fit} ended without {len(absent)} of {len(members)} members, which had "

@@ -35,7 +35,7 @@ ANALYSES = (METHODS | METHODS_9) | {
     "validation": {"kind": "validate", "outcome": "ill", "risk": "risk"},
     "subgroups": {"kind": "validate", "outcome": "ill", "risk": "risk", "by": "grade", "trained": "arm"},
 }
-MIXED = "table", "filters and exact quartiles", "curve", "interactions", "validation"
+MIXED = "table", "filters and exact quartiles", "curve", "interactions", "subgroups"
 
 
 @cache

@@ -81,4 +81,4 @@ def answers_of(folder, tell=QUIET):
 def rows_answered(folder, tell=QUIET):
     """Return how many rows stand behind a site's answer to the first sum of PLAN."""
     first = replay(require_founded(folder).config, ()).asks[0]
-    return sum(answers_of(folder, tell).answer(first)[0])
+    return answers_of(folder, tell).answer(first)[0][0]  # a screening first counts an analysis's patients

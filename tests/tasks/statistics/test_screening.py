@@ -132,6 +132,15 @@ def test_the_patients_by_whom_two_analyses_differ_leave_all_and_each_result_says
         assert not {"left_study", "without"} & released.table.keys()
 
 
+@pytest.mark.parametrize("grouped", [TABLE | {"columns": ["y"], "by": "arm"}, CURVES | {"by": "arm"}])
+def test_the_patient_by_whom_a_group_and_a_model_within_it_differ_leaves(grouped):
+    rows = cohort().copy()
+    treated = rows.index[rows["arm"] == "treated"]
+    rows.loc[treated[0], "age"] = np.nan
+    shown = shown_of(run_of([grouped, ON_AGE | {"subset": ["arm == 'treated'"]}], rows))
+    assert [result.table["rows"] for result in shown.values()] == [199, len(treated) - 1]
+
+
 def test_nobody_leaves_for_a_difference_of_three():
     shown = shown_of(run_of([LINEAR, ON_AGE], without_age(3)))
     assert [result.table["rows"] for result in shown.values()] == [200, 197]

@@ -5,7 +5,7 @@ these sets from the integers that the members have summed, and compares them wit
 """
 
 from collections import Counter
-from itertools import combinations, islice
+from itertools import combinations, islice, permutations
 
 import numpy as np
 import pandas as pd
@@ -36,7 +36,7 @@ COLUMNS = {
     "arm": BINARY,
     "rare": BINARY,
 }
-FILTERS = "x < 93", "x < 85", "x > 8", "days > 1", "x > 90"
+FILTERS = "x < 93", "x < 85", "x > 8", "days > 1", "x > 90", "arm == 1", "arm == 0"
 
 
 def draw_rows(rng, is_clustered):
@@ -173,7 +173,7 @@ def check_study(seed):
         rest = plan_of(others)
         assert (find_leavers(rest, read_rows(rest), positions).rows == leavers.rows).all()
 
-    wholes = []
+    wholes, groups, filters = [], [], []
     for index, totals in opened.items():
         analysis, needed, conditions = drawn[tables[index]["name"]]
         sets = read_sets(analysis, totals)
@@ -185,7 +185,13 @@ def check_study(seed):
             sets += expected.groupby("code").groups.values()
         assert not {1, 2} & {*map(patients, sets)}
         wholes.append(sets[0])
-    is_near = any(patients(first ^ second) in (1, 2) for first, second in combinations(wholes, 2))
+        groups.append(sets[1:] if analysis.get("by") else [])
+        filters.append({*analysis["subset"]})
+    pairs = [*combinations(wholes, 2)]
+    for grouped, other in permutations(range(len(wholes)), 2):
+        if filters[other] - filters[grouped]:
+            pairs += ((group, wholes[other]) for group in groups[grouped])
+    is_near = any(patients(first ^ second) in (1, 2) for first, second in pairs)
     assert keeps or not is_near
     return Counter(ended=len(ended), summed=len(opened), left=bool(left), kept=is_near)
 

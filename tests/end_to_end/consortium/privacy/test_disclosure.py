@@ -62,7 +62,7 @@ def test_statistics_name_their_columns_and_what_holds_with_all_and_with_the_fewe
 @pytest.mark.parametrize(
     ("keywords", "privacy", "cohort", "said", "unsaid"),
     [
-        ({"publish_units": True}, "open", 2, "every update of this site", "shares"),
+        ({"publish_units": True}, "open", 5, "every update of this site", "shares"),
         ({"privacy": "secure-sum"}, "secure-sum", 3, "a patient is in 6 fits at most", "information matrix"),
         ({"epsilon": 4}, "epsilon", 1, "a patient enters one of them at most", "no differential privacy"),
     ],

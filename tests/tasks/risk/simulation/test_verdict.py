@@ -138,7 +138,7 @@ def test_joining_does_not_pay_by_fitting_less_noise(fed, lead, answer, capsys):
     vars(made_up).update(_cross_validated=held_out, splits=splits.Splits((held_out,)))
     assert held_out.gain().shown() == 1
     print_report(made_up, Line(()), [])
-    heading, _, verdict, *_ = capsys.readouterr().out.splitlines()
+    heading, _mode, _, verdict, *_ = capsys.readouterr().out.splitlines()
     assert (heading, verdict.partition(":")[0]) == (fed.heading, answer)
     assert any("event rate alone" in line for line in made_up.summary()) == (not lead)
 
