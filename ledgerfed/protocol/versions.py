@@ -152,6 +152,8 @@ class Rules(CohortRules):
         has_agreed_sizes: a network's configuration may hold the sizes that its members have agreed on.
         sums_whole_years: with the waves of the year, a hidden forecast's batch has a year of targets, and its
             bounds keep the size of the yearly swing; otherwise some weeks of each year serve only as lags.
+        starts_without_echo: a hidden forecast on a short history of days starts with no weight on the value a
+            week before; otherwise it repeats half of a holiday in the next week.
         warns_of_harm: an audit warns of a network's member whose updates show a pattern of harm.
         opens_all_cells: totals are opened however few rows stand behind them; otherwise noisy *flags* first
             test whether each cell has `min_cell` rows, and small cells are merged or end the analysis.
@@ -240,6 +242,7 @@ class Rules(CohortRules):
     decodes_stalled_updates: bool = False
     has_agreed_sizes: bool = False
     sums_whole_years: bool = False
+    starts_without_echo: bool = False
     warns_of_harm: bool = False
     opens_all_cells: bool = False
     rounds_releases: bool = False
@@ -339,7 +342,14 @@ RULES_11: Final = replace(
     RULES_10, version=11, pools_censoring=True, allows_for_chance=True, declares_patients=True
 )
 RULES_12: Final = replace(RULES_11, version=12, ranks_within_sites=True)
-RULES_13: Final = replace(RULES_12, version=13, sums_whole_years=True, guards_pairs=True, screens_cells=True)
+RULES_13: Final = replace(
+    RULES_12,
+    version=13,
+    sums_whole_years=True,
+    starts_without_echo=True,
+    guards_pairs=True,
+    screens_cells=True,
+)
 _NAMED: Final = RULES_7, RULES_8, RULES_9, RULES_10, RULES_11, RULES_12, RULES_13
 _BY_VERSION: Final = {one.version: one for one in (RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, *_NAMED)}
 NEWEST_RULES: Final = _BY_VERSION[RULES.version]

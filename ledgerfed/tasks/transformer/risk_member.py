@@ -124,7 +124,7 @@ class TransformerRiskMember(Withdrawing):
         log = TrainingEntries({}, has_same_ids=not modalities)
         asked, assumed = with_entry(self.basis, asked, cases, tables, log, (files.id_col, files.time_col))
         frame = with_short_histories(frame.assign(**columns, **checked), self.basis, tables, asked)
-        notes += [*doubts(self.basis, tables, encoded, last.ensemble.confirmed), *assumed, *left_out]
+        notes += [*doubts(self.basis, tables, asked, encoded, last.ensemble.confirmed), *assumed, *left_out]
         return Predictions(with_round_and_model(frame, last.round, last.model), tuple(notes))
 
     def predict(

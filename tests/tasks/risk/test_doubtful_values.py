@@ -32,6 +32,7 @@ def said(value, *units, limit=4, left_out=(), kind=Scale.MEASUREMENT, coarse=Fal
         (-9, ("0", "1", "0.2"), "x -9 is outside the expected 0 to 54.4 and was cut to 0"),
         (9, ("0.02", "0.14"), "x 9 is outside the expected -0.54 to 0.58 and was cut to 0.58"),
         (1, ("0.02", "0.14"), ""),
+        (1, ("0.08", "0.19"), ""),  # mostly 0, and more often 0.5 than 1
         (1, ("0", "1"), ""),
         (120, ("140", "4"), ""),
         (np.nan, ("3.5", "0.5"), "x: missing or unreadable, so taken as unknown"),

@@ -122,3 +122,22 @@ def test_predictions_doubt_a_confirmed_variable_only_where_it_is_unlike_the_memb
     doubts, notes = predicted(own.assign(rpm=own.rpm / 60))
     assert doubts.str.contains("rpm").all()
     assert ["'rpm' has a median of 19" in note for note in notes] == [True]
+
+
+@pytest.mark.slow
+def test_the_visits_of_one_patient_suggest_another_unit_only_if_each_value_is_doubtful():
+    outcomes, tables = lf.load_liver()
+    fed = lf.simulate_risk(outcomes, tables, "clinic")
+    visits = outcomes.loc[outcomes.unique_id == "P004", ["unique_id", "ds"]]  # most of them with edema
+
+    def unit_notes(modalities):
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always")
+            fed.predict(visits, modalities)
+        return [str(one.message) for one in caught if "has a median of" in str(one.message)]
+
+    assert not unit_notes(tables)
+    labs = tables["labs"].copy()
+    labs.loc[labs.variable == "albumin", "value"] *= 10
+    (note,) = unit_notes(tables | {"labs": labs})
+    assert "'albumin' has a median of" in note

@@ -122,7 +122,9 @@ class LinkedModel:
             doubts=checked_values(self.basis, encoded, len(found))["doubts"],
         )
         notes = [
-            note for note in doubts(self.basis, tables, encoded) if kind_of(note) != "cases without data"
+            note
+            for note in doubts(self.basis, tables, found, encoded)
+            if kind_of(note) != "cases without data"
         ]
         notes += [*notes_on_absence(self.basis, design, found), *on_withdrawn]
         if is_unknown.any():

@@ -152,7 +152,7 @@ class RiskSimulation:
         federation = self._federation if round is None else self._federation.after_round(round)
         normal_quantile(level)
         tables, asked, encoded, members, frame = self._sites.encoded(cases, modalities)
-        warn(doubts(self.basis, tables, encoded, self._sites.confirmed))
+        warn(doubts(self.basis, tables, asked, encoded, self._sites.confirmed))
         parts = []
         notes: set[str] = set()
         for member, chosen in self._sites.by_member(members, len(frame)):

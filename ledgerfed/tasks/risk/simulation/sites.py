@@ -113,7 +113,7 @@ class Sites:
         )
         encoded = self._features(tables, found.cases, found.members, modalities or ())
         seen = self._seen(found) if data.has_ids else ()
-        warn((*found.notes, *doubts(basis, tables, encoded, self.confirmed), *seen))
+        warn((*found.notes, *doubts(basis, tables, found.cases, encoded, self.confirmed), *seen))
         return tables, found, encoded
 
     @property

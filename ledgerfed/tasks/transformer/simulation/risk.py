@@ -347,7 +347,7 @@ class RiskTransformerSimulation:
         sites = self._sites
         parts = []
         tables, asked, encoded, members, frame = sites.encoded(cases, modalities)
-        warn(doubts(sites.basis, tables, encoded, sites.confirmed))
+        warn(doubts(sites.basis, tables, asked, encoded, sites.confirmed))
         with sites.progress.work() as work:
             waveforms = self.network.waveforms(tables, asked, work)
         for member, chosen in sites.by_member(members, len(frame)):

@@ -25,6 +25,7 @@ from ledgerfed.node.training.sum_task import SumStart
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.model import decode_model, encode_model
 from ledgerfed.protocol.sums import Sums
+from ledgerfed.protocol.versions import RULES_12
 from ledgerfed.tasks.forecast.defaults import configuration, forecast_privacy
 from ledgerfed.tasks.forecast.model.shared_year import _mean_variation
 from ledgerfed.tasks.forecast.model.training.batches import next_batch
@@ -240,6 +241,23 @@ def test_the_precision_tells_the_members_variation_for_the_yearly_profile(variat
     basis, config = federation(DAILY, 800, yearly=True)
     model = trained(config, [[swinging(variation, seed)] for seed in range(4)]).models[-1]
     assert _mean_variation(basis, model) == pytest.approx(variation, rel=0.05)
+
+
+def test_a_short_history_of_days_repeats_less_of_a_holiday_than_under_rules_12():
+    days, week = Frequency(DAY), np.resize([10, 10, 10, 10, 10, 0, -3], 77)
+    members = [[replace(one, target=one.target + week)] for one in (series(days, 77, m) for m in range(4))]
+    basis, config = federation(days, 77)
+    earlier = with_privacy(config, forecast_privacy(basis, 77, RULES_12))
+    now, before = (
+        model_to_theta(trained(terms, members).models[-1])[basis.lags.index(7)] for terms in (config, earlier)
+    )
+    assert now < before - 0.15  # the true weight of the value a week before is 0
+
+
+@pytest.mark.parametrize(("step", "rows"), [(DAY, 224), (HOUR, 200)])
+def test_other_histories_start_as_under_rules_12(step, rows):
+    basis = shared_columns("y", "", step, rows)
+    assert forecast_privacy(basis, rows) == forecast_privacy(basis, rows, RULES_12)
 
 
 def test_a_study_under_rules_12_keeps_the_terms_and_the_update_of_its_release():

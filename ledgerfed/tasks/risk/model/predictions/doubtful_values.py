@@ -123,6 +123,13 @@ def checked_values(
     }
 
 
+def is_mostly_doubtful(basis: RiskBasis, encoded: Mapping[str, Encoded], variable: Variable) -> bool:
+    """Return whether most known values of a measured variable are doubtful, each judged by itself."""
+    levels = [feature for feature in _group_by_variable(basis, encoded)[variable] if feature.is_level]
+    is_known = ~np.isnan(levels[0].values)
+    return bool(2 * _find_doubtful(levels[0], levels).sum() > is_known.sum())
+
+
 def unread_predictors(basis: RiskBasis, encoded: Mapping[str, Encoded], cases: int) -> list[list[str]]:
     """Return for each case the variables that the model uses, and of which it has no value."""
     used = _group_by_variable(basis, encoded)
@@ -208,8 +215,9 @@ def _is_of_zeros_and_ones(column: Column) -> bool:
     """Return whether centre and scale are those of a sign that is present or not, however rare it is."""
     share = float(column.centre)
     variance = float(column.scale) ** 2
-    # Zeros and ones have the variance share * (1 - share), but centre and scale are rounded.
-    return column.log_shift is None and variance / 2 < share * (1 - share) < 2 * variance
+    # Zeros and ones have the variance share * (1 - share), and down to half of it with 0.5 for a mild sign.
+    # Centre and scale are rounded, which is allowed a further factor of two.
+    return column.log_shift is None and variance / 2 < share * (1 - share) < 4 * variance
 
 
 def _compute_ends(column: Column, scales: float) -> tuple[float, float]:

@@ -35,7 +35,7 @@ from ledgerfed.tasks.risk.model.cases.data import (
     with_rows,
 )
 from ledgerfed.tasks.risk.model.cases.one_table import prediction_tables
-from ledgerfed.tasks.risk.model.cases.units import Design, design_of, modality_of_columns
+from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES, Design, design_of, modality_of_columns
 from ledgerfed.tasks.risk.model.cases.withdrawn_cases import for_prediction
 from ledgerfed.tasks.risk.model.data_checks.checks import Variable, without
 from ledgerfed.tasks.risk.model.data_checks.confirmed_units import Confirmed
@@ -46,7 +46,7 @@ from ledgerfed.tasks.risk.model.personalisation.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.personalisation.model_kinds import CERTIFIED, KIND, PERSONAL
 from ledgerfed.tasks.risk.model.personalisation.own_information import FEWEST_CASES, with_estimated_precision
 from ledgerfed.tasks.risk.model.personalisation.personal import blend
-from ledgerfed.tasks.risk.model.predictions.doubtful_values import checked_values
+from ledgerfed.tasks.risk.model.predictions.doubtful_values import checked_values, is_mostly_doubtful
 from ledgerfed.tasks.risk.model.predictions.overlap import Overlap
 from ledgerfed.tasks.risk.model.predictions.reasons import reasons
 from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
@@ -206,7 +206,7 @@ class Predictor:
         )
 
         columns = self.columns(encoded, len(asked), level, asked.since_entry)
-        input_notes = doubts(self.basis, tables, encoded, self.confirmed)
+        input_notes = doubts(self.basis, tables, asked, encoded, self.confirmed)
         frame = with_short_histories(frame.assign(**columns), self.basis, tables, asked)
         return Predictions(frame, notes=(*input_notes, *entry_notes, *withdrawal_notes, *self.notes))
 
@@ -350,16 +350,26 @@ def asked_cases(
 
 
 def doubts(
-    basis: RiskBasis, tables: Tables, encoded: Mapping[str, Encoded], confirmed: Collection[Confirmed] = ()
+    basis: RiskBasis,
+    tables: Tables,
+    cases: Cases,
+    encoded: Mapping[str, Encoded],
+    confirmed: Collection[Confirmed] = (),
 ) -> tuple[str, ...]:
     """Return notes on the input of a prediction: what was not read, other units, cases without any data."""
     origins = {name: table.origin for name, table in tables.items()}
     unconfirmed = [
         level
-        for level in measured_variables(basis, encoded)
+        for level in measured_variables(basis, encoded, cases.clusters)
         if not any(confirmed_range.has(level.column, level.median) for confirmed_range in confirmed)
     ]
-    notes = [*notes_of(encoded), *unit_notes(in_wrong_units(unconfirmed), origins)]
+    # One patient's visits repeat each other. So the median of a few subjects is judged as a single value is.
+    suspects = [
+        level
+        for level in in_wrong_units(unconfirmed)
+        if level.units >= FEWEST_VALUES or is_mostly_doubtful(basis, encoded, level.variable)
+    ]
+    notes = [*notes_of(encoded), *unit_notes(suspects, origins)]
     has_data = np.any([modality.present for modality in encoded.values()], 0)
     notes += [
         decisive(
