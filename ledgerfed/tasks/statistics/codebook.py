@@ -243,7 +243,7 @@ def extend_range_to_times(entry: Mapping[str, Any], times: object) -> dict[str, 
 def widen_range(entry: Mapping[str, Any], ends: Collection[float]) -> dict[str, Any]:
     """Return a guessed range in which these `ends` lie one step further out; 0, and 0 to 1, stay."""
     low, high = (Decimal(repr(end)) for end in entry["range"])
-    if (low, high) == (0, 1):
+    if low == 0 and high == 1:
         return {"range": [0, 1]}
     length = high - low
     nudge = length.scaleb(-9)

@@ -23,7 +23,7 @@ def add_own_answer(book: StudyBook, record: StudyRecord, signed: SignedAnswer, *
     book.add_answer(record, signed)
 
 
-def about(signed: SignedAnswer) -> dict[str, str]:
+def about(signed: SignedAnswer) -> dict[str, Any]:
     """Return the hashes of an answer and of its proposal."""
     return {"proposal": to_hex(signed.answer.proposal), "answer": to_hex(signed.answer.hash())}
 
