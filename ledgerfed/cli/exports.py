@@ -71,9 +71,11 @@ def record_exports(name: str, command: Callable[..., None]) -> Callable[..., Non
 
 
 def _note(action: str, name: str, given: Mapping[str, Any], what: str) -> None:
-    from ledgerfed.store.study_folders import is_study, study_name
+    from ledgerfed.store.directory_version import require_known
+    from ledgerfed.store.study_folders import consortium_home, is_study, study_name
 
     directory = given["directory"] or (DEFAULT_NODE if DEFAULT_NODE.is_dir() else Path())
+    require_known(consortium_home(directory))  # nothing is written into the directory of a later release
     study = study_name(directory) if is_study(directory) else ""
     if name.startswith("study "):
         study = given["name"]

@@ -242,7 +242,7 @@ SIGHTS = (
     ),
     Sight(
         (
-            *_lines("init {table}", "init {readings}", "study propose new", "study validate risk"),
+            *_lines("init {table}", "init {readings}"),
             *("study propose", "study validate", LOG),
         ),
         (Reader.OWN_SITE,),
@@ -253,7 +253,7 @@ SIGHTS = (
         (
             *_get("/data/{name}/codebook /v1/datasets/{name}/codebook"),
             *("POST /v1/datasets/{name}/codebook", "POST /v1/drafts/{name}/check"),
-            "POST /v1/studies/{name}/check",
+            *("POST /v1/studies/{name}/check", "POST /v1/studies/{name}/validation/check"),
         ),
         (Reader.CUSTODIAN,),
         Trace.VALUE,
