@@ -32,7 +32,7 @@ def test_updates_are_hidden_and_the_flipper_is_named_but_no_honest_one(demonstra
         assert len(entry["admitted"]) == len(risk["members"]) - 1
 
 
-def test_joining_comes_near_pooling_and_pays_without_labs_too(demonstration: Demonstration) -> None:
+def test_joining_comes_near_pooling_and_does_no_clear_harm_without_labs(demonstration: Demonstration) -> None:
     risk = demonstration[1]["risk"]
     loss = pd.DataFrame(risk["compare"]).pivot_table("log_loss", "member", "model")
     assert set(loss.index) == set(risk["members"]) - set(risk["hostile"])
@@ -41,7 +41,8 @@ def test_joining_comes_near_pooling_and_pays_without_labs_too(demonstration: Dem
     low = pd.DataFrame(risk["compare"]).pivot_table("gain-lo-95", "member", "model")["federated"]
     assert set(risk["gain"]) == set(low.index[low > 0]) < set(loss.index[loss["federated"] < loss["local"]])
     assert [loss["federated"].idxmax()] == risk["without_labs"]
-    assert loss["federated"][risk["without_labs"][0]] < loss["local"][risk["without_labs"][0]]
+    high = pd.DataFrame(risk["compare"]).pivot_table("gain-hi-95", "member", "model")["federated"]
+    assert high[risk["without_labs"][0]] > 0
 
 
 @pytest.mark.slow

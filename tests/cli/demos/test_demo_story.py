@@ -162,9 +162,9 @@ def test_it_goes_on_to_serve_its_federations_and_their_chains(
             assert f"Certified in round 3: the global model {said['rounds'][-1]['model_hash'][:10]}…" in page
             assert "<td>ARX</td><td>riders</td>" in client.get("/peers").text
             clinic = client.get("/studies/risk/v1/federations/risk/nodes/clinic-5").json()["node"]
-            assert (clinic["family"], clinic["modalities"]) == (None, ["signs", "patients"])
+            assert (clinic["family"], clinic["modalities"]) == (None, None)  # its updates are hidden
             risk_page = client.get("/studies/risk/overview").text
-            assert ("Modalities" in risk_page, "Model family" in risk_page) == (True, False)
+            assert ("Modalities" in risk_page, "Model family" in risk_page) == (False, False)
             assert client.get("/studies/risk/studies/forecast/overview").status_code == 404
         assert demo.end() in (0, 130)
 

@@ -31,6 +31,8 @@ def runs_of(values: Sequence[int]) -> list[Sequence[int]]:
 
     halves = values[: len(values) // 2], values[len(values) // 2 :]
     best = (max((half[at : at + RUN] for at in range(len(half) - RUN + 1)), key=bits) for half in halves)
+    if len(values) < 2 * RUN:  # a short vector is searched for as a whole
+        best = (values,)
     runs = [run for run in best if bits(run) >= FEWEST_BITS]
     assert runs, f"nothing to search for in {values}"
     return runs
