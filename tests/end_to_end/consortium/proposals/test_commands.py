@@ -111,9 +111,8 @@ def test_a_written_file_signs_nothing_and_is_proposed_as_edited(sites, tmp_path)
     assert "updates are open" in typed(sites, "north", line).out
     assert typed(sites, "north", "study list --json").document["studies"] == []
     assert "address" not in file.read_text()
-    file.write_text(
-        file.read_text().replace("horizon = 7", "horizon = 3").replace("privacy =", "# privacy =")
-    )
+    edited = file.read_text().replace("horizon = 7", "horizon = 3")
+    file.write_text(edited.replace('privacy = "open"', 'privacy = "secure-sum"'))
     assert "leave --target out" in refusal(
         sites, "north", f"study propose v --file {file} --target a --dry-run"
     )
