@@ -78,8 +78,9 @@ def test_four_nodes_go_from_their_files_to_risks_and_their_bundle_verifies_offli
 
     rounds = [lf.open(clinics / home, study=STUDY).rounds() for home in HOMES.values()]
     (model,) = {own["model"].iloc[-1] for own in rounds}
-    assert (rounds[0]["admitted"] == 4).all()
-    assert re.search(rf"certified, model {model[:18]}.*converged", done.out)
+    assert (rounds[0]["members"] == 4).all()
+    assert f"by the model of round {rounds[0]['round'].iloc[-1]} ({model})" in done.out
+    assert rounds[0]["converged"].iloc[-1]
     assert "west" in (clinics / "report.html").read_text("utf-8")
 
     first = json.loads((clinics / "ranked.json").read_text("utf-8"))["items"][0]
@@ -89,7 +90,7 @@ def test_four_nodes_go_from_their_files_to_risks_and_their_bundle_verifies_offli
 
     assert "is not validated" in (clinics / "report.html").read_text("utf-8")
     later = sum(len(pd.read_csv(clinics / clinic / "later.csv")) for clinic in HOMES)
-    assert f"Measured on {later} patients, none of whom was in the model's training" in done.out
+    assert f"Measured on about {5 * round(later / 5)} patients, none of whom was in the model's" in done.out
     assert "too few for a sound validation" in done.out
     assert re.search(r"has 1 validation\.\n.*The AUROC is about 0\.[89].*\n.*\nVERIFIED", done.out)
 
