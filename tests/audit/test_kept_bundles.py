@@ -65,7 +65,8 @@ def test_a_report_leaves_its_bundle_in_the_node_and_says_how_to_take_that_very_o
     assert bundle.stat().st_mode & 0o777 == 0o600
 
     assert called("backup", "backup", "--no-passphrase", "--dir", str(home)).code == 0
-    assert not [name for name in zipfile.ZipFile("backup").namelist() if "bundles" in name]
+    in_backup = [name for name in zipfile.ZipFile("backup").namelist() if "bundles" in name]
+    assert {f"home/bundles/{kept.name}", f"home/bundles/{kept.name}.tsr"} <= set(in_backup)
     bundle.unlink()
     kept.write_bytes(kept.read_bytes()[:-1])
     assert ("is damaged" in called(*export).err, bundle.exists()) == (True, False)

@@ -80,9 +80,11 @@ def test_one_founding_and_one_port_carry_three_studies_with_hidden_updates(folde
 
 def test_table_1_is_that_of_the_pooled_rows(folder):
     (tables := folder / "tables").mkdir()
-    assert called("results", "--bundle", str(folder / "table1.zip"), "--csv", str(tables)).code == 0
     assert (
-        site(folder, "c7").studies["table1"].results["baseline"].to_csv().encode()
+        called("results", "--bundle", str(folder / "table1.zip"), "--exact", "--csv", str(tables)).code == 0
+    )
+    assert (
+        site(folder, "c7").studies["table1"].open(exact=True).results["baseline"].to_csv().encode()
         == (tables / "baseline.csv").read_bytes()
     )
     table = pd.read_csv(tables / "baseline.csv").set_index(["column", "group"]).sort_index()
@@ -99,7 +101,7 @@ def test_the_cox_model_is_the_pooled_fit_and_stands_on_the_page(folder):
     design = np.column_stack(columns).astype(float)
     fit = PHReg(rows["days"], design, status=rows["event"], strata=rows["site"], ties="efron").fit()
     for clinic in CLINICS:
-        ours = site(folder, clinic).studies["cox"].results["hazards"]
+        ours = site(folder, clinic).studies["cox"].open(exact=True).results["hazards"]
         assert ours.nobs == 312
         assert (abs(ours.params.to_numpy() - fit.params) / fit.bse).max() < 0.01
         assert ours.bse.to_numpy() == pytest.approx(fit.bse, rel=0.01)

@@ -198,7 +198,7 @@ def test_the_trail_tells_each_event_in_a_sentence_and_can_be_narrowed(show):
 @pytest.mark.slow
 def test_only_people_at_the_machine_have_a_report_written(serve):
     served = serve()
-    served.client.app.state.report = lambda ending: f"a {ending}".encode()
+    served.client.app.state.report = lambda ending, _audience: f"a {ending}".encode()
     at_home = TestClient(served.client.app, client=("127.0.0.1", 50_000), headers={"host": "localhost:8080"})
     assert at_home.get("/report.pdf").content == b"a pdf"
     assert "/report.pdf" in Text(at_home.get("/trail").text).links

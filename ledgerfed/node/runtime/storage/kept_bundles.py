@@ -6,7 +6,7 @@ Rules:
   the oldest go when they have more than MOST_BYTES together;
 - an export has exactly the bytes of that hash, or nothing is written. Only its owner may read it.
 
-A backup leaves the folder out.
+A backup has them, since a report's bundle cannot be made again once the chain has gone on.
 """
 
 from __future__ import annotations
@@ -57,6 +57,11 @@ class NamedBundle:
 def kept_path(directory: Path, sha256: bytes) -> Path:
     """Return where a node's directory, or a study's folder, keeps the bundle with this hash."""
     return directory / FOLDER / f"{_PREFIX}{sha256.hex()}.zip"
+
+
+def kept_files(directory: Path) -> list[Path]:
+    """Return the bundles that are kept, with their time stamps."""
+    return sorted((directory / FOLDER).glob(f"{_PREFIX}*"))
 
 
 def can_keep(directory: Path) -> bool:
