@@ -206,6 +206,12 @@ class Rules(CohortRules):
         guards_pairs: the pairs within sites need `min_sites` sites with both outcomes; otherwise two.
         screens_cells: a study counts its groups, levels and sets of rows before it sums any value, and sums
             none over one or two patients.
+        compares_within_sites: regressions and curves by group compare within sites unless a plan says
+            otherwise, with methods that hold at small sites; otherwise they pool the rows.
+        checks_own_rows: a site refuses rows that are not what an analysis takes them for, and reads a column
+            as its codebook was proposed; otherwise it only warns.
+        knows_dates_next_day: a case with an hour knows a reading that has only a date from the next day on;
+            otherwise from midnight.
     """
 
     version: int
@@ -260,6 +266,9 @@ class Rules(CohortRules):
     ranks_within_sites: bool = False
     guards_pairs: bool = False
     screens_cells: bool = False
+    compares_within_sites: bool = False
+    checks_own_rows: bool = False
+    knows_dates_next_day: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False, lets_epochs_change_weighing=True)
@@ -349,6 +358,9 @@ RULES_13: Final = replace(
     starts_without_echo=True,
     guards_pairs=True,
     screens_cells=True,
+    compares_within_sites=True,
+    checks_own_rows=True,
+    knows_dates_next_day=True,
 )
 _NAMED: Final = RULES_7, RULES_8, RULES_9, RULES_10, RULES_11, RULES_12, RULES_13
 _BY_VERSION: Final = {one.version: one for one in (RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, *_NAMED)}
