@@ -16,6 +16,9 @@ class LogRank(Schema):
     statistic: float = Field(description="Chi-square")
     df: int = Field(description="Degrees of freedom")
     pvalue: float
+    most_events: str | None = Field(
+        description="The direction of a stratified test: the group with the most events beyond those expected"
+    )
 
 
 class Pull(Schema):

@@ -26,6 +26,7 @@ from ledgerfed.protocol.document import Document, Record, Sparse
 from ledgerfed.protocol.statistics.certified_model import MODEL_RISK, PREDICTORS, RISK_KIND, CertifiedModel
 from ledgerfed.protocol.statistics.fit_methods import (
     ATE,
+    AUTO,
     CHOICES,
     COMMON,
     FIXED,
@@ -211,7 +212,9 @@ class Curves(Sparse):
     """Kaplan-Meier curves for each level of `by`, on the bins (a, b] of `edges`; the first includes 0.
 
     The asked `times` are among the edges. With a `competing` event they are curves of cumulative incidence.
-    Rows are weighted by `weights`, or by a `propensity` model for the `estimand`.
+    Rows are weighted by `weights`, or by a `propensity` model for the `estimand`. With the `site_effects`
+    AUTO, the curves are standardised by site if the groups' shares differ between sites; `standardised` gives
+    the analysis that is then computed.
     """
 
     name: str
@@ -225,6 +228,7 @@ class Curves(Sparse):
     weights: Term | None = None
     propensity: Regression | None = None
     estimand: str = ATE
+    site_effects: str | None = None
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -232,6 +236,8 @@ class Curves(Sparse):
         _require_weights(self)
         if self.estimand not in CHOICES["estimand"]:
             raise InvalidValueError(f'estimand is "ATE" or "ATT", got {self.estimand!r:.80}')
+        if self.site_effects not in (None, AUTO, FIXED) or (self.site_effects and self.by is None):
+            raise InvalidValueError(f"{self.name!r} has site effects that such curves cannot have")
         if not {*self.times} <= {*self.edges}:
             raise InvalidValueError(f"the asked times of {self.name!r} must be among its edges")
 
@@ -251,13 +257,27 @@ class Curves(Sparse):
 
     @property
     def is_weighted(self) -> bool:
-        """Whether its rows have weights, from a column or from a propensity model."""
-        return self.weights is not None or self.propensity is not None
+        """Whether its rows have weights: from a column, a propensity model, or their groups' shares."""
+        return self.weights is not None or self.propensity is not None or self.is_standardised
+
+    @property
+    def is_standardised(self) -> bool:
+        """Whether each site weights a row by the inverse of its group's share there."""
+        return self.site_effects == FIXED
 
     @property
     def is_adjusted(self) -> bool:
         """Whether the life table alone does not give its estimate."""
         return self.is_weighted or self.competing is not None
+
+    @property
+    def has_tests(self) -> bool:
+        """Whether log-rank tests, which count rows and one kind of event, compare its groups."""
+        return self.weights is None and self.propensity is None and self.competing is None
+
+    def standardised(self) -> Curves:
+        """Return the analysis as it is computed once the groups' shares are known to differ."""
+        return replace(self, site_effects=FIXED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -483,6 +503,8 @@ class AnalysisPlan(Sparse, Document):
         needs_screening = self.keep_patients or any(fit.interaction_cells for fit in self.models)
         if needs_screening and not self.rule_set.screens_cells:
             raise InvalidValueError("a plan with keep_patients or interaction_cells names rules 13 or later")
+        if any(curves.site_effects for curves in self.curves) and not self.rule_set.compares_within_sites:
+            raise InvalidValueError("a plan whose curves have site effects names rules 13 or later")
         _require_distinct("the codebook's columns", [variable.name for variable in self.variables])
         _require_distinct("the analyses", [analysis.name for analysis in self.analyses])
         for table in self.describe:

@@ -10,6 +10,9 @@ from ledgerfed.protocol.document import Record, Sparse
 
 FIXED: Final = "fixed"
 RANDOM: Final = "random"
+NO_EFFECTS: Final = "none"
+"""What a person writes for a model or curves without site effects; a plan's document has no key then."""
+AUTO: Final = "auto"
 NONROBUST: Final = "nonrobust"
 HC0: Final = "HC0"
 HC1: Final = "HC1"
@@ -27,7 +30,7 @@ CHOICES: Final = {
     "ph_test": (None, KM, IDENTITY),
     "estimand": (ATE, ATT),
 }
-"""The values of each choice, of which the first is the default."""
+"""The values of each choice, of which the first is that of a document without the key."""
 LARGEST_PROPENSITY_WEIGHT: Final = 1 << 10
 
 
@@ -85,7 +88,8 @@ class Methods(Sparse):
     def __post_init__(self) -> None:
         for name, choices in CHOICES.items():
             if (chosen := getattr(self, name)) not in choices:
-                named = " or ".join(f'"{choice}"' for choice in choices if choice)
+                written = (*choices, NO_EFFECTS) if name == "site_effects" else choices
+                named = " or ".join(f'"{choice}"' for choice in written if choice)
                 raise InvalidValueError(f"{name} is {named}, got {chosen!r:.80}")
         Sparse.__post_init__(self)
 

@@ -72,6 +72,8 @@ def curves_in_words(curves: Curves) -> Iterator[str]:
     if curves.competing is not None:
         yield f"the competing event {curves.competing}"
     yield from _weights_in_words(curves, curves.estimand)
+    if curves.is_standardised:
+        yield "standardised by site"
 
 
 def _weights_in_words(analysis: Curves | Regression, estimand: str, kind: str = "") -> Iterator[str]:
@@ -117,6 +119,11 @@ def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
         yield "how many events at each time of a life table are competing ones"
     if any(curves.is_weighted for curves in plan.curves):
         yield "the sums of the weights, and of their squares, at each time of a life table"
+    if any(curves.site_effects for curves in plan.curves):
+        yield (
+            "how far the groups' shares at this site differ from the others', and if they do, sums of its "
+            "weights at each time of a life table, which can show at which site an event was"
+        )
     if plan.rule_set.searches_quartiles and any(
         one.is_numeric for table in plan.describe for one in plan.described(table)
     ):
@@ -133,7 +140,7 @@ def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
             yield "the pairs of patients within sites, which among few sites can show this site's events"
     if plan.cluster_col is not None:
         yield "the number of patients, and products of each patient's scores"
-    if any(curves.by and not curves.is_adjusted for curves in plan.curves):
+    if any(curves.by and curves.has_tests for curves in plan.curves):
         yield "observed and expected events by group, for the log-rank test stratified by member"
     if any(fit.family != COX and fit.methods.site_effects is None for fit in plan.regressions):
         yield "derivatives with this site's own intercept, to compare a fit with that within sites"

@@ -28,7 +28,7 @@ from ledgerfed.display.numbers import readable
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Curves
 from ledgerfed.results.site_confounding import CONFOUNDED, holds_only_across_sites
 from ledgerfed.results.statistics.parts import Counter, exactly
-from ledgerfed.results.statistics.weights import note_capped_weights, note_propensity
+from ledgerfed.results.statistics.weights import note_capped_weights, note_propensity, rows_in_words
 from ledgerfed.results.statistics.words import Z_95, Row, Table, figure, group_names, rows_left_out
 
 HEADER: Final = ("group", "time", "at_risk", "events", "censored", "survival", "lower", "upper")
@@ -47,11 +47,14 @@ class LogRank:
         statistic: the chi-square statistic.
         df: its degrees of freedom.
         pvalue: the probability of a larger statistic under that hypothesis.
+        most_events: the test's direction, which is the group with the most events beyond those expected; only
+            the stratified test has it, in plans from version 0.6.0 on.
     """
 
     statistic: float
     df: int
     pvalue: float
+    most_events: str | None = None
 
 
 def header_of(analysis: Curves) -> tuple[str, ...]:
@@ -147,7 +150,7 @@ def make_notes(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[s
         needed.append(analysis.competing)
     if analysis.by:
         needed.append(analysis.by)
-    if analysis.is_weighted:
+    if analysis.weights or analysis.propensity:
         needed.append("a weight above 0")
     yield from rows_left_out(table, f"{', '.join(needed[:-1])} or {needed[-1]}")
     if plan.rule_set.has_fine_time_bins:
@@ -170,26 +173,36 @@ def _note_planned_bins(analysis: Curves, table: Table, plan: AnalysisPlan) -> It
     has_groups = len(table["survival"]) > 1
     if analysis.is_adjusted:
         yield from note_adjustment(analysis, table)
-    elif has_groups and table["chi2"] is None:
+    if not analysis.has_tests:
+        return
+    if has_groups and table["chi2"] is None:
         yield "there is no log-rank test, because no two groups are at risk of an event together"
     elif has_groups and table["stratified"]["chi2"] is None:
         yield "there is no log-rank test within members, because none has two groups at risk of an event"
 
 
 def note_adjustment(analysis: Curves, table: Table, show_count: Counter = exactly) -> Iterator[str]:
-    """Yield the notes on curves with weights or a competing event, which have no log-rank test.
+    """Yield the notes on curves with weights or a competing event.
 
     `show_count` gives a number of rows as the reader may see it; a release passes its rounding.
     """
+    if analysis.is_standardised:
+        yield (
+            "the groups' shares differ between sites, so each site weights a row by 1 / its group's share "
+            "there; every curve is then of the same mix of sites"
+        )
+        if table["without_weight"]:
+            rows = rows_in_words(show_count, table["without_weight"])
+            yield f"sites that lack a group have no weight in the curves; they have {rows}"
     if analysis.is_weighted:
         yield "estimates are weighted, and counts are not; robust intervals take the weights as known"
         yield from note_capped_weights(table, show_count)
         yield from note_propensity(table, show_count)
-    if len(table["survival"]) > 1:
+    if len(table["survival"]) > 1 and not analysis.has_tests:
         adjustments = []
         if analysis.competing:
             adjustments.append("competing event")
-        if analysis.is_weighted:
+        if analysis.weights or analysis.propensity:
             adjustments.append("weights")
         same = " and ".join(adjustments)
         yield f"to test the difference between groups, fit a Cox model with the same {same}"
@@ -235,17 +248,27 @@ def _note_merged_bins(analysis: Curves, table: Table, plan: AnalysisPlan) -> Ite
         yield "there is no log-rank test, because a group is never at risk of an event beside the others"
 
 
-def log_rank(table: Table) -> LogRank | None:
-    """Return the test of a certified table, or of its `stratified` part; None if it has no statistic."""
+def log_rank(table: Table, groups: Sequence[str] = ()) -> LogRank | None:
+    """Return the test of a certified table, or of its `stratified` part; None if it has no statistic.
+
+    `groups` are the plan's, also the empty ones.
+    """
     statistic = figure(table["chi2"])
     if statistic is None:
         return None
     df = table["df"] if "df" in table else len(table["at_risk"]) - 1
-    return LogRank(statistic, df, chi_square_tail(statistic, df))
+    most_events = groups[table["most_events"]] if "most_events" in table and statistic else None
+    return LogRank(statistic, df, chi_square_tail(statistic, df), most_events)
 
 
-def note_confounding_by_site(pooled: LogRank | None, stratified: LogRank | None) -> Iterator[str]:
-    """Yield that sites may explain why the groups' curves differ, if the two log-rank tests say so."""
+def note_pooled_curves(
+    analysis: Curves, table: Table, pooled: LogRank | None, stratified: LogRank | None
+) -> Iterator[str]:
+    """Yield that sites may explain why the groups differ, if a plan pools them whatever their shares."""
+    if analysis.site_effects or analysis.by is None:
+        return
+    if analysis.is_adjusted and table.get("members", 0) > 1:
+        yield Note("the curves are not adjusted for site, which may explain why they differ", CONFOUNDED)
     if pooled is None:
         return
     pooled_z, within_z = _as_z(pooled), 0.0 if stratified is None else _as_z(stratified)
@@ -261,12 +284,6 @@ def note_confounding_by_site(pooled: LogRank | None, stratified: LogRank | None)
             "a Cox model gives the direction within sites",
             CONFOUNDED,
         )
-
-
-def note_unadjusted(analysis: Curves, table: Table) -> Iterator[str]:
-    """Yield that groups of several sites are compared without any test within sites."""
-    if analysis.by is not None and analysis.is_adjusted and table.get("members", 0) > 1:
-        yield Note("the curves are not adjusted for site, which may explain why they differ", CONFOUNDED)
 
 
 def _as_z(test: LogRank) -> float:

@@ -32,8 +32,8 @@ _CENSORED, _EVENT, _COMPETING = range(3)
 """The places of the fates in a block's counts and sums."""
 _NEGLIGIBLE_SHARE: Final = 1e-12
 """No share below this is divided by; a curve that has fallen so low is 0."""
-_LEAST_AT_RISK: Final = 1e-300
-"""Avoids a division by 0 where no weight is left at risk."""
+_LEAST_AT_RISK: Final = 1e-100
+"""Avoids a division by 0 where no weight is left at risk; its inverse can be squared."""
 
 
 def estimate_name(curves: Curves) -> str:
@@ -45,17 +45,17 @@ def add_incidence(curves: Curves, table: Table) -> Table:
     """Return the table with estimates from its blocks, in the form of a Kaplan-Meier table.
 
     The certified estimates are unweighted, and count either kind of event. `_estimate_curve` lists the keys
-    that are replaced or added, each with an entry for each group. There is no log-rank test (`chi2`).
+    that are replaced or added, each with an entry for each group. Log-rank tests stay, if there are any.
     """
     groups = [
         _estimate_curve(blocks, curves.edges, followed_bins=len(certified_survival))
         for blocks, certified_survival in zip(table["blocks"], table["survival"], strict=True)
     ]
     return {
-        **table,
-        **{key: [group[key] for group in groups] for key in groups[0]},
         "chi2": None,
         "stratified": {"chi2": None},
+        **table,
+        **{key: [group[key] for group in groups] for key in groups[0]},
     }
 
 

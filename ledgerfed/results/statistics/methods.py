@@ -19,7 +19,7 @@ from dataclasses import replace
 from math import exp, sqrt
 from typing import Final
 
-from ledgerfed.display.notes import Note, decisive
+from ledgerfed.display.notes import Note, decisive, routine
 from ledgerfed.display.numbers import readable
 from ledgerfed.display.wording import Wording, column_name, compose, join
 from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, COX, AnalysisPlan, Regression
@@ -32,14 +32,21 @@ from ledgerfed.results.statistics.fits import RATIOS, covariance_of
 from ledgerfed.results.statistics.parts import Counter, Part, exactly
 from ledgerfed.results.statistics.repeated_patients import note_intervals
 from ledgerfed.results.statistics.weights import note_capped_weights, note_propensity, rows_in_words
-from ledgerfed.results.statistics.words import FIXED_SITES, ROBUST_ERRORS, Z_95, Row, Table, figure
+from ledgerfed.results.statistics.words import (
+    FIXED_SITES,
+    RANDOM_SITES,
+    ROBUST_ERRORS,
+    Z_95,
+    Row,
+    Table,
+    figure,
+)
 
 HETEROGENEITY: Final = "heterogeneity"
 PH_TEST: Final = "ph_test"
 BALANCE: Final = "balance"
 WITHIN_SITES: Final = "within_sites"
 VARIANCES: Final = "variances"
-_RANDOM_SITES: Final = Wording('site_effects="random"', "a random intercept for each site")
 _IMBALANCE: Final = 0.1
 """A standardised difference above this is the usual sign that two arms are not balanced."""
 _FEW_CLUSTERS: Final = 10
@@ -92,10 +99,8 @@ def notes(fit: Regression, table: Table, plan: AnalysisPlan, show_count: Counter
         yield decisive(
             compose("the standard errors take the rows of a patient as independent; use {}", ROBUST_ERRORS)
         )
-    if fit.weights is not None and methods.cov_type == NONROBUST and not methods.frequencies:
-        yield decisive(
-            compose("the standard errors suit counts or precisions; sampling weights need {}", ROBUST_ERRORS)
-        )
+    if table.get("is_conditional"):
+        yield routine("the sites are small, so this is a conditional logistic regression, given their events")
     if methods.cov_type == CLUSTER and members < _FEW_CLUSTERS:
         yield decisive(
             f"errors by site are too small with fewer than {_FEW_CLUSTERS} sites, and there are {members}"
@@ -213,7 +218,7 @@ def _note_uncompared_terms(fit: Regression, table: Table, plan: AnalysisPlan) ->
     constant = [column_name(fit.terms[at].name) for at in positions if at not in accounted_for]
     if constant and fit.methods.cov_type != CLUSTER:
         template = "no site's rows tell of {}: the estimate compares sites, and its error counts rows; use {}"
-        yield decisive(compose(template, join(", ", constant), _RANDOM_SITES), CONFOUNDED)
+        yield decisive(compose(template, join(", ", constant), RANDOM_SITES), CONFOUNDED)
 
 
 def _make_heterogeneity_row(fit: Regression, entry: Table) -> Row:
@@ -231,6 +236,8 @@ def _make_heterogeneity_row(fit: Regression, entry: Table) -> Row:
 
 
 def _note_heterogeneity(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[str]:
+    if table.get("has_small_sites") and any(entry["q"] for entry in table["heterogeneity"]):
+        yield routine("some sites are small, so Q is a score test, of each site's one-step estimate")
     for entry in table.get("heterogeneity", ()):
         name, members = column_name(fit.terms[entry["term"]].name), entry["members"]
         if without_estimate := table["members"] - members:

@@ -12,6 +12,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 
+from ledgerfed.display.wording import column_name, compose
+from ledgerfed.protocol.statistics.analysis_plan import Curves
 from ledgerfed.results.statistics.curves import LogRank
 from ledgerfed.results.statistics.kinds.table import kind_of, labels_of
 from ledgerfed.results.statistics.parts import Part
@@ -128,13 +130,26 @@ def basis_of(result: AnalysisResult) -> str:
         words += f", {at_least}{events:,} {noun}"
     words += "."
 
+    stratified, analysis = result.stratified_logrank, result.analysis
+    if stratified is not None and stratified.most_events is not None and isinstance(analysis, Curves):
+        words += _describe_test("Log-rank test within sites", stratified)
+        words = compose(
+            "{} More events than expected: {} = {}.",
+            words,
+            column_name(analysis.by or ""),
+            stratified.most_events,
+        )
+        if result.logrank is None or analysis.is_standardised:  # it would also compare the sites
+            return words
+        return compose("{}{}", words, _describe_test("Pooled", result.logrank))
+
     if result.logrank is not None:
         is_binned = result.plan is not None and not result.plan.rule_set.has_fine_time_bins
         words += _describe_test(
             "Log-rank test on binned times" if is_binned else "Log-rank test", result.logrank
         )
-    if result.stratified_logrank is not None:
-        words += _describe_test("Stratified by member, in either direction", result.stratified_logrank)
+    if stratified is not None:
+        words += _describe_test("Stratified by member, in either direction", stratified)
     return words
 
 

@@ -48,6 +48,8 @@ LOWER_MIN_CELL: Final = Wording("lower min_cell", "lower the plan's smallest cou
 ROBUST_ERRORS: Final = Wording('cov_type="HC0"', "robust standard errors")
 START_AS_ENTRY: Final = Wording("their start as `entry`", "their start as the time of delayed entry")
 FIXED_SITES: Final = Wording(f'site_effects="{FIXED}"', "an intercept for each site")
+RANDOM_SITES: Final = Wording('site_effects="random"', "a random intercept for each site")
+NO_SITES: Final = Wording('site_effects="none"', "one intercept for all sites")
 
 
 def min_cell_words(least: int) -> Wording:
@@ -124,10 +126,7 @@ def explain_aliased_term(fit: Regression) -> str:
     if has_baseline_for_each_site:
         # Each site's own intercept or baseline absorbs a term that differs only between sites.
         constant = "constant within each member"
-        if fit.family == COX:
-            remedy = Wording('baseline="common"', "a common baseline")
-        else:
-            remedy = Wording('site_effects="random"', "a random intercept for each site")
+        remedy = Wording('baseline="common"', "a common baseline") if fit.family == COX else RANDOM_SITES
         how_to_compare = compose(". To compare sites, use {}", remedy)
     if fit.narrows_ranges:  # the fit has itself narrowed the declared ranges to the rows
         return compose(

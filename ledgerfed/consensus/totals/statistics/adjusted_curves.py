@@ -56,10 +56,11 @@ def block_steps(
     """Return the keys `blocks` and `capped`; None if the counts contradict the life table."""
     rows: dict[Entry, int] = {}
     sums: dict[Entry, Sequence[int]] = {}
+    step = "standardised-fates" if curves.is_standardised else "fates"
     capped, life_table = 0, tuple(map(str, cells_as_numbers(cells)))
     for number, asked in enumerate(pieces(entries_of(curves, cells), MOST_ENTRIES)):
         numbers = (*context, *life_table, str(number))
-        reply = yield Ask(index, "fates", entry_quantities(curves, len(asked)), numbers)
+        reply = yield Ask(index, step, entry_quantities(curves, len(asked)), numbers)
         rows |= zip(asked, reply.values[0], strict=True)
         if curves.is_weighted:
             sums |= zip(asked, pieces(reply.values[1], 2), strict=True)

@@ -3,7 +3,10 @@
 Rules:
 - one sum has all parts that the model needs. Their size per row is not known before, so a member whose answer
   exceeds a bound says so, and the sum is asked again with wider ones;
-- a second moment of members' own figures is asked only of `min_sites` members or more.
+- a second moment of members' own figures is asked only of `min_sites` members or more;
+- Cochran's Q takes each member's variance as known, and so rejects too often where some are small. From rules
+  13 on, all members then give one Newton step from the common estimate, with its variance under the model
+  times one factor for all. Q is then a score test of the term's interaction with the members.
 """
 
 from __future__ import annotations
@@ -35,7 +38,7 @@ from ledgerfed.consensus.totals.statistics.newton import Found, Search
 from ledgerfed.consensus.totals.statistics.user_units import UserUnits
 from ledgerfed.consensus.totals.steps import NO_CONSENT, Consent, Reply
 from ledgerfed.protocol.statistics.analysis_plan import COX, GAUSSIAN, POISSON, Regression
-from ledgerfed.protocol.statistics.fit_methods import CLUSTER, COMMON, FIXED, HC1, NONROBUST
+from ledgerfed.protocol.statistics.fit_methods import CLUSTER, COMMON, FIXED, HC1, NONROBUST, RANDOM
 from ledgerfed.protocol.totals import COUNT, REAL, Ask, Quantity
 
 PARTS: Final = ("pearson", "meat", "within", "within_matrix", "ph", "ph_matrix", "moments")
@@ -47,7 +50,8 @@ _WIDENINGS: Final = (8, 18, 28)
 class Sample:
     """The complete `rows`, the `members` that have any, and those with their own estimate of each term.
 
-    `mean_weight` is that of the rows, with 128 places.
+    `mean_weight` is that of the rows, with 128 places. It `has_small_sites` if a member is too small for a
+    fit of its own.
     """
 
     rows: int
@@ -56,6 +60,7 @@ class Sample:
     min_sites: int
     mean_weight: int = ONE
     consent: Consent = NO_CONSENT
+    has_small_sites: bool = False
 
 
 def closing_sizes(analysis: Regression, sample: Sample, nuisance: int) -> dict[str, int]:
@@ -70,7 +75,7 @@ def closing_sizes(analysis: Regression, sample: Sample, nuisance: int) -> dict[s
         triangle_size(slopes) * (is_pooled and sample.members >= sample.min_sites),
         tested,
         triangle_size(tested),
-        4 * sum(members >= sample.min_sites for members in sample.estimating),
+        0 if sample.has_small_sites else 4 * sum(count >= sample.min_sites for count in sample.estimating),
     )
     return dict(zip(PARTS, sizes, strict=True))
 
@@ -92,7 +97,8 @@ class Closing:
         terms = [term for term, members in compared.items() if members >= sample.min_sites]
         rows = self.units.whitening(found) if sizes["meat"] else []
         at = [*found.theta, *(times(self.search.scale, value) for row in rows for value in row)]
-        at += (number for term in terms for number in (term * ONE, self._error(term)))
+        if sizes["moments"]:
+            at += (number for term in terms for number in (term * ONE, self._error(term)))
         if sizes["ph"] and self.search.rules.scales_pivot_floor:
             at += map(self._test_scale, range(len(analysis.terms)))
         parts = yield from self._unheld("closing", sizes, at)
@@ -107,8 +113,13 @@ class Closing:
         if "ph" in parts:
             table |= self._ph_test(parts["ph"], parts["ph_matrix"])
         if compared:
-            moments = dict(zip(terms, pieces(parts.get("moments", ()), 4), strict=True))
-            if (spread := (yield from self._heterogeneity(compared, moments))) is None:
+            if sample.has_small_sites:
+                spread = yield from self._heterogeneity_by_scores(compared, terms)
+                table["has_small_sites"] = True
+            else:
+                moments = dict(zip(terms, pieces(parts.get("moments", ()), 4), strict=True))
+                spread = yield from self._heterogeneity(compared, moments, {})
+            if spread is None:
                 return None
             yield from self._add_named_sites(spread)
             table["heterogeneity"] = spread
@@ -252,18 +263,56 @@ class Closing:
             keys["ph_splines"] = [joint_test(spline.terms) for spline in splines]
         return keys
 
+    def _heterogeneity_by_scores(
+        self, compared: Mapping[int, int], terms: Sequence[int]
+    ) -> Generator[Ask, Reply, list[Table] | None]:
+        """Return `_heterogeneity` of the members' first Newton steps.
+
+        A member's precision is its information times a *unit*. The first unit is only of the right size. A
+        fifth moment gives the mean factor by which the members' own variances exceed what that unit implies.
+        """
+        units = {term: self._inverse_information(term) for term in terms}
+        at = [*self.found.theta]
+        at += (number for term in terms for number in (term * ONE, self._error(term), units[term]))
+        parts = yield from self._unheld("scores", {"scores": 5 * len(terms)}, at)
+        if parts is None:
+            return None
+        moments = {}
+        for term, totals in zip(terms, pieces(parts.get("scores", ()), 5), strict=True):
+            weight, squares, first, second, variances = totals
+            if weight <= 0 or variances <= 0:
+                continue
+            factor = over(weight, variances)
+            units[term] = times(factor, units[term])
+            squares = times(times(factor, factor), squares)
+            moments[term] = times(factor, weight), squares, times(factor, first), times(factor, second)
+        return (yield from self._heterogeneity(compared, moments, units))
+
+    def _inverse_information(self, term: int) -> int:
+        """Return a term's variance without any residual variance, at the members' weights."""
+        analysis, at = self.search.analysis, self.search.nuisance + term
+        variance = times(self.search.scale, self.found.inverse[at][at])
+        if analysis.family == GAUSSIAN and analysis.methods.site_effects == RANDOM:
+            return over(variance, max(1, self.found.theta[len(analysis.terms)]))
+        return variance
+
     def _heterogeneity(
-        self, compared: Mapping[int, int], moments: Mapping[int, Vector]
+        self, compared: Mapping[int, int], moments: Mapping[int, Vector], units: Mapping[int, int]
     ) -> Generator[Ask, Reply, list[Table] | None]:
         """Return Cochran's Q, and tau² and the estimate of DerSimonian and Laird, for each term.
 
-        Members give their estimates from the common one, and in its standard errors.
+        Members give their estimates from the common one, and in its standard errors. Those with `units` are
+        Newton steps.
         """
         spreads = {term: spread_between(compared[term], *own) for term, own in moments.items()}
         pooled = [term for term in moments if compared[term] > self.sample.min_sites]
         at = [*self.found.theta]
-        at += (number for term in pooled for number in (term * ONE, self._error(term), spreads[term][1]))
-        parts = yield from self._unheld("between", {"between": 2 * len(pooled)}, at)
+        for term in pooled:
+            at += term * ONE, self._error(term), spreads[term][1]
+            if units:
+                at.append(units[term])
+        step = "between-scores" if units else "between"
+        parts = yield from self._unheld(step, {"between": 2 * len(pooled)}, at)
         if parts is None:
             return None
         weighted = dict(zip(pooled, pieces(parts.get("between", ()), 2), strict=True))

@@ -5,7 +5,8 @@
    baseline of weighted rows also needs its weighted events and exposures.
    A model with splines, powers or products narrows its ranges (`narrowing`).
 3. The first sum has a matrix, and counts the rows of each guard. The fit ends there if a guard of the outcome
-   has none (before rules 9, any guard), or if the complete rows or the members are too few.
+   has none (before rules 9, any guard), or if the complete rows or the members are too few. With an
+   intercept for each member, their sizes and what varies within them count too (`site_intercepts`).
 4. It is solved, or climbs to the maximum (`starts`, `newton`). The table names the terms that are not
    estimable. If a reference level has no rows, the next level that has some takes its place.
 5. The sums at the estimate follow (`closing`). The table's `influence` lets each member compute its own pull.
@@ -28,6 +29,7 @@ from ledgerfed.consensus.totals.quantities import UNIT_BITS
 from ledgerfed.consensus.totals.statistics.closing import Closing, Sample
 from ledgerfed.consensus.totals.statistics.cross_counts import cross_counts, value_quantities
 from ledgerfed.consensus.totals.statistics.figures import (
+    COLLINEAR,
     DONE,
     INCONSISTENT,
     SEPARATION,
@@ -50,6 +52,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
     Vector,
     as_numbers,
     over,
+    symmetric,
     times,
     triangle_size,
     widened,
@@ -63,6 +66,12 @@ from ledgerfed.consensus.totals.statistics.newton import (
     Search,
     derivatives_of,
     has_grown,
+)
+from ledgerfed.consensus.totals.statistics.site_intercepts import (
+    find_term_of_sites,
+    is_logistic_within_sites,
+    may_be_conditional,
+    needs_conditional_fit,
 )
 from ledgerfed.consensus.totals.statistics.starts import Finding, from_products, from_zero
 from ledgerfed.consensus.totals.statistics.user_units import UserUnits
@@ -84,6 +93,7 @@ from ledgerfed.protocol.statistics.fit_methods import (
     RANDOM,
 )
 from ledgerfed.protocol.totals import COUNT, FLAG, PULL, REAL, Ask, Quantity
+from ledgerfed.protocol.versions import Rules
 
 PROPENSITY: Final = "propensity-"
 """What the steps of a propensity model begin with."""
@@ -126,7 +136,7 @@ def propensity_steps(
 def first_quantities(plan: AnalysisPlan, analysis: Regression, nuisance: int) -> tuple[Quantity, ...]:
     """Return the quantities of `first`: a matrix, guards, members, two weights, balance, and values."""
     cells = len(analysis.guards) + len(analysis.cross_table) + analysis.methods.by_patient
-    sizes = cells + 2, 3 + len(analysis.methods.heterogeneity)
+    sizes = cells + 2, 3 + len(analysis.methods.heterogeneity) + counts_small_sites(analysis, plan.rule_set)
     balance = [] if analysis.propensity is None else [2 * (3 * len(analysis.propensity.slopes) + 2)]
     return (
         *_first_matrix(analysis, nuisance),
@@ -134,6 +144,11 @@ def first_quantities(plan: AnalysisPlan, analysis: Regression, nuisance: int) ->
         *(Quantity(REAL, size, isqrt(size) + 1) for size in (2, *balance)),
         *value_quantities(plan, analysis),
     )
+
+
+def counts_small_sites(analysis: Regression, rules: Rules) -> bool:
+    """Return whether `first` ends its counts of members with those too small for a fit of their own."""
+    return rules.compares_within_sites and bool(analysis.methods.heterogeneity)
 
 
 def starts_at_zero(analysis: Regression) -> bool:
@@ -190,6 +205,8 @@ class _Fit:
         yield from narrow_ranges(self.search)
         search, analysis, methods = self.search, self.search.analysis, self.search.analysis.methods
         at = [0] * (search.nuisance + len(analysis.terms)) if starts_at_zero(analysis) else []
+        if may_be_conditional(analysis, search.rules):
+            search.context += ("0",)
         reply = yield from search.ask(
             "first", *first_quantities(self.plan, analysis, search.nuisance), at=at, has_matrix=True
         )
@@ -200,6 +217,7 @@ class _Fit:
         (*cells, rows, left_out), (members, idle, capped, *estimating) = counts, sites
         if min(*counts, *sites) < 0 or not max(estimating, default=0) <= members <= _MOST_MEMBERS:
             return Found(INCONSISTENT)
+        has_small_sites = counts_small_sites(analysis, search.rules) and estimating.pop() > 0
         self.keys |= {"patients": cells.pop()} if methods.by_patient else {}
         self.keys |= {"rows": rows, "left_out": left_out, "cells": cells}
         self.keys |= {"members": members, "idle": idle, "capped": capped}
@@ -222,7 +240,10 @@ class _Fit:
             self.plan.min_sites,
             _mean_weight(analysis, weight, rows),
             self.consent,
+            has_small_sites,
         )
+        if failed := (yield from self._check_sites(reply)):
+            return failed
         if starts_at_zero(analysis):
             events = times(search.scale, outcomes) * (
                 analysis.outcome.ceiling if analysis.family == POISSON else 1
@@ -246,6 +267,30 @@ class _Fit:
             if self.values:
                 self.keys["means"] = [figure(total, rows << UNIT_BITS) for total in self.values[1]]
         return solution
+
+    def _check_sites(self, first: Reply) -> Generator[Ask, Reply, Found | None]:
+        """Apply the rules of `site_intercepts`; return how the fit ends, if it does."""
+        search, analysis, sample = self.search, self.search.analysis, self.sample
+        if starts_at_zero(analysis):
+            matrix = search.matrix_in(first)
+        else:
+            matrix = symmetric(search.totals(first, 0), len(analysis.terms) + 1)
+        term = yield from find_term_of_sites(search, matrix, sample.rows)
+        search.first = search.sums
+        if term is not None:
+            self.keys["is_of_sites"] = True
+            return Found(COLLINEAR, term)
+
+        if may_be_conditional(analysis, search.rules):
+            if needs_conditional_fit(sample.rows, sample.members):
+                search.context = (*search.context[:-1], "1")
+                self.keys["is_conditional"] = True
+        elif is_logistic_within_sites(analysis, search.rules):
+            cases = sample.rows * (sample.mean_weight if analysis.methods.frequencies else ONE)
+            if cases < sample.members**2 * ONE:
+                self.keys["has_small_sites"] = True
+                return Found(TOO_MANY_COLUMNS)
+        return None
 
     def _with_reasons(self, found: Found) -> Found:
         """Name the terms that are not estimable; a model, unlike a propensity, needs one slope that is."""

@@ -225,12 +225,19 @@ class Search:
                 if step.decrement < ONE >> 8:  # a propensity's weights have a limit all the same
                     return Found(SEPARATION, step.term, _moved(point.theta, step.change), point.inverse)
             if not self.left:
-                return _last(point, step, has_turned=has_turned)
+                return self._last(point, step, has_turned=has_turned)
             exact_before, earlier = step if is_exact else None, point.inverse
             after = yield from self._advance(point, step)
             if isinstance(after, int):
                 return Found(NO_CONVERGENCE, after)
             point, has_turned = after, inner(after.gradient, step.change) < 0
+
+    def _last(self, point: Point, step: Step, *, has_turned: bool) -> Found:
+        """Return how a fit ends whose sums have run out; it `has_turned` if its last step went too far."""
+        if point.is_exact and step.is_small and not self.rules.needs_convergence:
+            return Found(ROUGH, step.term, _moved(point.theta, step.change), point.inverse)
+        keeps_growing = step.move >= ONE >> 1 and not has_turned
+        return Found(SEPARATION if keeps_growing else NO_CONVERGENCE, step.term)
 
     def _has_grown(self, inverse: Matrix, earlier: Matrix) -> bool:
         terms = range(self.nuisance, self.nuisance + len(self.analysis.terms))
@@ -281,14 +288,6 @@ def has_grown(variance: int, earlier: int) -> bool:
 def is_plausible(theta: Vector) -> bool:
     """Return whether members may be asked at these coefficients."""
     return max(map(abs, theta)) < _LARGEST
-
-
-def _last(point: Point, step: Step, *, has_turned: bool) -> Found:
-    """Return how a fit ends whose sums have run out; it `has_turned` if its last step went too far."""
-    if point.is_exact and step.is_small:
-        return Found(ROUGH, step.term, _moved(point.theta, step.change), point.inverse)
-    keeps_growing = step.move >= ONE >> 1 and not has_turned
-    return Found(SEPARATION if keeps_growing else NO_CONVERGENCE, step.term)
 
 
 def _moved(theta: Vector, change: Vector) -> list[int]:

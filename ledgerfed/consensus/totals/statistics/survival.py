@@ -26,6 +26,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
     triangle_size,
     widened,
 )
+from ledgerfed.consensus.totals.statistics.standardising import overlap_steps, shares_differ
 from ledgerfed.consensus.totals.steps import Steps
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Curves
 from ledgerfed.protocol.totals import COUNT, REAL, Quantity
@@ -56,21 +57,33 @@ def survival_steps(plan: AnalysisPlan, analysis: Curves, index: int) -> Steps:
         Counting(index, groups),
         ("left_out", "members", "patients") if plan.rule_set.counts_sites else ("left_out",),
     )
-    by_member = (
-        () if analysis.is_adjusted else (Quantity(REAL, groups, 2), Quantity(REAL, triangle_size(groups)))
-    )
+    by_member = []
+    if analysis.has_tests:
+        by_member += Quantity(REAL, groups, 2), Quantity(REAL, triangle_size(groups))
+    if analysis.site_effects:
+        by_member.append(Quantity(REAL, groups))
     reply = yield counting.ask("life", spans, Quantity(COUNT, len(names), (len(names) + 1) // 2), *by_member)
     _, counts, *within = reply.values
     cells = None if min(counts) < 0 else (yield from counting.refined(counting.cells_in(reply, spans)))
     if cells is None:
         return table_of(analysis, INCONSISTENT) | keys
     blocks = [*_blocks(cells)]
-    if not analysis.is_adjusted:
+    if analysis.has_tests:
+        excess = widened(within[0])
         keys |= _test(*_log_rank(blocks))
-        keys["stratified"] = _test(widened(within[0]), symmetric(widened(within[1]), groups))
-    elif (further := (yield from block_steps(analysis, cells, index, context))) is None:
-        return table_of(analysis, INCONSISTENT) | keys
-    else:
+        keys["stratified"] = _test(excess, symmetric(widened(within[1]), groups))
+        if plan.rule_set.compares_within_sites:
+            keys["stratified"]["most_events"] = excess.index(max(excess))
+    sizes = blocks[0].at_risk
+    if analysis.site_effects and shares_differ(sizes, counts[names.index("members")], widened(within[-1])):
+        of_overlap, filled = yield from overlap_steps(index, sizes)
+        keys |= of_overlap
+        if filled:
+            analysis, context = analysis.standardised(), context + filled
+    if analysis.is_adjusted:
+        further = yield from block_steps(analysis, cells, index, context)
+        if further is None:
+            return table_of(analysis, INCONSISTENT) | keys
         keys |= further
     curves = [_curve(blocks, group, analysis.edges) for group in range(groups)]
     edges = [figure(edge, MILLION) for edge in analysis.edges]

@@ -40,7 +40,7 @@ def why_model_is_withheld(
     if exact.rows:
         is_withheld = why_withheld(fit, exact.table, plan) is not None
     else:
-        is_withheld = exact.status in _FAILURES_OF_A_TERM
+        is_withheld = exact.status in _FAILURES_OF_A_TERM and not exact.table.get("is_of_sites")
     if not is_withheld:
         return None
     return compose(_WHY_MODEL_IS_WITHHELD, min_cell_words(rule.min_cell))

@@ -32,8 +32,7 @@ from ledgerfed.results.statistics.curves import (
     LogRank,
     estimate_of,
     note_adjustment,
-    note_confounding_by_site,
-    note_unadjusted,
+    note_pooled_curves,
 )
 from ledgerfed.results.statistics.disclosure.counts import Count, Rule
 from ledgerfed.results.statistics.disclosure.risk_sets import risk_sets_of
@@ -101,7 +100,6 @@ def release_curves(
     notes = list(_note_rounding(analysis, curves, rule))
     if analysis.is_adjusted:
         notes += note_adjustment(analysis, exact.table, rule.count)
-        notes += note_unadjusted(analysis, exact.table)
     notes += note_absent_groups(analysis, exact.table, records_by_group.keys() - curves.keys())
 
     logrank = stratified = None
@@ -109,9 +107,9 @@ def release_curves(
         notes.append("a group has too few rows for a curve, and so for a log-rank test")
     elif not _test_shows_redacted_count(list(records_by_group.values()), rule):
         logrank, stratified = _round_test(exact.logrank, rule), _round_test(exact.stratified_logrank, rule)
-        notes += note_confounding_by_site(logrank, stratified)
-    elif len(records_by_group) > 1 and not analysis.is_adjusted:  # else there was no test to redact
+    elif len(records_by_group) > 1 and analysis.has_tests:  # else there was no test to redact
         notes.append("the log-rank test is redacted, because it would give a redacted count back")
+    notes += note_pooled_curves(analysis, exact.table, logrank, stratified)
     return replace(
         bare,
         rows=tuple(row for curve in curves.values() for row in curve.rows),
@@ -244,7 +242,7 @@ def _test_shows_redacted_count(groups: Sequence[_Records], rule: Rule) -> bool:
 def _round_test(test: LogRank | None, rule: Rule) -> LogRank | None:
     if test is None or rule.step == 1:
         return test
-    return LogRank(round(test.statistic, 2), test.df, float(f"{test.pvalue:.3g}"))
+    return replace(test, statistic=round(test.statistic, 2), pvalue=float(f"{test.pvalue:.3g}"))
 
 
 def _note_rounding(analysis: Curves, curves: Mapping[str, _Curve], rule: Rule) -> Iterator[str]:
@@ -258,7 +256,7 @@ def _note_rounding(analysis: Curves, curves: Mapping[str, _Curve], rule: Rule) -
     )
     method += f"Counts of 1 to {rule.step} are redacted, and a curve" if redacts_first_step else "A curve"
     method += f" ends where fewer than {rule.fewest_at_risk} seem to be at risk"
-    if not analysis.is_adjusted:
+    if analysis.has_tests:
         method += ". Log-rank tests and medians are of unrounded counts in short bins"
     yield routine(method)
 

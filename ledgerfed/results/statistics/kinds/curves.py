@@ -39,6 +39,7 @@ from ledgerfed.results.statistics.words import (
     Row,
     Table,
     by_group_words,
+    group_names,
     too_few_words,
 )
 from ledgerfed.results.value import NO_FIGURE, Curve, Grid, LineChart
@@ -73,6 +74,12 @@ def _fill(
             logrank=study_curves.log_rank(table),
         )
 
+    title, all_groups = empty.title, group_names(analysis.by, plan)
+    if table.get("is_standardised"):
+        analysis = analysis.standardised()
+        title = _title(analysis)
+    elif "is_standardised" in table:
+        title = compose("{}, across sites, since too few have all groups", title)
     if analysis.by is not None:
         sizes = [at_risk[0] for at_risk in table["at_risk"]]
         table, plan = drop_empty_groups(table, plan, analysis.by, sizes)
@@ -82,9 +89,8 @@ def _fill(
     rows = tuple(study_curves.make_rows(analysis, table, plan))
     notes = [*study_curves.make_notes(analysis, table, plan), *note_empty_groups(analysis, table)]
     notes += [*note_repeated_patients(empty.table), *note_intervals(empty.table, plan)]
-    logrank, stratified = study_curves.log_rank(table), study_curves.log_rank(table["stratified"])
-    notes += study_curves.note_confounding_by_site(logrank, stratified)
-    notes += study_curves.note_unadjusted(analysis, table)
+    logrank, stratified = study_curves.log_rank(table), study_curves.log_rank(table["stratified"], all_groups)
+    notes += study_curves.note_pooled_curves(analysis, table, logrank, stratified)
 
     parts: tuple[Part, ...] = ()
     if rows:
@@ -95,6 +101,8 @@ def _fill(
         rows = tuple(study_curves.merge_to_asked_times(all_bins, analysis))
     return replace(
         empty,
+        title=title,
+        analysis=analysis,
         table=table,
         plan=plan,
         rows=rows,

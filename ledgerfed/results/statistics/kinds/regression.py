@@ -45,6 +45,8 @@ from ledgerfed.results.statistics.text import (
     with_interval,
 )
 from ledgerfed.results.statistics.words import (
+    NO_SITES,
+    RANDOM_SITES,
     Table,
     explain_aliased_term,
     p_value,
@@ -119,6 +121,21 @@ def _explain_too_few(fit: Regression, table: Table, plan: AnalysisPlan) -> str:
 def _explain_failed_fit(fit: Regression, table: Table, plan: AnalysisPlan) -> str:
     """Return the message on a failure that only a regression can have."""
     status, about = table["status"], table["about"]
+    if status == "too-many-columns" and table.get("has_small_sites"):
+        return compose(
+            "{:,} rows at {} sites are too few for a weighted logistic model with an intercept for each "
+            "site, whose odds ratios would be too far from 1; fit it without weights, or use {}",
+            table["rows"],
+            table["members"],
+            Wording('site_effects="none" and cov_type="cluster"', "one intercept, and errors by site"),
+        )
+    if table.get("is_of_sites"):
+        return compose(
+            "the term {} is constant within every site, and each site has its own intercept; drop the term, "
+            "or compare sites with {}",
+            quote_term(about),
+            RANDOM_SITES if table["members"] >= plan.min_sites else NO_SITES,
+        )
     if status == "too-many-columns":
         terms = len(fit.terms)
         site_intercepts = table.get("members", 0) if fit.methods.site_effects == FIXED else 0

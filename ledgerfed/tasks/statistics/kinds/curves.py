@@ -17,7 +17,7 @@ from ledgerfed.protocol.statistics.analysis_plan import (
     AnalysisPlan,
     Curves,
 )
-from ledgerfed.protocol.statistics.fit_methods import ATE
+from ledgerfed.protocol.statistics.fit_methods import ATE, AUTO, NO_EFFECTS
 from ledgerfed.protocol.statistics.plan_words import (
     curves_in_words,
     grouping_in_words,
@@ -67,7 +67,7 @@ from ledgerfed.tasks.statistics.subsets import narrow_codebook
 from ledgerfed.tasks.statistics.unit_check import FOLLOW_UP_FACTOR, MeanComparison
 
 _INCIDENCE: Final = "cumulative_incidence"
-_KEYS: Final = ("time", "event", "by", "times", "weights_col", "propensity", "estimand")
+_KEYS: Final = ("time", "event", "by", "times", "weights_col", "propensity", "estimand", "site_effects")
 _MOST_TICKS: Final = 20
 
 
@@ -104,7 +104,15 @@ def _plan(name: str, entry: Entry, subset: tuple[str, ...], context: PlanContext
         weights=weights_of(entry, codebook),
         propensity=propensity_of(entry, narrow_codebook(codebook, subset, rules), rules),
         estimand=entry.get("estimand", ATE),
+        site_effects=_read_site_effects(entry, context),
     )
+
+
+def _read_site_effects(entry: Entry, context: PlanContext) -> str | None:
+    effects = entry.get("site_effects", AUTO if context.rule_set.compares_within_sites else NO_EFFECTS)
+    if effects not in (AUTO, NO_EFFECTS):
+        raise InvalidValueError(f'site_effects of curves is "{AUTO}" or "{NO_EFFECTS}", got {effects!r:.80}')
+    return AUTO if effects == AUTO and "by" in entry else None
 
 
 def _read_asked_times(given: object, column: str, longest: int) -> tuple[int, ...]:
@@ -141,6 +149,8 @@ def _written(curves: Curves) -> dict[str, Any]:
         keys["propensity"] = curves.propensity.formula
     if "estimand" in curves.chosen():
         keys["estimand"] = curves.estimand
+    if curves.by is not None and curves.site_effects is None:
+        keys["site_effects"] = NO_EFFECTS
     return keys
 
 
@@ -156,7 +166,10 @@ def _in_words(curves: Curves) -> str:
     estimate = "Kaplan-Meier curves" if curves.competing is None else "cumulative incidence"
     time, event = name_column(curves.time), name_column(curves.event)
     words = compose("{} of {} with the event {}{}", estimate, time, event, grouping_in_words(curves.by))
-    return join(", ", [words, *curves_in_words(curves)])
+    methods = [*curves_in_words(curves)]
+    if curves.site_effects == AUTO:
+        methods.append("standardised by site if the groups' shares differ between sites")
+    return join(", ", [words, *methods])
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -182,8 +195,12 @@ class _Answers:
                 return rows.life(numbers)
             case "split":
                 return [rows.followed.fates(numbers)]
+            case "overlap":
+                return rows.overlap(numbers)
             case "fates":
                 return rows.fates(iter(numbers))
+            case "standardised-fates":
+                return replace(rows, curves=self.curves.standardised()).fates(iter(numbers))
         return None
 
     def compare_means(self, table: Table, /) -> Iterator[MeanComparison]:

@@ -15,16 +15,18 @@ from ledgerfed.consensus.totals.statistics.fits import PROPENSITY
 from ledgerfed.consensus.totals.statistics.life_tables import blocks_with_events, cells_from_numbers
 from ledgerfed.consensus.totals.statistics.linear import symmetric
 from ledgerfed.consensus.totals.statistics.named_sites import SITES
+from ledgerfed.consensus.totals.statistics.site_intercepts import may_be_conditional
 from ledgerfed.display.wording import Wording, compose, join
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import (
     COX,
     GAUSSIAN,
     MILLION,
+    POISSON,
     AnalysisPlan,
     Regression,
 )
-from ledgerfed.protocol.statistics.fit_methods import CHOICES, COMMON
+from ledgerfed.protocol.statistics.fit_methods import CHOICES, COMMON, NO_EFFECTS
 from ledgerfed.protocol.statistics.plan_words import (
     methods_in_words,
     name_column,
@@ -88,9 +90,11 @@ def _written(fit: Regression) -> dict[str, Any]:
 
     chosen = methods.chosen()
     # Such a model has robust errors by default, so other errors must be written out.
-    if fit.propensity or methods.competing or methods.by_patient:
+    if fit.is_weighted or methods.competing or methods.by_patient or fit.family == POISSON:
         chosen.add("cov_type")
     keys |= {key: getattr(methods, key) for key in CHOICES if key in chosen}
+    if fit.family != COX and fit.slopes and methods.site_effects is None:
+        keys["site_effects"] = NO_EFFECTS
 
     if fit.offset is not None:
         keys["offset"] = fit.offset.name
@@ -185,13 +189,15 @@ class _Answers:
         if fit.methods.baseline == COMMON and fit.is_weighted:
             hazard = list(islice(numbers, 2 * blocks_with_events(life_table)))
         ranges = read_ranges(fit, numbers)
+        is_conditional = may_be_conditional(fit, self._plan.rule_set) and bool(next(numbers, 0))
 
-        definition = propensity, life_table, hazard, ranges
+        definition = propensity, life_table, hazard, ranges, is_conditional
         if self._last_model is None or self._last_model[0] != definition:
             if propensity:
                 cases = cases.weighted(read_reals(propensity), fit.methods.estimand)
             pooled_times = PooledTimes(life_table, hazard) if life_table else None
-            self._last_model = definition, SiteModel(fit, cases, pooled_times, ranges)
+            model = SiteModel(fit, cases, pooled_times, ranges, is_conditional=is_conditional)
+            self._last_model = definition, model
         return self._last_model[1]
 
     def compare_means(self, table: Table, /) -> Iterator[MeanComparison]:

@@ -127,6 +127,11 @@ def parse_factor(text: str) -> Factor:
     return _Parser(text[: LONGEST + 1]).read_lone_factor()
 
 
+def has_term_of(text: str, column: str) -> bool:
+    """Return whether a formula has a term of this column alone."""
+    return any([factor.column for factor in term] == [column] for term in parse(text).terms)
+
+
 def without_category(text: str, column: str) -> str | None:
     """Return a formula without the term C(column); None unless that is its only use, beside other terms."""
     formula = parse(text)

@@ -25,8 +25,11 @@ from ledgerfed.protocol.statistics.fit_methods import (
     CHOICES,
     FIXED,
     HC0,
+    HC1,
     KM,
+    NO_EFFECTS,
     NONROBUST,
+    RANDOM,
     Category,
     Methods,
     Shape,
@@ -110,6 +113,8 @@ def regression_of(
     model = model_of(formula, family, event, codebook=narrower, described=described, rules=rules)
 
     # 2. What the methods and the offset change in it.
+    if plan_rules(rules).compares_within_sites:
+        entry = {**_choose_defaults(entry, model, by_patient=by_patient), **entry}
     methods = _read_methods(entry, codebook, by_patient=by_patient)
     offset = _read_offset(entry, family, narrower)
     fitted = model
@@ -271,6 +276,24 @@ def require_estimand_used(entry: Entry) -> None:
         )
 
 
+def _choose_defaults(entry: Entry, model: Model, *, by_patient: bool) -> dict[str, str]:
+    """Return the methods that a model has from rules 13 on, unless its entry names others."""
+    defaults = {}
+    # A Cox model has a baseline for each member, and `y ~ 1` asks for the intercept itself.
+    if model.family != COX and len(model.columns) > 1:
+        defaults["site_effects"] = FIXED
+    if (
+        entry.get("site_effects") == RANDOM or by_patient
+    ):  # the one takes no robust errors, the other has them
+        return defaults
+    if model.family == POISSON:
+        # Counts seldom vary as little as Poisson's. HC0 is too small beside the intercepts of small sites.
+        defaults["cov_type"] = HC1
+    elif "var_weights" in entry or "weights_col" in entry:  # these hold for precisions and sampling weights
+        defaults["cov_type"] = HC0
+    return defaults
+
+
 def _read_methods(entry: Entry, codebook: Codebook, *, by_patient: bool) -> Methods:
     # The model's own errors assume independent rows without estimated weights.
     is_robust = by_patient or "propensity" in entry or "competing" in entry
@@ -278,6 +301,8 @@ def _read_methods(entry: Entry, codebook: Codebook, *, by_patient: bool) -> Meth
     chosen |= {key: entry[key] for key in CHOICES if key in entry}
     if isinstance(chosen.get("ph_test"), bool):
         chosen["ph_test"] = KM if chosen["ph_test"] else None
+    if entry["kind"] != COX and chosen.get("site_effects") == NO_EFFECTS:
+        del chosen["site_effects"]
     if entry["kind"] == COX:
         effects = chosen.pop("site_effects", None)
         # A baseline for each member already is a fixed effect of the site.

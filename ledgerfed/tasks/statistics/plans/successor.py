@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import Any
 
 from ledgerfed.protocol.statistics.analysis_plan import ROUND_TO, AnalysisPlan, Curves
+from ledgerfed.protocol.statistics.fit_methods import NO_EFFECTS, NONROBUST
 from ledgerfed.tasks.statistics.plans.entries import written_analysis, written_column
 from ledgerfed.tasks.statistics.plans.plan_file import CONTROLS, WrittenPlan
 from ledgerfed.tasks.statistics.plans.planned_fits import default_edges
@@ -18,6 +19,13 @@ def as_written(plan: AnalysisPlan) -> WrittenPlan:
     if not plan.rule_set.has_fine_time_bins:
         for curves in plan.curves:
             analyses[curves.name] |= _find_asked_times(curves)
+    if not plan.rule_set.compares_within_sites:  # nobody chose these, so a successor gets today's defaults
+        for entry in analyses.values():
+            if entry.get("site_effects") == NO_EFFECTS:
+                del entry["site_effects"]
+            is_chosen = plan.cluster_col is not None or "propensity" in entry or "competing" in entry
+            if entry.get("cov_type") == NONROBUST and not is_chosen:
+                del entry["cov_type"]
     return WrittenPlan(
         min_cell=plan.min_cell,
         round_to=plan.round_to or ROUND_TO,

@@ -20,6 +20,7 @@ from ledgerfed.consensus.totals.statistics.adjusted_curves import (
 from ledgerfed.consensus.totals.statistics.life_tables import cells_from_numbers
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Curves
+from ledgerfed.protocol.statistics.fit_methods import LARGEST_PROPENSITY_WEIGHT
 from ledgerfed.tasks.statistics.levels import numbers_of
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_sums.cases import Cases, complete_rows, plain_cases, propensity_weights
@@ -73,14 +74,25 @@ class CurveRows:
         if self.plan.rule_set.counts_sites:
             counts += [int(len(self.rows) > 0), self.rows.patients]
         sums: Sums = [followed.fates(numbers), counts]
-        if not self.curves.is_adjusted:  # curves with weights or a competing event have no test
+        if self.curves.has_tests:
             sums += followed.log_rank()
+        if self.curves.site_effects:
+            sums.append((self._count_groups() ** 2 / max(1, len(self.rows))).tolist())
         return sums
 
+    def overlap(self, filled: Sequence[int]) -> Sums:
+        """Return 1 and the number of rows if the site has every group that is `filled`, and else zeros."""
+        return [[1, len(self.rows)]] if self._has_groups(filled) else [[0, 0]]
+
     def fates(self, numbers: Iterator[int]) -> Sums:
-        """Return the answer to `fates`; `numbers` are a propensity, the life table, and the part's number."""
+        """Return the answer to `fates`; `numbers` are a propensity, the life table, and the part's number.
+
+        In standardised curves, a number for each group follows the propensity: 1 if any site has the group.
+        """
         weights, capped = self._compute_weights(numbers)
         followed = self.followed
+        if self.curves.is_standardised:
+            weights, capped = self._standardise(weights, capped, list(islice(numbers, followed.groups)))
         cells = cells_from_numbers(numbers, followed.groups)
         entries = entries_of(self.curves, cells)
         first_entry = next(numbers) * MOST_ENTRIES
@@ -108,6 +120,23 @@ class CurveRows:
             return np.where(has_event, EVENT, CENSORED)
         without_event = np.where(values[self.curves.competing] == 1, COMPETING, CENSORED)
         return np.where(has_event, EVENT, without_event)
+
+    def _count_groups(self) -> Floats:
+        followed = self.followed
+        return np.bincount(followed.group, minlength=followed.groups).astype(np.float64)
+
+    def _has_groups(self, filled: Sequence[int]) -> bool:
+        return bool(self._count_groups()[np.flatnonzero(filled)].all())
+
+    def _standardise(self, weights: Floats, capped: int, filled: Sequence[int]) -> tuple[Floats, int]:
+        """Return the weights over their group's share of this site's, and how many rows are capped."""
+        if not self._has_groups(filled):
+            return np.zeros(len(weights)), 0
+        group = self.followed.group
+        standardised = weights * weights.sum() / np.bincount(group, weights)[group]
+        if self.curves.propensity is None:  # whose weights are shares of the largest already
+            standardised /= LARGEST_PROPENSITY_WEIGHT
+        return np.minimum(standardised, 1), max(capped, int((standardised > 1).sum()))
 
     def _read_numbers(self, name: str) -> Floats:
         return numbers_of(self.rows.values[name], self.plan.variable(name))

@@ -27,6 +27,7 @@ from ledgerfed.tasks.statistics.site_sums.likelihoods import LinearPredictor, is
 from ledgerfed.tasks.statistics.site_sums.narrowed_design import count_in_bins
 from ledgerfed.tasks.statistics.site_sums.random_intercepts import marginal
 from ledgerfed.tasks.statistics.site_sums.site_model import SiteModel
+from ledgerfed.tasks.statistics.site_sums.small_sites import NO_STEP, count_estimable, steps_from
 
 _Asked = Sequence[Quantity]
 _USABLE_SHARE: Final = 0.99
@@ -59,8 +60,13 @@ def _answer_first(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
     idle_rows = 0
     if fit.methods.site_effects == FIXED and is_idle(fit.family, design.y):
         idle_rows = len(cases)
-    has_estimates = [int(len(cases) > 1 and term in model.estimates) for term in fit.methods.heterogeneity]
-    sums.append([int(len(cases) > 0), idle_rows, cases.capped, *has_estimates])
+    member_counts = [int(len(cases) > 0), idle_rows, cases.capped]
+    compared = fit.methods.heterogeneity
+    if asked[len(sums)].size > len(member_counts) + len(compared):  # from rules 13 on
+        member_counts += count_estimable(model)
+    else:
+        member_counts += [int(len(cases) > 1 and term in model.estimates) for term in compared]
+    sums.append(member_counts)
 
     sums.append([cases.weights.sum(), float(cases.weights @ _scale_outcome(model))])
     if cases.treatment is not None:
@@ -205,10 +211,51 @@ def _answer_between(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
     theta, compared_terms = np.split(numbers[1:], [model.size])
     totals: list[float] = []
     for term, error, tau2 in compared_terms.reshape(-1, 3):
-        distance, precision = _standardise_estimate(model, theta, term, error)
-        weight = precision * (1 + tau2) / (1 + precision * tau2)
-        totals += [weight, weight * distance]
+        totals += _weigh_estimate(*_standardise_estimate(model, theta, term, error), tau2)
     return _scale_to_bounds(model, [totals], asked)
+
+
+def _weigh_estimate(distance: float, precision: float, tau2: float) -> tuple[float, float]:
+    weight = precision * (1 + tau2) / (1 + precision * tau2)
+    return weight, weight * distance
+
+
+def _answer_scores(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
+    """Return the four moments of the site's Newton step in each term, and a fifth of its own variance.
+
+    `numbers` are the answer's size, θ, and each term's position, standard error and unit of information.
+    """
+    theta, compared_terms = np.split(numbers[1:], [model.size])
+    steps = steps_from(model, theta)
+    moments: list[float] = []
+    for term, error, unit in compared_terms.reshape(-1, 3):
+        step = steps.get(int(term), NO_STEP)
+        distance, precision = step.length / error, step.information * unit
+        weighted_distance = precision * distance
+        moments += [precision, precision * precision, weighted_distance, weighted_distance * distance]
+        moments.append(precision * precision * step.variance / (error * error))
+    return _scale_to_bounds(model, [moments], asked)
+
+
+def _answer_between_scores(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
+    """Return the sums of `between` for the site's Newton steps; each term's unit follows its tau²."""
+    theta, compared_terms = np.split(numbers[1:], [model.size])
+    steps = steps_from(model, theta)
+    totals: list[float] = []
+    for term, error, tau2, unit in compared_terms.reshape(-1, 4):
+        step = steps.get(int(term), NO_STEP)
+        totals += _weigh_estimate(step.length / error, step.information * unit, tau2)
+    return _scale_to_bounds(model, [totals], asked)
+
+
+def _answer_constant(model: SiteModel, terms: Floats, _asked: _Asked) -> Sums:
+    """Return 1 for each of these terms that varies here, and then the sum of each and of its square."""
+    z = model.cases.design.z[:, terms.astype(np.intp)]
+    varies = (z != z[:1]).any(axis=0)
+    return [
+        varies.astype(int).tolist(),
+        np.column_stack([z.sum(axis=0), (z * z).sum(axis=0)]).ravel().tolist(),
+    ]
 
 
 def _standardise_estimate(model: SiteModel, theta: Floats, term: float, error: float) -> tuple[float, float]:
@@ -262,6 +309,9 @@ FIT_STEPS: Final[Mapping[str, Callable[[SiteModel, Floats, _Asked], Sums]]] = {
     "mixed": _answer_mixed,
     "closing": _answer_closing,
     "between": _answer_between,
+    "scores": _answer_scores,
+    "between-scores": _answer_between_scores,
+    "constant": _answer_constant,
     "cross": cross_sums,
     "patients": patient_sums,
     "leverage": leverage_sums,

@@ -44,28 +44,53 @@ class OwnEstimates:
 
 def own_estimates(derivatives: Callable[[Floats], Derivatives], z: Floats) -> OwnEstimates:
     """Return the maximum of a site's likelihood in the slopes `z` [n, d], by Newton's method."""
-    # The terms are standardised. A constant one gets an infinite SD, so that its slope stays 0.
-    spread = np.where(np.ptp(z, axis=0) > 0, z.std(axis=0), np.inf)
+    spread = _measure_spread(z)
     theta = np.zeros(z.shape[1])
     flat_limit = None
     for _ in range(_MOST_STEPS):
         at_theta = derivatives(theta)
-        eigenvalues, eigenvectors = np.linalg.eigh(at_theta.information() / np.outer(spread, spread))
-        if flat_limit is None:
-            flat_limit = max(_FLAT * eigenvalues[-1], _LEAST_INFORMATION)
-        is_steep = eigenvalues > flat_limit
-        steep_directions = eigenvectors[:, is_steep]
-        inverse = (steep_directions / eigenvalues[is_steep]) @ steep_directions.T
+        inverse, steep_directions, flat_limit = _invert(at_theta.information(), spread, flat_limit)
         step = inverse @ (at_theta.gradient() / spread)
         length = np.abs(step).max()
         theta = theta + step / spread / max(1, length / _LONGEST_STEP)
         if length < _LAST_STEP:
             break
-    is_determined = (steep_directions**2).sum(axis=1) > 1 - _LARGEST_FLAT_SHARE
     has_settled = np.abs(step) < _SETTLED_STEP
     return OwnEstimates(
         theta=theta,
         inverse=inverse / np.outer(spread, spread),
         rank=steep_directions.shape[1],
-        is_finite=is_determined & has_settled,
+        is_finite=_are_determined(steep_directions) & has_settled,
     )
+
+
+def first_step(derivatives: Derivatives, z: Floats) -> OwnEstimates:
+    """Return one Newton step from the point of the `derivatives`; it is finite even if the maximum is not."""
+    spread = _measure_spread(z)
+    inverse, steep_directions, _ = _invert(derivatives.information(), spread, None)
+    inverse = inverse / np.outer(spread, spread)
+    return OwnEstimates(
+        theta=inverse @ derivatives.gradient(),
+        inverse=inverse,
+        rank=steep_directions.shape[1],
+        is_finite=_are_determined(steep_directions),
+    )
+
+
+def _measure_spread(z: Floats) -> Floats:
+    """Return each term's SD. A constant one gets an infinite SD, so that its slope stays 0."""
+    return np.where(np.ptp(z, axis=0) > 0, z.std(axis=0), np.inf)
+
+
+def _invert(information: Floats, spread: Floats, flat_limit: float | None) -> tuple[Floats, Floats, float]:
+    """Return the standardised inverse on the steep directions, those [d, rank], and the flat ones' limit."""
+    eigenvalues, eigenvectors = np.linalg.eigh(information / np.outer(spread, spread))
+    if flat_limit is None:
+        flat_limit = max(_FLAT * float(eigenvalues[-1]), _LEAST_INFORMATION)
+    is_steep = eigenvalues > flat_limit
+    steep_directions = eigenvectors[:, is_steep]
+    return (steep_directions / eigenvalues[is_steep]) @ steep_directions.T, steep_directions, flat_limit
+
+
+def _are_determined(steep_directions: Floats) -> np.typing.NDArray[np.bool_]:
+    return np.asarray((steep_directions**2).sum(axis=1) > 1 - _LARGEST_FLAT_SHARE)

@@ -14,6 +14,7 @@ from ledgerfed.protocol.statistics.analysis_plan import COX, GAUSSIAN, MILLION, 
 from ledgerfed.protocol.statistics.fit_methods import COMMON, KM, NONROBUST, RANDOM
 from ledgerfed.tasks.statistics.site_sums.cases import Cases
 from ledgerfed.tasks.statistics.site_sums.common_baseline import CommonBaseline, Exposures, PooledTimes
+from ledgerfed.tasks.statistics.site_sums.conditional_likelihood import given_events
 from ledgerfed.tasks.statistics.site_sums.likelihoods import (
     Derivatives,
     LinearPredictor,
@@ -39,6 +40,7 @@ class SiteModel:
     Args:
         times: the pooled life table, if the model has one.
         ranges: both ends of each narrowed range, if any.
+        is_conditional: whether a logistic model is fitted given the site's number of events.
 
     Attributes:
         fit: the regression.
@@ -48,9 +50,16 @@ class SiteModel:
     """
 
     def __init__(
-        self, fit: Regression, cases: Cases, times: PooledTimes | None = None, ranges: Sequence[int] = ()
+        self,
+        fit: Regression,
+        cases: Cases,
+        times: PooledTimes | None = None,
+        ranges: Sequence[int] = (),
+        *,
+        is_conditional: bool = False,
     ) -> None:
         self.fit = fit
+        self._is_conditional = is_conditional
         self.cases = narrow_cases(fit, cases, ranges)
         self._pooled_times = times
         self._first_slope = 1 if fit.has_intercept else 0
@@ -77,6 +86,8 @@ class SiteModel:
         """Return the derivatives of a model without a random intercept."""
         if self.fit.methods.baseline == COMMON:
             return CommonBaseline(self.exposures, theta)
+        if self._is_conditional:
+            return given_events(self.cases, self.slopes, theta)
         if not self.fit.has_intercept:
             return self.within(theta)
         limit = np.inf

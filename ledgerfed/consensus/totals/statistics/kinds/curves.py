@@ -25,6 +25,8 @@ def _steps(plan: AnalysisPlan, analysis: Curves, index: int, _consent: Consent) 
 def _widest_asks(plan: AnalysisPlan, analysis: Curves) -> Iterator[Sequence[Quantity]]:
     counting = Counting(0, plan.groups(analysis.by))
     yield counting.ask("split", [(0, 1)] * MOST_PARTS).quantities
+    if analysis.site_effects:
+        analysis = analysis.standardised()
     if analysis.is_adjusted:
         yield entry_quantities(analysis, MOST_ENTRIES)
         yield counting.ask("life", first_spans(analysis.edges)).quantities

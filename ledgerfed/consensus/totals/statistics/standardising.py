@@ -1,0 +1,39 @@
+"""Decides whether curves by group are standardised by site. It never looks at a time or an event.
+
+Rules:
+1. the groups' shares differ between members if Pearson's chi-square of members by groups exceeds its degrees
+   of freedom f by more than 1 + 3 sqrt(2f). Groups that were assigned at random do so about once in 100;
+2. a member that lacks a group compares nothing, and its rows get no weight. So the curves are standardised
+   only if two or more members have all groups, and these have at least half of the rows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+
+from ledgerfed.consensus.totals.statistics.figures import Table
+from ledgerfed.consensus.totals.statistics.linear import ONE, Vector
+from ledgerfed.consensus.totals.steps import Reply
+from ledgerfed.protocol.totals import COUNT, Ask, Quantity
+
+
+def shares_differ(sizes: Vector, members: int, squares: Vector) -> bool:
+    """Return whether rule 1 holds; `squares` add up each member's rows of a group, squared, over its rows."""
+    filled = [(size, square) for size, square in zip(sizes, squares, strict=True) if size]
+    freedom = (members - 1) * (len(filled) - 1)
+    if freedom <= 0:
+        return False
+    rows = sum(sizes)
+    chi_square = sum(rows * square // size for size, square in filled) - rows * ONE
+    excess = chi_square - (freedom + 1) * ONE
+    return excess > 0 and excess * excess > 18 * freedom * ONE * ONE
+
+
+def overlap_steps(index: int, sizes: Vector) -> Generator[Ask, Reply, tuple[Table, tuple[str, ...]]]:
+    """Return the keys of curves whose shares differ (rule 2), and the numbers that name the filled groups."""
+    filled = tuple(str(int(size > 0)) for size in sizes)
+    reply = yield Ask(index, "overlap", (Quantity(COUNT, 2, 2),), filled)
+    members, rows = reply.values[0]
+    if members < 2 or not rows <= sum(sizes) <= 2 * rows:
+        return {"is_standardised": False}, ()
+    return {"is_standardised": True, "without_weight": sum(sizes) - rows}, filled
