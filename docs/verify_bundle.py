@@ -3230,9 +3230,10 @@ def propensity_of(plan, analysis, table):
     return shifted(fit.written_theta())
 
 
-def fates_of(analysis, cells, context, table):
+def fates_of(analysis, cells, context, table, step="fates"):
     """Ask for the events of interest and the weights in each block, and write `blocks` and `capped`."""
-    is_weighted, groups = "weights" in analysis or "propensity" in analysis, range(len(cells[0][3]))
+    is_weighted = "weights" in analysis or "propensity" in analysis or step != "fates"
+    groups = range(len(cells[0][3]))
     blocks = [
         (g, *one[:3], *one[3][g][1:]) for g in groups for one in blocks_of_life(cells) if any(one[3][g][1:])
     ]
@@ -3246,7 +3247,7 @@ def fates_of(analysis, cells, context, table):
     for part, start in enumerate(range(0, len(entries), 1024)):
         own = entries[start : start + 1024]
         quantities = [("count", len(own), 1)] + [("real", 2 * len(own), 2), ("count", 1, 1)] * is_weighted
-        (counts, *more), _ = yield asked("fates", quantities, [*context, *life_numbers(cells), part])
+        (counts, *more), _ = yield asked(step, quantities, [*context, *life_numbers(cells), part])
         rows.update(zip(own, counts, strict=True))
         if is_weighted:
             sums.update(zip(own, chunks(fine(more[0]), 2), strict=True))
@@ -3265,10 +3266,19 @@ def survival_curves(plan, analysis, table):
     is_adjusted = bool(analysis.keys() & {"competing", "weights", "propensity"})
     more = [("count", 3, 2) if "rules" in plan else ("count", 1, 1)]
     more += [("real", groups, 2), ("real", triangular(groups), 1)] * (not is_adjusted)
+    more += [("real", groups, 1)] * ("site_effects" in analysis)
     cells, (counts, *by_member) = yield from life_table(edges, groups, False, more)
-    if is_adjusted:
-        yield from fates_of(analysis, cells, context, table)
     blocks = [*blocks_of_life(cells)]
+    sizes = [own[0] for own in blocks[0][3]]
+    if "site_effects" in analysis and shares_differ(sizes, counts[1], fine(by_member[-1])):
+        filled = [int(size > 0) for size in sizes]
+        ((members, rows),), _ = yield asked("overlap", [("count", 2, 2)], filled)
+        table["is_standardised"] = members >= 2 and rows <= sum(sizes) <= 2 * rows
+        if table["is_standardised"]:
+            table["without_weight"] = sum(sizes) - rows
+            yield from fates_of(analysis, cells, context + filled, table, "standardised-fates")
+    if is_adjusted and "blocks" not in table:
+        yield from fates_of(analysis, cells, context, table)
     bins = [[*own] for _, own in groupby(blocks, lambda block: max(1, bisect_right(edges, block[1] - 1)))]
     curves, times = [curve_of(bins, k) for k in range(groups)], [as_figure(x * MILLIONTH) for x in edges]
     table.update(
@@ -3281,7 +3291,17 @@ def survival_curves(plan, analysis, table):
     table.update(zip(("left_out", "members", "patients"), counts, strict=False))
     if not is_adjusted:
         stratified = compared_groups(fine(by_member[0]), symmetric(fine(by_member[1])))
+        if plan.get("rules", 8) >= 13:
+            stratified["most_events"] = max(range(groups), key=lambda g: (by_member[0][g], -g))
         table.update(compared_groups(*pooled_log_rank(blocks, groups)), stratified=stratified)
+
+
+def shares_differ(sizes, members, squares):
+    """Return whether Pearson's chi-square of members by groups calls for standardised curves."""
+    n, f = sum(sizes), (members - 1) * (sum(map(bool, sizes)) - 1)
+    chi2 = sum(n * square // size for size, square in zip(sizes, squares, strict=True) if size) - n * FINE
+    beyond = chi2 - (f + 1) * FINE
+    return f > 0 and beyond > 0 and beyond**2 > 5 * f * FINE**2
 
 
 def kaplan_meier(at_risk, cells):
@@ -3854,8 +3874,11 @@ class Regressed:
         by_patient = "by_patient" in self.methods
         counts = (
             len(analysis["guards"]) + len(analysis.get("cross_table", [])) + by_patient + 2,
-            3 + len(terms),
+            3 + len(terms) + (counts_unsure := bool(terms) and self.rules >= 13),
         )
+        is_logistic_within = self.rules >= 13 and (self.family, self.effects) == ("binomial", "fixed")
+        if is_logistic_within and not self.is_weighted:
+            self.context = [*self.context, 0]
         quantities = [*first, *(spread("count", size) for size in counts), ("real", 2, 2)]
         if "propensity" in analysis:
             quantities.append(spread("real", 6 * len(analysis["propensity"]["terms"]) - 2))
@@ -3866,6 +3889,7 @@ class Regressed:
         (*cells, n, left_out), (m, idle, capped, *self.estimates), (w, o), *balance = values[len(first) :]
         ends_if(min(*cells, n, left_out, m, idle, capped, *self.estimates) < 0, "inconsistent")
         ends_if(m > 1024 or any(k > m for k in self.estimates), "inconsistent")
+        self.needs_scores = counts_unsure and self.estimates.pop() > 0
         self.table.update({"patients": cells.pop()} if by_patient else {})
         self.table.update(cells=cells, members=m, idle=idle, capped=capped)
         self.check_rows(cells, n, left_out)
@@ -3874,9 +3898,28 @@ class Regressed:
             ends_if(w <= 0, "inconsistent")
             largest = int(analysis["weights"]["high"]) * MILLIONTH if "weights" in analysis else 1024
             self.scale, self.mean_weight = n * FINE**2 // w, max(1, w * largest // n)
+        if self.rules >= 13 and self.effects == "fixed":
+            yield from self.refuse_terms_of_sites(symmetric(self.scaled(values[self.family != "gaussian"])))
+        if is_logistic_within and not self.is_weighted and m > 1 and n < 25 * m * m:
+            self.context[-1], self.table["is_conditional"] = 1, True
+        if is_logistic_within and self.is_weighted and self.freedom()[0] < m * m * FINE:
+            self.table["has_small_sites"] = True
+            raise Ended("too-many-columns", "")
         more = {"balance": [*map(fine_figure, *balance)]} if balance else {}
         more |= {"means": [fine_figure(total, Fraction(1, n)) for total in self.of_values[1]]} if size else {}
         return values, *self.scaled([o]), more
+
+    def refuse_terms_of_sites(self, matrix):
+        """End the fit if a term without information is constant at each member, but not in all rows."""
+        flat = [j for j in range(self.d) if matrix[j, j] <= self.floor(0)]
+        if not flat:
+            return
+        quantities = [spread("count", len(flat)), spread("real", 2 * len(flat))]
+        varying, sums = yield from self.ask("constant", quantities, shifted(j * FINE for j in flat))
+        for j, members, (total, squares) in zip(flat, varying, chunks(sums, 2), strict=True):
+            if members == 0 and (squares - total**2 // (self.n * FINE)) // self.n > FINE // 2**28:
+                self.table["is_of_sites"] = True
+                raise Ended("collinear", self.names[j])
 
     def begin_at_zero(self, gradient, information, o):
         weight = o * (self.n * FINE - o) // (self.n * FINE) if self.family == "binomial" else self.most * o
@@ -3954,7 +3997,11 @@ class Regressed:
                     self.is_exact and min(max(decrement, 8 * move), max(64 * decrement, 8 * stride)) < 1
                 )
                 grows = 2 * move >= 1 and dot(self.gradient, before) >= 0
-                ends_if(not is_rough, "separation" if grows else "no-convergence", self.about(term))
+                ends_if(
+                    self.rules >= 13 or not is_rough,
+                    "separation" if grows else "no-convergence",
+                    self.about(term),
+                )
                 self.table.update(status="rough", about=self.about(term))
                 break
             is_near = min(reach * 2**5, decrement * 2**14, max(move * 2**7, decrement * 2**9)) < 1
@@ -4099,14 +4146,15 @@ class Closing:
         fit, d, found, numbers, moves = self.fit, self.fit.d, {}, [], []
         s = len(fit.slopes()) * (fit.family != "cox" and not fit.effects and self.members > 1)
         c = (fit.bins + 2 * d + fit.is_common) * ("ph_test" in fit.methods)
+        by_own_fit = [] if fit.needs_scores else self.shown
         sizes = [int(fit.family == "poisson"), triangular(d) * bool(fit.errors), s]
-        sizes += [triangular(s) * (self.members >= fit.least), c, triangular(c), 4 * len(self.shown)]
+        sizes += [triangular(s) * (self.members >= fit.least), c, triangular(c), 4 * len(by_own_fit)]
         for line, below in fit.user_units() * bool(fit.errors):
             moved = fit.times_inverse(line)
             error = isqrt(max(0, fit.dispersion * dot(moved, line))) or 1
             numbers += fit.scaled(value * FINE // error for value in moved)
             moves.append(Fraction(error, FINE * below))
-        numbers += [number for j in self.shown for number in (j * FINE, self.error(j))]
+        numbers += [number for j in by_own_fit for number in (j * FINE, self.error(j))]
         if c and fit.rules >= 10:
             numbers += [0 if j in fit.dropped else max(FINE, self.error(j)) for j in range(d)]
         parts, factors = [[]] * 7, [1, 1, fit.most, fit.most, 1, 1, 1]
@@ -4125,7 +4173,11 @@ class Closing:
             score, variance = ([value * scale // FINE for value in own] for own in (score, variance))
             found |= self.proportionality(score, symmetric(variance))
         if self.estimates:
-            found["heterogeneity"] = yield from self.heterogeneity(chunks(moments, 4))
+            moments, units = dict(zip(by_own_fit, chunks(moments, 4), strict=True)), {}
+            if fit.needs_scores:
+                moments, units = yield from self.scores()
+                found["is_score_test"] = True
+            found["heterogeneity"] = yield from self.heterogeneity(moments, units)
             yield from self.name_sites(lines_with_names(fit.plan, found["heterogeneity"]))
         if fit.k:
             square = Fraction(fit.outcome_length(), 2 * 10**6) ** 2
@@ -4183,18 +4235,44 @@ class Closing:
             tested["ph_splines"] = [spline["terms"] for spline in self.fit.analysis["splines"]]
         return {key: [score_test(excess, rest, terms, floor) for terms in own] for key, own in tested.items()}
 
-    def heterogeneity(self, moments):
-        empty, rest = dict.fromkeys(("q", "tau2", "coef", "variance")), iter(moments)
+    def scores(self):
+        """Return by term the moments of the members' Newton steps, and the unit of their information."""
+        fit, moments, units = self.fit, {}, {}
+        if not self.shown:
+            return moments, units
+        for j in self.shown:
+            units[j] = fit.scale * fit.inverse[fit.bins + j, fit.bins + j] // FINE
+            if fit.k == 2:
+                units[j] = units[j] * FINE // max(1, fit.theta[fit.d])
+        numbers = [number for j in self.shown for number in (j * FINE, self.error(j), units[j])]
+        (totals,) = yield from self.ask("scores", [5 * len(self.shown)], numbers, [1])
+        for j, (v, squares, first, second, own) in zip(self.shown, chunks(totals, 5), strict=True):
+            if v > 0 and own > 0:
+                f = v * FINE // own
+                units[j] = f * units[j] // FINE
+                moments[j] = (
+                    f * v // FINE,
+                    f * f // FINE * squares // FINE,
+                    f * first // FINE,
+                    f * second // FINE,
+                )
+        return moments, units
+
+    def heterogeneity(self, moments, units):
+        empty = dict.fromkeys(("q", "tau2", "coef", "variance"))
         lines, further = [{"term": j, "members": k} | empty for j, k in self.estimates], []
-        for line in (line for line in lines if line["members"] >= self.fit.least):
+        for line in (line for line in lines if line["term"] in moments):
             j, k = line["term"], line["members"]
-            q, tau2 = q_and_tau2(k, *next(rest))
+            q, tau2 = q_and_tau2(k, *moments[j])
             between = tau2 * (self.error(j) ** 2 // FINE) // FINE
             line.update(q=fine_figure(q), tau2=fine_figure(between, self.factor(j) ** 2))
             further += [(line, j, self.error(j), tau2)] * (k > self.fit.least)
         if further:
-            numbers = [number for _, j, *own in further for number in (j * FINE, *own)]
-            (totals,) = yield from self.ask("between", [2 * len(further)], numbers, [1])
+            numbers = []
+            for _, j, error, tau2 in further:
+                numbers += [j * FINE, error, tau2, units[j]] if units else [j * FINE, error, tau2]
+            step = "between-scores" if units else "between"
+            (totals,) = yield from self.ask(step, [2 * len(further)], numbers, [1])
             for (line, j, error, tau2), (w, first) in zip(further, chunks(totals, 2), strict=True):
                 if w > 0:
                     coef = self.fit.theta[self.fit.bins + j] + error * first // w

@@ -57,6 +57,8 @@ def judge(table: pd.DataFrame, model: str, privacy: str) -> tuple[bool, float]:
         fit = study.cox("time ~ drug + x", "event", heterogeneity="drug")
     else:
         fit = study.glm(f"{model} ~ drug + x", model, heterogeneity="drug")
+    if np.isnan(fit.params["drug"]):
+        raise lf.FitError("the treatment separates the outcome")
     lower, upper = fit.conf_int().loc["drug"]
     return bool(lower <= EFFECT <= upper), float(fit.heterogeneity["p"].astype(float).iloc[0])
 
@@ -75,7 +77,14 @@ def checks(layout: str, model: str, privacy: str, draws: int) -> Iterator[Check]
         p_values += [] if np.isnan(p) else [p]
     coverage = float(np.mean(covered))
     rejected = float(np.mean(np.array(p_values) < 0.05)) if p_values else None
-    say(layout, model, refused, f"{coverage:.1%}", len(p_values), "" if rejected is None else f"{rejected:.1%}")
+    say(
+        layout,
+        model,
+        refused,
+        f"{coverage:.1%}",
+        len(p_values),
+        "" if rejected is None else f"{rejected:.1%}",
+    )
     yield Check(f"{layout}, {model}, coverage", coverage, LEAST_COVERED, is_least=True)
     if rejected is not None:
         yield Check(f"{layout}, {model}, heterogeneity", rejected, MOST_REJECTED)

@@ -236,8 +236,8 @@ def _make_heterogeneity_row(fit: Regression, entry: Table) -> Row:
 
 
 def _note_heterogeneity(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[str]:
-    if table.get("has_small_sites") and any(entry["q"] for entry in table["heterogeneity"]):
-        yield routine("some sites are small, so Q is a score test, of each site's one-step estimate")
+    if table.get("is_score_test") and any(entry["q"] for entry in table["heterogeneity"]):
+        yield routine("Q is a score test, from each site's one-step estimate, which also suits small sites")
     for entry in table.get("heterogeneity", ()):
         name, members = column_name(fit.terms[entry["term"]].name), entry["members"]
         if without_estimate := table["members"] - members:

@@ -5,8 +5,8 @@ Rules:
   exceeds a bound says so, and the sum is asked again with wider ones;
 - a second moment of members' own figures is asked only of `min_sites` members or more;
 - Cochran's Q takes each member's variance as known, and so rejects too often where some are small. From rules
-  13 on, all members then give one Newton step from the common estimate, with its variance under the model
-  times one factor for all. Q is then a score test of the term's interaction with the members.
+  13 on, all members then give one Newton step from the common estimate, and one factor scales all their
+  variances. Q is then a score test of the term's interaction with the members.
 """
 
 from __future__ import annotations
@@ -50,8 +50,8 @@ _WIDENINGS: Final = (8, 18, 28)
 class Sample:
     """The complete `rows`, the `members` that have any, and those with their own estimate of each term.
 
-    `mean_weight` is that of the rows, with 128 places. It `has_small_sites` if a member is too small for a
-    fit of its own.
+    `mean_weight` is that of the rows, with 128 places. It `needs_scores` if a member's own fit is too unsure
+    for a test of heterogeneity.
     """
 
     rows: int
@@ -60,7 +60,7 @@ class Sample:
     min_sites: int
     mean_weight: int = ONE
     consent: Consent = NO_CONSENT
-    has_small_sites: bool = False
+    needs_scores: bool = False
 
 
 def closing_sizes(analysis: Regression, sample: Sample, nuisance: int) -> dict[str, int]:
@@ -75,7 +75,7 @@ def closing_sizes(analysis: Regression, sample: Sample, nuisance: int) -> dict[s
         triangle_size(slopes) * (is_pooled and sample.members >= sample.min_sites),
         tested,
         triangle_size(tested),
-        0 if sample.has_small_sites else 4 * sum(count >= sample.min_sites for count in sample.estimating),
+        0 if sample.needs_scores else 4 * sum(count >= sample.min_sites for count in sample.estimating),
     )
     return dict(zip(PARTS, sizes, strict=True))
 
@@ -113,9 +113,9 @@ class Closing:
         if "ph" in parts:
             table |= self._ph_test(parts["ph"], parts["ph_matrix"])
         if compared:
-            if sample.has_small_sites:
+            if sample.needs_scores:
                 spread = yield from self._heterogeneity_by_scores(compared, terms)
-                table["has_small_sites"] = True
+                table["is_score_test"] = True
             else:
                 moments = dict(zip(terms, pieces(parts.get("moments", ()), 4), strict=True))
                 spread = yield from self._heterogeneity(compared, moments, {})

@@ -217,7 +217,7 @@ class _Fit:
         (*cells, rows, left_out), (members, idle, capped, *estimating) = counts, sites
         if min(*counts, *sites) < 0 or not max(estimating, default=0) <= members <= _MOST_MEMBERS:
             return Found(INCONSISTENT)
-        has_small_sites = counts_small_sites(analysis, search.rules) and estimating.pop() > 0
+        needs_scores = counts_small_sites(analysis, search.rules) and estimating.pop() > 0
         self.keys |= {"patients": cells.pop()} if methods.by_patient else {}
         self.keys |= {"rows": rows, "left_out": left_out, "cells": cells}
         self.keys |= {"members": members, "idle": idle, "capped": capped}
@@ -240,7 +240,7 @@ class _Fit:
             self.plan.min_sites,
             _mean_weight(analysis, weight, rows),
             self.consent,
-            has_small_sites,
+            needs_scores,
         )
         if failed := (yield from self._check_sites(reply)):
             return failed

@@ -2,7 +2,7 @@
 
 Rules:
 1. the groups' shares differ between members if Pearson's chi-square of members by groups exceeds its degrees
-   of freedom f by more than 1 + 3 sqrt(2f). Groups that were assigned at random do so about once in 100;
+   of freedom f by more than 1 + sqrt(5f), which is close to the test at 5 %;
 2. a member that lacks a group compares nothing, and its rows get no weight. So the curves are standardised
    only if two or more members have all groups, and these have at least half of the rows.
 """
@@ -26,7 +26,7 @@ def shares_differ(sizes: Vector, members: int, squares: Vector) -> bool:
     rows = sum(sizes)
     chi_square = sum(rows * square // size for size, square in filled) - rows * ONE
     excess = chi_square - (freedom + 1) * ONE
-    return excess > 0 and excess * excess > 18 * freedom * ONE * ONE
+    return excess > 0 and excess * excess > 5 * freedom * ONE * ONE
 
 
 def overlap_steps(index: int, sizes: Vector) -> Generator[Ask, Reply, tuple[Table, tuple[str, ...]]]:

@@ -64,13 +64,13 @@ def own_estimates(derivatives: Callable[[Floats], Derivatives], z: Floats) -> Ow
     )
 
 
-def first_step(derivatives: Derivatives, z: Floats) -> OwnEstimates:
-    """Return one Newton step from the point of the `derivatives`; it is finite even if the maximum is not."""
+def first_step(gradient: Floats, information: Floats, z: Floats) -> OwnEstimates:
+    """Return one Newton step in the slopes `z`; it is finite even if the maximum is not."""
     spread = _measure_spread(z)
-    inverse, steep_directions, _ = _invert(derivatives.information(), spread, None)
+    inverse, steep_directions, _ = _invert(information, spread, None)
     inverse = inverse / np.outer(spread, spread)
     return OwnEstimates(
-        theta=inverse @ derivatives.gradient(),
+        theta=inverse @ gradient,
         inverse=inverse,
         rank=steep_directions.shape[1],
         is_finite=_are_determined(steep_directions),

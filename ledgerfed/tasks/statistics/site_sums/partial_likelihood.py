@@ -134,6 +134,13 @@ class PartialLikelihood:
         scores[events] += sets.cases.weights[events, None] * (self._z[events] - means)
         return scores
 
+    def event_residuals(self) -> Floats:
+        """Return each event's Schoenfeld residuals [events, d], times the root of its weight."""
+        events = self._sets.event_rows
+        if self._has_no_events:
+            return self._z[events]
+        return np.sqrt(self._sets.cases.weights[events, None]) * (self._z[events] - self._means)
+
     def with_time(self, transform: Callable[[Floats], Floats]) -> tuple[Floats, Floats]:
         """Return gradient and information of the terms, and then of them times a function of time."""
         g = transform(self._sets.cases.design.outcome[self._sets.event_rows])

@@ -24,6 +24,7 @@ class Subdistribution:
         assert cases.competing is not None
         self._scores = np.zeros(z.shape)
         self._information = np.zeros((z.shape[1],) * 2)
+        self._event_residuals = [z[:0]]
         time = cases.design.outcome
         is_event = cases.design.y > 0
         for stratum in np.unique(cases.strata[is_event]):
@@ -34,10 +35,11 @@ class Subdistribution:
             # Only ratios of risks matter, and as shares of the largest none overflows.
             risks = cases.weights[rows] * np.exp(np.maximum(predictor - predictor.max(), _LEAST_EXPONENT))
             sets = _RiskSets(time[rows], is_event[rows], cases.competing[rows])
-            self._scores[rows], information = _differentiate_stratum(
+            self._scores[rows], information, residuals = _differentiate_stratum(
                 sets, centred, risks, cases.weights[rows]
             )
             self._information += information
+            self._event_residuals.append(residuals)
 
     def gradient(self) -> Floats:
         gradient: Floats = self._scores.sum(axis=0)
@@ -48,6 +50,10 @@ class Subdistribution:
 
     def scores(self) -> Floats:
         return self._scores
+
+    def event_residuals(self) -> Floats:
+        """Return each event's Schoenfeld residuals [events, d], times the root of its weight."""
+        return np.concatenate(self._event_residuals)
 
 
 class _RiskSets:
@@ -84,8 +90,8 @@ class _RiskSets:
 
 def _differentiate_stratum(
     sets: _RiskSets, z: Floats, risks: Floats, weights: Floats
-) -> tuple[Floats, Floats]:
-    """Return each row's score [n, d], and the information [d, d]."""
+) -> tuple[Floats, Floats, Floats]:
+    """Return each row's score [n, d], the information [d, d], and the `event_residuals`."""
     # Column 0 of `sums`, `moments` and `exposed` is for the constant 1, and the others are for the terms.
     sums = sets.at_risk(risks[:, None] * np.column_stack([np.ones(len(z)), z]))
     moments = sums / sums[:, :1]
@@ -96,7 +102,7 @@ def _differentiate_stratum(
     scores = exposed[:, 1:] - z * exposed[:, :1]
     scores[sets.events] += event_weights * (z[sets.events] - means)
     information = (z * exposed[:, :1]).T @ z - (means * event_weights).T @ means
-    return scores, information
+    return scores, information, np.sqrt(event_weights) * (z[sets.events] - means)
 
 
 def _sum_before(values: Floats) -> Floats:
