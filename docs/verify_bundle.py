@@ -3902,7 +3902,12 @@ class Regressed:
             yield from self.refuse_terms_of_sites(symmetric(self.scaled(values[self.family != "gaussian"])))
         if is_logistic_within and not self.is_weighted and m > 1 and n < 25 * m * m:
             self.context[-1], self.table["is_conditional"] = 1, True
-        if is_logistic_within and self.is_weighted and self.freedom()[0] < m * m * FINE:
+        if (
+            is_logistic_within
+            and self.is_weighted
+            and m > 1
+            and 4 * self.freedom()[0] < m * max(80, m) * FINE
+        ):
             self.table["has_small_sites"] = True
             raise Ended("too-many-columns", "")
         more = {"balance": [*map(fine_figure, *balance)]} if balance else {}

@@ -61,6 +61,16 @@ iptw <- function(formula, estimand, ...) {
   })
 }
 
+# Weights `w` each row by the inverse of its group's share at its site, or by 0 if that site lacks a group.
+standardise <- function(by) {
+  case <- parent.frame()
+  group <- factor(eval(substitute(by), case$d))
+  site <- factor(case$d$site)
+  base <- if (is.null(case$d[["w"]])) rep(1, nrow(case$d)) else case$d$w
+  has_all <- rowSums(table(site, group) == 0) == 0
+  case$d$w <- base * ave(base, site, FUN = sum) / ave(base, site, group, FUN = sum) * has_all[site]
+}
+
 # Frequency weights: the answer on rows that are repeated so often. `nobs` counts the rows as they were.
 repeated <- function(counts, answer) {
   case <- parent.frame()
@@ -200,7 +210,7 @@ with_spline <- function(fit, knots, zph = NULL) {
   values <- c(range(knots), (median(knots) + range(knots)) / 2)
   contrast <- sweep(natural(values, knots), 2, natural(median(knots), knots))
   se <- sqrt(diag(contrast %*% vcov(fit)[own, own] %*% t(contrast)))
-  others <- setdiff(names(coef(fit))[-own], "(Intercept)")
+  others <- grep("^\\(Intercept|^factor\\(site", names(coef(fit))[-own], value = TRUE, invert = TRUE)
   by_term <- function(values) as.list(setNames(values[others], renamed(others, fit)))
   answer <- list(
     nobs = nrow(model.frame(fit)), params = by_term(coef(fit)), bse = by_term(sqrt(diag(vcov(fit)))),
@@ -247,8 +257,8 @@ design <- function(fit) {
   x
 }
 
-# A site's own estimate of the last column of x, and its standard error, which is robust if the model's is.
-own_estimate <- function(fit, frame, x, is_robust) {
+# A site's own estimate of the last column of x, and its standard error.
+own_estimate <- function(fit, frame, x) {
   y <- model.response(frame)
   known <- if (is.null(model.offset(frame))) numeric(nrow(x)) else model.offset(frame)
   own <- if (inherits(fit, "coxph")) {
@@ -258,18 +268,80 @@ own_estimate <- function(fit, frame, x, is_robust) {
     glm(y ~ x + offset(known), family(fit))
   }
   last <- length(coef(own))
-  unname(c(coef(own)[last], sqrt(diag(if (is_robust) vcovHC(own, "HC0") else vcov(own)))[last]))
+  unname(c(coef(own)[last], sqrt(diag(vcov(own)))[last]))
 }
 
 # An estimate that runs to infinity stops with a standard error in the thousands; a finite one with a few.
 LARGEST_SE <- 100
 
-pooled_in_two_stages <- function(term, fit, site, is_robust) {
+# Each row's probability of an event, given their number, from the distributions of the rows before and after it.
+given_events <- function(predictor, y) {
+  p <- plogis(predictor + uniroot(function(a) sum(plogis(predictor + a) - y), c(-50, 50))$root)
+  add <- function(chances, q) c(chances * (1 - q), 0) + c(0, chances * q)
+  before <- Reduce(add, p, 1, accumulate = TRUE, simplify = FALSE)
+  after <- rev(Reduce(add, rev(p), 1, accumulate = TRUE, simplify = FALSE))
+  of_others <- function(i) sum(before[[i]][seq_len(sum(y))] * after[[i + 1]][sum(y):1], na.rm = TRUE)
+  p * sapply(seq_along(y), of_others) / before[[length(y) + 1]][sum(y) + 1]
+}
+
+# A site's gradient and information at the common slopes, and its residuals' scores if its variance needs them.
+at_common_slopes <- function(fit, frame, x, slopes) {
+  y <- model.response(frame)
+  known <- if (is.null(model.offset(frame))) numeric(nrow(x)) else model.offset(frame)
+  if (inherits(fit, "coxph") && !inherits(fit, "clogit")) {
+    if (!any(y[, "status"] == 1)) return(NULL)
+    stratum <- c(frame[startsWith(names(frame), "strata(")], list(rep(1, nrow(x))))[[1]]
+    own <- coxph(y ~ x + offset(known) + strata(stratum), init = slopes, iter.max = 0, x = TRUE)
+    residuals <- matrix(residuals(own, "schoenfeld"), ncol = ncol(x))
+    information <- rowSums(array(coxph.detail(own)$imat, c(ncol(x), ncol(x), length(coxph.detail(own)$time))), dims = 2)
+    return(list(gradient = colSums(residuals), information = (information + crossprod(residuals)) / 2))
+  }
+  family <- if (inherits(fit, "clogit")) binomial() else family(fit)
+  y <- if (inherits(fit, "clogit")) y[, "status"] else if (is.factor(y)) as.numeric(y) - 1 else y
+  if (family$family != "gaussian" && (all(y == 0) || (family$family == "binomial" && all(y == 1)))) return(NULL)
+  predictor <- drop(x %*% slopes) + known
+  mean <- fitted(glm(y ~ offset(predictor), family))
+  variance <- family$variance(mean)
+  centred <- sweep(x, 2, colSums(x * variance) / sum(variance))
+  if (family$family != "binomial") {
+    scores <- centred * (y - mean)
+    information <- crossprod(centred * sqrt(variance))
+    return(list(gradient = colSums(scores), information = information, scores = scores, residuals = y - mean))
+  }
+  scores <- centred * (y - given_events(predictor, y))
+  expected <- function(shift) colSums(centred * given_events(predictor + shift, y))
+  information <- apply(centred, 2, function(column) (expected(1e-5 * column) - expected(-1e-5 * column)) / 2e-5)
+  list(gradient = colSums(scores), information = 0.95 * as.matrix(information) + 0.05 * crossprod(scores))
+}
+
+# The one-step estimates of the sites, pooled as DerSimonian and Laird do.
+pooled_by_scores <- function(term, fit, site) {
+  frame <- model.frame(fit)
+  x <- design(fit)
+  params <- if (inherits(fit, "merMod")) fixef(fit) else coef(fit)
+  slopes <- setNames(params, renamed(names(params), fit))[colnames(x)]
+  kind <- if (inherits(fit, "coxph")) "cox" else family(fit)$family
+  own <- do.call(rbind, lapply(split(seq_along(site), site), function(i) {
+    at <- if (length(unique(x[i, term])) > 1) at_common_slopes(fit, frame[i, ], x[i, , drop = FALSE], slopes)
+    if (is.null(at)) return(NULL)
+    inverse <- MASS::ginv(at$information)
+    j <- match(term, colnames(x))
+    if (abs((inverse %*% at$information)[j, j] - 1) > 1e-6) return(NULL)
+    variance <- inverse[j, j]
+    if (kind == "poisson") variance <- max(variance, sum((at$scores %*% inverse[, j])^2) / (1 - 1 / length(i)))
+    dispersion <- if (kind == "gaussian") var(at$residuals) else 1
+    data.frame(estimate = slopes[[term]] + sum(inverse[j, ] * at$gradient), variance, dispersion)
+  }))
+  pooled <- with(own, rma(estimate, variance * weighted.mean(dispersion, 1 / variance), method = "DL"))
+  with(pooled, list(sites = k, df = k - 1, Q = QE, I2 = I2 / 100, tau2 = tau2, coef = beta[1], se = se))
+}
+
+pooled_in_two_stages <- function(term, fit, site) {
   frame <- model.frame(fit)
   x <- design(fit)
   x <- x[, c(setdiff(colnames(x), term), term), drop = FALSE] # last, it is NA unless the site identifies it
   own <- sapply(split(seq_along(site), site), function(i) {
-    if (length(unique(x[i, term])) == 1) c(NA, NA) else own_estimate(fit, frame[i, ], x[i, , drop = FALSE], is_robust)
+    if (length(unique(x[i, term])) == 1) c(NA, NA) else own_estimate(fit, frame[i, ], x[i, , drop = FALSE])
   })
   is_linear <- !inherits(fit, "coxph") && family(fit)$family == "gaussian"
   unit <- (if (is_linear) sigma(fit) else 1) / sd(x[, term])
@@ -284,7 +356,7 @@ proportional_hazards <- function(fit, transform) {
   apply(table, 1, function(row) list(statistic = row[["chisq"]], df = row[["df"]]))
 }
 
-model <- function(fit, cov_type = "nonrobust", two_stage = NULL, zph = NULL) {
+model <- function(fit, cov_type = "nonrobust", two_stage = NULL, one_step = NULL, zph = NULL) {
   site <- as.character(parent.frame()$d[rownames(model.frame(fit)), "site"])
   is_mixed <- inherits(fit, "merMod")
   covariance <- switch(cov_type,
@@ -305,7 +377,8 @@ model <- function(fit, cov_type = "nonrobust", two_stage = NULL, zph = NULL) {
     answer$dispersion <- sum(residuals(fit, "pearson")^2) / df.residual(fit)
   }
   if (!is.null(zph)) answer$ph_test <- proportional_hazards(fit, zph)
-  if (!is.null(two_stage)) answer$heterogeneity <- Map(pooled_in_two_stages, two_stage, list(fit), list(site), cov_type != "nonrobust")
+  if (!is.null(two_stage)) answer$heterogeneity <- Map(pooled_in_two_stages, two_stage, list(fit), list(site))
+  if (!is.null(one_step)) answer$heterogeneity <- Map(pooled_by_scores, one_step, list(fit), list(site))
   answer
 }
 

@@ -194,7 +194,7 @@ def stated_moves(public: Result) -> dict[str, tuple[float, float]]:
 
 def _curves(case: Case, public: lf.SurvivalCurves, answer: Answer) -> Iterator[Deviation]:
     at_times, moves = by_name(public.at_times, "group"), stated_moves(public)
-    is_weighted = not {"weights_col", "propensity"}.isdisjoint(case.arguments)
+    is_weighted = "standardise" in case.r or not {"weights_col", "propensity"}.isdisjoint(case.arguments)
     for group, table in by_name(public.table, "group").items():
         size, shown = table.at_risk.iloc[0], at_times[group]
         if "adjusted" in answer:

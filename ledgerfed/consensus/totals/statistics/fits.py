@@ -69,6 +69,7 @@ from ledgerfed.consensus.totals.statistics.newton import (
 )
 from ledgerfed.consensus.totals.statistics.site_intercepts import (
     find_term_of_sites,
+    has_too_few_weighted_rows,
     is_logistic_within_sites,
     may_be_conditional,
     needs_conditional_fit,
@@ -287,7 +288,7 @@ class _Fit:
                 self.keys["is_conditional"] = True
         elif is_logistic_within_sites(analysis, search.rules):
             cases = sample.rows * (sample.mean_weight if analysis.methods.frequencies else ONE)
-            if cases < sample.members**2 * ONE:
+            if has_too_few_weighted_rows(cases, sample.members):
                 self.keys["has_small_sites"] = True
                 return Found(TOO_MANY_COLUMNS)
         return None

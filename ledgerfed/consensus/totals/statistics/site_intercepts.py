@@ -3,7 +3,7 @@
 Rules:
 - estimating K intercepts from N rows makes logistic slopes too large by about K / N of themselves, and so by
   about K / sqrt(N) standard errors. Below 25 K² rows, members use the conditional likelihood instead;
-- weighted rows have no such likelihood. With fewer than K² of them, the fit ends;
+- weighted rows have no such likelihood. With fewer than 20 K of them, or K² / 4, the fit ends;
 - a term that is constant at every member, and differs between them, ends the fit.
 """
 
@@ -23,6 +23,7 @@ from ledgerfed.protocol.totals import COUNT, REAL, Ask, Quantity
 from ledgerfed.protocol.versions import Rules
 
 _ROWS_FOR_PLAIN_FIT: Final = 25
+_FEWEST_WEIGHTED_ROWS: Final = 20
 _ROUNDING_BITS: Final = 28
 """A term's variance over all rows, in scaled units, counts as 0 up to 2 to the minus this."""
 
@@ -40,6 +41,11 @@ def may_be_conditional(fit: Regression, rules: Rules) -> bool:
 def needs_conditional_fit(rows: int, members: int) -> bool:
     """Return whether members are too small to estimate their intercepts."""
     return members > 1 and rows < _ROWS_FOR_PLAIN_FIT * members * members
+
+
+def has_too_few_weighted_rows(cases: int, members: int) -> bool:
+    """Return whether a weighted logistic model would be too far off; the `cases` have 128 places."""
+    return members > 1 and 4 * cases < members * max(4 * _FEWEST_WEIGHTED_ROWS, members) * ONE
 
 
 def find_term_of_sites(search: Search, matrix: Matrix, rows: int) -> Generator[Ask, Reply, int | None]:

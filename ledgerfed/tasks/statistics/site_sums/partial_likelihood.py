@@ -128,10 +128,7 @@ class PartialLikelihood:
         moments = np.column_stack([np.ones(len(self._means)), self._means])
         exposed = sets.exposed(self._hazard[:, None] * moments)
         scores: Floats = exposed[:, 1:] - self._z * exposed[:, :1]
-        # Tied events have no order, so each is compared with the average of their risk sets' means.
-        means = (np.add.reduceat(self._means, sets.first_events) / sets.ties[:, None])[sets.time_of_event]
-        events = sets.event_rows
-        scores[events] += sets.cases.weights[events, None] * (self._z[events] - means)
+        scores[sets.event_rows] += sets.cases.weights[sets.event_rows, None] * self._compare_events()
         return scores
 
     def event_residuals(self) -> Floats:
@@ -139,7 +136,14 @@ class PartialLikelihood:
         events = self._sets.event_rows
         if self._has_no_events:
             return self._z[events]
-        return np.sqrt(self._sets.cases.weights[events, None]) * (self._z[events] - self._means)
+        return np.sqrt(self._sets.cases.weights[events, None]) * self._compare_events()
+
+    def _compare_events(self) -> Floats:
+        # Tied events have no order, so each is compared with the average of their risk sets' means.
+        sets = self._sets
+        means = (np.add.reduceat(self._means, sets.first_events) / sets.ties[:, None])[sets.time_of_event]
+        residuals: Floats = self._z[sets.event_rows] - means
+        return residuals
 
     def with_time(self, transform: Callable[[Floats], Floats]) -> tuple[Floats, Floats]:
         """Return gradient and information of the terms, and then of them times a function of time."""
