@@ -1,10 +1,10 @@
-"""Warns where statistics, which use the rows as given, depart from the proposal for a column.
+"""Warns where a stored study used values that seem to be missing or misspelled.
 
-Rules:
-- whoever has the rows is warned by their proposal (`data.modalities.reading.column_proposal`);
-- a node's result and an audit have no rows. They warn of the plainest cases, as far as the plan shows them:
-  levels that differ only in letter case or are `MARKS`, and a range that ends at one of the `NINES`. Table 1
-  also warns of a bin that holds such a code, has `min_cell` rows, and lies far from all others;
+From rules 13 on, sites follow the proposal for a column (`tasks.statistics.proposed_cells`), and nothing is
+warned of. For earlier plans:
+- a result has no rows. It warns of the plainest cases, as far as the plan shows them: levels that differ only
+  in letter case or are `MARKS`, and a range that ends at one of the `NINES`. Table 1 also warns of a bin that
+  holds such a code, has `min_cell` rows, and lies far from all others;
 - a result has the warnings of each column that it uses, also through filters and derived columns;
 - its release keeps them, with no count, and no text of a cell but usual codes such as 999 and ?.
 """
@@ -32,7 +32,7 @@ class Departure(Note):
     released: str
 
 
-def departure(column: str, text: str, released: str = "") -> Departure:
+def _departure(column: str, text: str, released: str = "") -> Departure:
     """Return a warning on a column; the `released` text replaces one that shows a count or a value."""
     note = Departure(f"{column!r}: {text}", weight=Weight.DECISIVE, about=column)
     note.released = f"{column!r}: {released or text}"
@@ -45,28 +45,19 @@ def released_departures(notes: Iterable[str]) -> list[Departure]:
     return [Departure(text, weight=Weight.DECISIVE, about=column) for text, column in texts.items()]
 
 
-def departures_of(
-    variable: Variable, codes: Mapping[str, int], missing: Collection[str] = ()
-) -> Iterator[Departure]:
-    """Yield a column's warnings, given the `codes` among its numbers and the texts that seem `missing`.
-
-    Each code has the number of its rows, or 0 if it is only inferred.
-    """
+def _departures_of(variable: Variable, codes: Collection[str]) -> Iterator[Departure]:
+    """Yield a column's warnings, given the `codes` that its histogram shows."""
     if variable.expression or variable.is_date:
         return
     if not variable.levels:
         ends = [str(code) for code in NINES if code * MILLION in (variable.low, variable.high)]
         for code in dict.fromkeys([*codes, *ends]):
-            rows, where = codes.get(code), ""
             remedy = f"if it means missing, empty its cells or write the column setting missing = [{code}]"
-            if rows is None:
+            found = f"{code} seems to be used as a value"
+            if code not in codes:
                 remedy += ", and narrow the range"
                 found = f"its range ends at {code}, which is used as a value if a site has it"
-            elif rows:
-                found, where = f"{code} is used as a value", f" in {rows:,} row{'s' if rows > 1 else ''}"
-            else:
-                found = f"{code} seems to be used as a value"
-            yield departure(variable.name, f"{found}{where}; {remedy}", f"{found}; {remedy}")
+            yield _departure(variable.name, f"{found}; {remedy}")
 
     alike: dict[str, list[str]] = {}
     for level in variable.levels:
@@ -77,19 +68,19 @@ def departures_of(
             'cells or map it to "" in the column setting `values`'
         )
         if text.lower() in MARKS:
-            yield departure(variable.name, f"the level {level!r} {problem}")
-        elif text in missing:
-            yield departure(variable.name, f"the level {level!r} {problem}", f"a level {problem}")
+            yield _departure(variable.name, f"the level {level!r} {problem}")
     problem = "differ only in letter case, and count apart; to merge them, list only one in `levels`"
     for spellings in alike.values():
         if len(spellings) > 1:
-            yield departure(
+            yield _departure(
                 variable.name, f"the levels {', '.join(spellings)} {problem}", f"some levels {problem}"
             )
 
 
 def note_departures(analysis: Analysis, table: Table, plan: AnalysisPlan) -> Iterator[Departure]:
     """Yield the warnings that follow from the plan and an analysis's own certified table."""
+    if plan.rule_set.checks_own_rows:
+        return
     described = () if plan.has_flags else table.get("columns", ())  # flags merge the bins
     histograms = {column["name"]: column["counts"][-1] for column in described}
     texts = [*_list_texts({**analysis.document(), "name": None})]
@@ -97,7 +88,7 @@ def note_departures(analysis: Analysis, table: Table, plan: AnalysisPlan) -> Ite
         if any(re.search(rf"(?<!\w){re.escape(variable.name)}(?!\w)", text) for text in texts):
             texts.append(variable.expression or "")
             codes = _find_codes(variable, histograms.get(variable.name, ()), plan.min_cell)
-            yield from departures_of(variable, dict.fromkeys(codes, 0))
+            yield from _departures_of(variable, [*codes])
 
 
 def _find_codes(variable: Variable, counts: Sequence[int], min_cell: int) -> Iterator[str]:

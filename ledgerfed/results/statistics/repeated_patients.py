@@ -27,7 +27,7 @@ def may_count_rows(table: Table, plan: AnalysisPlan) -> bool:
 
 
 def note_repeated_patients(table: Table) -> Iterator[str]:
-    """Yield the note of a kind of analysis that does not treat a patient's rows as a cluster."""
+    """Yield the note of an analysis that counts rows: a risk model's cases, or any before rules 13."""
     if repeats_patients(table):
         template = (
             "its {:,} rows are of {:,} patients, and each counts as one, so a release withholds it; keep one "
@@ -38,7 +38,9 @@ def note_repeated_patients(table: Table) -> Iterator[str]:
 
 
 def note_intervals(table: Table, plan: AnalysisPlan) -> Iterator[str]:
-    """Yield the warning of an analysis of times without `entry`, if a patient may have several rows."""
+    """Yield the warning of an analysis of times without `entry`, in a plan whose sites did not check that."""
+    if plan.rule_set.checks_own_rows:
+        return
     if repeats_patients(table) or plan.id_col == "":  # then no sum tells whether patients repeat
         finding = "each row is at risk from time 0, which is wrong if a patient's rows are intervals"
         yield decisive(compose("{}; then fit a Cox model with {}", finding, START_AS_ENTRY))

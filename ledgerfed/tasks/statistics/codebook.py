@@ -6,7 +6,7 @@ Rules:
 - text, truth values and categories have levels: in a categorical's own order, and else sorted. So do numbers
   under `by` and `C()`, and in Table 1 those with at most five values. Levels are spelled as statsmodels does;
 - other numbers have a range, rounded outwards to one significant digit of its length; times and counts
-  start at 0, and a range under a logarithm stays within its domain. It ends exactly at a code such as 999;
+  start at 0, and a range under a logarithm stays within its domain;
 - a column of Table 1 whose median is near the range's start is `skewed`, and gets finer bins there;
 - an event is 0 or 1, or says yes or no. Which of two other words is the event is never guessed.
 """
@@ -25,12 +25,11 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
-from ledgerfed.data.modalities.reading.column_proposal import FEW_NUMBERS, FEWEST_BESIDE_CODE
+from ledgerfed.data.modalities.reading.column_proposal import FEW_NUMBERS
 from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.layout.keys import distinct
 from ledgerfed.data.tables.values.answers import answers_of
-from ledgerfed.data.tables.values.missing_codes import codes_among
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import (
     BINOMIAL,
@@ -312,10 +311,6 @@ def _guess_range(column: Column, uses: Collection[Use]) -> dict[str, Any]:
         high = low + length
     if Use.FROM_ZERO in uses and most > 0 and (finite == finite.max()).sum() > 1:
         high = most  # where follow-up ends for many, the last bin must end too
-    # A plan whose range ends at a code carries the warning to the results of nodes (`departures`).
-    for code in codes_among(finite, FEWEST_BESIDE_CODE):
-        low = least if code == float(least) else low
-        high = most if code == float(most) else high
 
     entry: dict[str, Any] = {"range": [_convert_decimal(low), _convert_decimal(high)]}
     if Use.DESCRIBED in uses and finite.size and _needs_skewed_bins(finite, low, high):

@@ -7,8 +7,7 @@ Rules:
 - dates become days since 1970, with a time of day as a fraction. A column of numbers holds these already;
 - a time with a zone counts as the clocks there show it;
 - any other cell, and a number outside the range, is an error. Nothing is clipped;
-- the notes count the rows that are missing, and those that were not read as they stand. They warn of what
-  is used although it seems to be missing or misspelled (`departures`).
+- the notes count the rows that are missing, and those that were not read as they stand.
 """
 
 from __future__ import annotations
@@ -23,7 +22,6 @@ import numpy as np
 from ledgerfed.data.modalities.durations import DAY
 from ledgerfed.data.modalities.encoder import Clock
 from ledgerfed.data.modalities.reading.clocks import read_clock
-from ledgerfed.data.modalities.reading.column_proposal import propose_column
 from ledgerfed.data.modalities.reading.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.modalities.reading.other_names import as_missing
 from ledgerfed.data.modalities.table_encoders.cells import MARKS, NO_LEVEL, Cells, read_cells
@@ -36,7 +34,6 @@ from ledgerfed.display.notes import Note
 from ledgerfed.display.text import without_middle
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, Variable
-from ledgerfed.results.statistics.departures import departures_of
 from ledgerfed.tasks.statistics.levels import are_numbers, level_of, no_and_yes, number_of, read_yes_no
 from ledgerfed.tasks.statistics.plans.variables import range_as_floats, written_range
 
@@ -89,21 +86,17 @@ def read_column(column: SiteColumn) -> tuple[Floats, list[str]]:
     Raises:
         InvalidValueError: a cell is outside the codebook; the line has column, row, value and remedy.
     """
-    notes: list[str] = []
     if column.variable.is_date:
         values, remarks = _read_dates(column)
     else:
         cells = read_cells(column.cells, column.doubt)
         read = _read_levels if column.variable.levels else _read_numbers
         values, remarks = read(column, cells)
-        proposal = propose_column(cells)
-        rows_by_code = {label(code): int(is_code(values, code).sum()) for code in proposal.codes}
-        notes += departures_of(column.variable, rows_by_code, proposal.missing)
     missing = np.isnan(values)
     if missing.any():
         first = _find_row_number(column.cells, int(missing.argmax()))
         remarks.append(f"missing in {_pluralize_rows(missing)} of {len(values):,}, first in row {first}")
-    notes += [Note(f"{column.place}: {remark}", about=column.variable.name) for remark in remarks]
+    notes: list[str] = [Note(f"{column.place}: {remark}", about=column.variable.name) for remark in remarks]
     return values + 0.0, notes  # the sum turns -0.0 into 0.0
 
 
@@ -273,7 +266,7 @@ def _read_spelled_numbers(column: SiteColumn, cells: Cells) -> tuple[Floats, lis
     values = number_by_text[codes]
     readings = [label(number) for number in number_by_text]
     says_no_or_yes = is_word & ~np.isnan(number_by_text)
-    notes = [*_note_readings(codes, [*texts], readings, says_no_or_yes)]
+    notes = [*note_readings(codes, [*texts], readings, says_no_or_yes)]
     notes += _note_number_readings(cells, values)
     return values, notes
 
@@ -285,7 +278,7 @@ def _note_number_readings(cells: Cells, values: Floats) -> Iterator[str]:
         return
     numbers = _pick_value_by_text(values, codes, len(texts))
     readings = [label(number) for number in numbers]
-    yield from _note_readings(
+    yield from note_readings(
         codes, [*texts], readings, cells.limits, ": a limit stands in for the value beyond it"
     )
     yield from _note_missing(codes, [*texts], np.isnan(numbers))
@@ -327,7 +320,7 @@ def _read_levels(column: SiteColumn, cells: Cells) -> tuple[Floats, list[str]]:
     # 3. Note the texts that were not read as they stand, and the levels without a row.
     readings = ["" if isnan(index) else levels[int(index)] for index in index_by_text]
     differs = [bool(level) and label(level) != text for text, level in zip(texts, readings, strict=True)]
-    notes = [*_note_readings(codes, texts, [*map(repr, readings)], np.array(differs))]
+    notes = [*note_readings(codes, texts, [*map(repr, readings)], np.array(differs))]
     notes += _note_missing(codes, texts, np.isnan(index_by_text))
     lacking = [level for index, level in enumerate(levels) if index not in index_by_text]
     if lacking:
@@ -357,7 +350,7 @@ def _pick_value_by_text(values: Floats, codes: Codes, text_count: int) -> Floats
     return value_by_text
 
 
-def _note_readings(
+def note_readings(
     codes: Codes, texts: list[str], readings: list[str], is_noted: Booleans, why: str = ""
 ) -> Iterator[str]:
     """Yield one note on how the texts with `is_noted` were read, if any row has one of them."""
@@ -373,7 +366,7 @@ def _note_readings(
 
 def _note_missing(codes: Codes, texts: list[str], missing: Booleans) -> Iterator[str]:
     spelled = missing & np.array([bool(text) for text in texts])
-    return _note_readings(codes, texts, ["missing"] * len(texts), spelled)
+    return note_readings(codes, texts, ["missing"] * len(texts), spelled)
 
 
 def _pluralize_rows(chosen: Booleans) -> str:

@@ -58,7 +58,9 @@ def rows_of_cases(cases: ScoredCases, plan: AnalysisPlan, basis: RiskBasis) -> R
     place = f"the cases of {cases.origin}"
     notes = [*cases.notes]
     for name, cells in cases.further.items():
-        columns[name], cell_notes = prepare_cells(cells, plan.variable(name), f"{place}, {name!r}")
+        columns[name], cell_notes = prepare_cells(
+            cells, plan.variable(name), f"{place}, {name!r}", follows_proposal=plan.rule_set.checks_own_rows
+        )
         notes += cell_notes
     rows = rows_of(columns, plan, place=place, doubts=cases.doubts)
     # Most levels of these two columns are unused, which is worth no note.

@@ -3,7 +3,7 @@
 It concerns the entries that were guessed from the rows; what a person wrote stays. Rules:
 - such a level is left out, and the file says where to fill in. Until then a site with it refuses its table;
 - no and yes name nobody, and the labels of a derived column are the person's own;
-- a range that ends at such a value ends one step further out, unless that is a code such as 999.
+- a range that ends at such a value ends one step further out.
 """
 
 from __future__ import annotations
@@ -11,11 +11,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-import numpy as np
-
-from ledgerfed.data.modalities.reading.column_proposal import FEWEST_BESIDE_CODE
 from ledgerfed.data.series.arrays import Booleans
-from ledgerfed.data.tables.values.missing_codes import codes_among
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.protocol.statistics.analysis_plan import Variable
 from ledgerfed.tasks.statistics.codebook import widen_range
@@ -66,5 +62,4 @@ def _find_rare_levels(rows: Rows, variable: Variable) -> set[str]:
 
 def _find_rare_ends(rows: Rows, variable: Variable, ends: list[float]) -> list[float]:
     numbers = numbers_of(rows.values[variable.name], variable)
-    codes = codes_among(numbers[~np.isnan(numbers)], FEWEST_BESIDE_CODE)
-    return [end for end in ends if end not in codes and _is_rare(rows, numbers == end)]
+    return [end for end in ends if _is_rare(rows, numbers == end)]

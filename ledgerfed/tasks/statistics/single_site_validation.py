@@ -33,6 +33,7 @@ from ledgerfed.tasks.statistics.plans.derived_columns import as_entry, with_sour
 from ledgerfed.tasks.statistics.plans.model_plan import CLUSTER, model_columns, model_validation
 from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.pooled_plan import expressions_of
+from ledgerfed.tasks.statistics.proposed_cells import as_proposed
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
 from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
@@ -56,6 +57,12 @@ def validate_alone(
     further_columns = with_sources(uses, expressions) - expressions.keys() - from_model.keys()
     cases = score(sorted(further_columns))
 
+    further, readings = dict(cases.further), list[str]()
+    for name, given in cases.further.items():
+        further[name], notes = as_proposed(given, entries.get(name), f"the cases of {cases.origin}, {name!r}")
+        readings += notes
+    cases = replace(cases, further=further)
+
     guessed = {}
     for name in cases.further.keys() - entries.keys():
         cells, _ = without_missing_words(cases.further[name], repr(name), is_known=False)
@@ -76,7 +83,7 @@ def validate_alone(
         result,
         inputs=inputs,
         doubts=input_doubts(cases.notes),
-        notes=(*rows.notes, *(note for note in result.notes if not isinstance(note, Departure))),
+        notes=(*readings, *rows.notes, *(note for note in result.notes if not isinstance(note, Departure))),
     )
 
 

@@ -15,7 +15,6 @@ from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.wanted_columns import IDS, ColumnCount, WantedColumn
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Variable
-from ledgerfed.results.statistics.departures import Departure
 from ledgerfed.tasks.statistics.columns import OutsideError, SiteColumn, read_column
 from ledgerfed.tasks.statistics.plans.variables import range_as_floats
 from ledgerfed.tasks.statistics.site_file import SECTION, cells_by_variable
@@ -57,9 +56,7 @@ def column_counts(source: Source, plan: AnalysisPlan) -> Iterator[ColumnCount]:
         count = _count_rows(column)
         if not variable.levels and not variable.is_date:
             quartiles = quartiles_of(read_cells(cells).numbers)
-            count = replace(
-                count, quartiles=quartiles, doubt=count.doubt or _find_unit_doubt(variable, quartiles)
-            )
+            count = replace(count, quartiles=quartiles, doubt=_find_unit_doubt(variable, quartiles))
         yield count
 
 
@@ -80,14 +77,13 @@ def _count_rows(column: SiteColumn) -> ColumnCount:
     """Return the counts, by reading the column again without the rows that were refused."""
     cells = column.cells
     values = np.empty(0)
-    notes: list[str] = []
     first_problem: str | None = None
     # Each reading refuses only the rows of one unknown level, or of one kind of mistake.
     for _ in range(_MOST_LEVELS):
         if not len(cells):
             break
         try:
-            values, notes = read_column(replace(column, cells=cells))
+            values, _ = read_column(replace(column, cells=cells))
             break
         except OutsideError as error:
             first_problem = first_problem or str(error)
@@ -108,7 +104,6 @@ def _count_rows(column: SiteColumn) -> ColumnCount:
         missing=int(np.isnan(values).sum()),
         outside=len(column.cells) - len(cells),
         problem=first_problem,
-        doubt=next((str(note) for note in notes if isinstance(note, Departure)), None),
         levels=tuple((level, int((values == index).sum())) for index, level in enumerate(levels)),
     )
 

@@ -1,11 +1,12 @@
 """Proposes what a column holds: its kind, its levels and its codes for a missing value.
 
-Risk models and the codebook follow the proposal, and statistics warn where they do not. It is made for new
-settings only. What a study has pinned is read cell by cell (`cells`), without it.
+Statistics, risk models and the codebook follow the proposal. What a risk study has pinned is read cell by
+cell (`cells`), without it.
 
 Rules:
 1. Missing are NA, dots, marks such as ?, and usual codes far from the other numbers, such as 999
-   (`missing_codes`). So are rare words among numbers (`missing_words`). Beside a +, a dash is a result.
+   (`missing_codes`). So are rare words among numbers (`missing_words`). Beside a +, a dash is a result,
+   and among the codes of states, ND is one.
 2. Value labels and a column that is typed as a category are one. Labelled codes are never missing here.
 3. Whole numbers up to 12 with an open end are ordered levels: 0, 1, 2, 3+. A split such as 0 and >0 is not.
 4. Other texts are a category if:
@@ -99,6 +100,8 @@ def propose_column(
     has_value = np.bincount(text_of_row[is_value], minlength=len(texts)) > 0
     is_used = (counts > 0) & (texts != "")
     marks = NO_LEVEL | (MARKS - _DASHES if "+" in texts[is_used] else MARKS)
+    if "ND" in texts and sum(len(text) == 2 and text.isupper() for text in texts[is_used]) > FEW_NUMBERS:
+        marks -= {"nd"}
     is_missing = has_number & ~has_value
     is_missing[is_used] |= np.array([text.lower() in marks for text in texts[is_used]], np.bool_)
 

@@ -1,0 +1,185 @@
+"""Finds the column that tells a table's patients or machines, for statistics, risk models and codebooks.
+
+It is found by the first of these rules that applies:
+1. the table's key (`id_columns.find_ids`). A key such as `id` that only numbers the rows yields to rule 2;
+2. a heading that names patients, such as `PATIENT` or `Subject No`;
+3. a heading that names a machine, an animal or a case, if the column leads the table or stands in blocks;
+4. the way in which rows nest, under any heading but that of a time or a place. A *visit* is a column that
+   never repeats within a group of rows, where chance would often repeat it. The groups are patients if
+   - they are the first column, and the second is their visit; or
+   - another column is constant in each, and they have a visit or are blocks of one size;
+5. a heading of rule 3 anywhere else. That is only a hint, since `PT` is also a laboratory value.
+
+If the column of rule 2 has no value twice, each row is a patient. Rules 3 to 5 look only for repeats.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ledgerfed.data.modalities.patients.id_columns import (
+    LEADING,
+    combined,
+    find_ids,
+    is_added,
+    is_of_patients,
+    key_columns,
+    may_be_ids,
+    may_name_subjects,
+    names_patients,
+    patient_codes,
+    value_codes,
+)
+from ledgerfed.data.modalities.reading.labels import Codes
+from ledgerfed.data.tables.dates.time_names import role_of
+from ledgerfed.data.tables.layout.headings import has_word
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+_SEARCHED: Final = 30
+"""Nesting is looked for among so many first columns, since every pair of them is tried."""
+_FEWEST_GROUPS: Final = 15
+"""A column with fewer values is rather a treatment or a place."""
+_FEWEST_ROWS, _MOST_ROWS = 1.2, 100
+"""The rows that a patient has on average."""
+_CHANCE_REPEATS: Final = 14
+"""Where chance would give so many repeats, it gives none once in a million tables."""
+_ONE_SIZE: Final = 0.8
+"""The share of the blocks that must be equally long; some patients miss a visit."""
+_NO_PATIENT: Final = (
+    "age|sample|country|state|province|region|county|district|city|school|site|cent(re|er)|hospital|clinic"
+)
+
+
+class Evidence(Enum):
+    """What says that a column tells the patients."""
+
+    KEY = auto()
+    HEADING = auto()
+    LIKENESS = auto()
+    """Rules 3 and 4: the rows depend on each other, but their groups could also be wards or schools."""
+    HINT = auto()
+
+
+@dataclass(frozen=True, slots=True)
+class PatientColumn:
+    """The `name` of the column that tells the patients, and the `evidence` for that."""
+
+    name: str
+    evidence: Evidence
+
+
+def find_patients(
+    frame: pd.DataFrame,
+    fields: Collection[str | None] = (),
+    *,
+    member: str | None = None,
+    visit: str | None = None,
+) -> PatientColumn | None:
+    """Return the table's key, or another column by which rows repeat; None if each row seems a patient.
+
+    The `fields` are known to be something else. Ids may repeat between the values of the column `member`.
+    """
+
+    def repeats(name: str) -> bool:
+        return _count(patient_codes(frame, name, member)) < len(frame)
+
+    # Rules 1 and 2.
+    key = find_ids(frame, fields, member=member, visit=visit)
+    names = [name for name in frame.columns if name not in (*fields, member, visit, key)]
+    named = [name for name in names if names_patients(name, frame[name])]
+    of_patients = [name for name in named if is_of_patients(name)]
+    repeating = next(filter(repeats, of_patients), None)
+    if key is not None and (repeating is None or is_of_patients(key) or repeats(key)):
+        return PatientColumn(key, Evidence.KEY)
+    if repeating is not None:
+        return PatientColumn(repeating, Evidence.HEADING)
+
+    # Rules 3 and 4.
+    hints = [name for name in named if repeats(name)]
+    if not of_patients:
+        for name in hints:
+            stands_out = name in frame.columns[:LEADING] or _is_in_blocks(patient_codes(frame, name, member))
+            if stands_out and may_be_ids(frame[name]) and not has_word(name, _NO_PATIENT):
+                return PatientColumn(name, Evidence.LIKENESS)
+        nesting = next((name for name in _find_nesting(frame, member) if name in names), None)
+        if nesting is not None:
+            return PatientColumn(nesting, Evidence.LIKENESS)
+
+    # Rule 5.
+    return PatientColumn(hints[0], Evidence.HINT) if hints else None
+
+
+def searched_columns(names: Collection[str]) -> list[str]:
+    """Return the columns of a table that `find_patients` may look at, in their order."""
+    keys = key_columns(names)
+    return [
+        name for at, name in enumerate(names) if at < _SEARCHED or name in keys or may_name_subjects(name)
+    ]
+
+
+def _find_nesting(frame: pd.DataFrame, member: str | None) -> Iterator[str]:
+    """Yield the columns of rule 4."""
+    from pandas.api.types import infer_dtype
+
+    names = [name for name in frame.columns[:_SEARCHED] if name != member and not is_added(name)]
+    names = [name for name in names if not infer_dtype(frame[name]).startswith("mixed")]  # such as lists
+    columns: dict[str, Codes] = {}
+    for name in names:
+        if role_of(name) is not None or has_word(name, _NO_PATIENT) or not may_be_ids(frame[name]):
+            continue
+        own = value_codes(frame[name])
+        if _count(own) < _FEWEST_GROUPS:
+            continue
+        groups = patient_codes(frame, name, member)
+        if not _FEWEST_ROWS <= len(frame) / _count(groups) <= _MOST_ROWS:
+            continue
+
+        columns = columns or {other: value_codes(frame[other]) + 1 for other in names}
+        others = {other: codes for other, codes in columns.items() if other != name}
+        leads_visits = name == names[0] and len(names) > 1 and _is_visit(others[names[1]], groups)
+        members = np.zeros_like(own) if member is None else value_codes(frame[member])
+        if leads_visits or (_has_constant(others, groups, members) and _are_visits(others, groups)):
+            yield name
+
+
+def _are_visits(columns: Mapping[str, Codes], groups: Codes) -> bool:
+    return _has_one_size(groups) or any(_is_visit(values, groups) for values in columns.values())
+
+
+def _is_visit(values: Codes, groups: Codes) -> bool:
+    sizes, shares = np.bincount(groups), np.bincount(values) / len(values)
+    chance_of_repeat = (shares**2).sum() - 1 / len(values)
+    by_chance = chance_of_repeat * (sizes * (sizes - 1) / 2).sum()
+    are_few = _count(values) <= len(sizes) / 2 or _is_in_blocks(groups)
+    return are_few and by_chance >= _CHANCE_REPEATS and _count(combined([groups, values])) == len(values)
+
+
+def _has_constant(columns: Mapping[str, Codes], groups: Codes, members: Codes) -> bool:
+    """Return whether a column has one value in each group, and is no other name of groups or members."""
+    first_row = np.unique(groups, return_index=True)[1][groups]
+    for values in columns.values():
+        if (values == values[first_row]).all():
+            kinds = _count(combined([members, values]))
+            if _count(combined([members])) < kinds < _count(groups):
+                return True
+    return False
+
+
+def _has_one_size(groups: Codes) -> bool:
+    groups_by_size = np.bincount(np.bincount(groups))
+    return _is_in_blocks(groups) and groups_by_size[2:].max() >= _ONE_SIZE * _count(groups)
+
+
+def _is_in_blocks(groups: Codes) -> bool:
+    return bool((np.diff(groups) >= 0).all())  # they are numbered in the order in which they come
+
+
+def _count(codes: Codes) -> int:
+    return int(codes.max(initial=-1)) + 1
