@@ -2,9 +2,9 @@
 
     python benchmarks/statistics/statistics_rows.py FOLDER [PACKAGE ...]
 
-FOLDER is `csv` in a clone of Rdatasets (github.com/vincentarelbundock/Rdatasets). Each table of 30 rows or
-more in these R packages is opened as one site's, and each of its columns is read. A Cox model without `entry`
-is planned for each column whose heading says that it is a time. No sum is computed.
+FOLDER is `csv` in a clone of Rdatasets (github.com/vincentarelbundock/Rdatasets). Each table of these R
+packages with 30 rows or more, up to 600 kB, is opened as one site's, and each column is read. A Cox model
+without `entry` is planned for each column whose heading says that it is a time. No sum is computed.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from ledgerfed.tasks.statistics.rows import Rows
 
 HELD_OUT = ("HSAUR", "asaur", "boot", "lme4", "medicaldata", "mstate", "multgee")
 """The checks were developed on other packages."""
-FEWEST_ROWS = 30
+FEWEST_ROWS, MOST_BYTES = 30, 600_000
 TIME = re.compile(r"time|stop|days|months|weeks|years|surv|ttr|pfs|exit", re.IGNORECASE)
 COX = make_plan(
     [{"kind": "cox", "formula": "follow_up ~ x", "event": "event"}],
@@ -62,7 +62,7 @@ def report(folder: Path, packages: list[str]) -> None:
     tables = Counter[str]()
     for path in sorted(path for package in packages for path in (folder / package).glob("*.csv")):
         frame = pd.read_csv(path).drop(columns="rownames", errors="ignore")
-        if len(frame) < FEWEST_ROWS:
+        if len(frame) < FEWEST_ROWS or path.stat().st_size > MOST_BYTES:
             continue
         findings = [*check_table(frame)]
         tables.update(["all", *{kind for kind, _ in findings}])

@@ -56,8 +56,6 @@ ANALYSES = {
     "a number that differs in a few": lambda study: study.glm("egfr ~ age + dose"),
     "a few incomplete": lambda study: study.glm("egfr ~ test"),
     "a few filtered out": lambda study: study.glm("egfr ~ 1", subset="ward != 'c'"),
-    "table 1": lambda study: study.describe(["ward", "test"]),
-    "a curve": lambda study: study.kaplan_meier("egfr", "y", by="ward"),
     "a validation": lambda study: study.validate(risk="risk", outcome="y", by="ward"),
 }
 
@@ -68,6 +66,13 @@ def test_a_release_shows_no_more(analysis, seed):
     once, often = (shown(ANALYSES[analysis](study(repeated(patients(seed), n)))) for n in (1, VISITS))
     assert once
     assert often <= once
+
+
+def test_table_one_and_curves_take_no_repeated_patient():
+    visited = study(repeated(patients(0), VISITS))
+    for analyse in (lambda: visited.describe("ward"), lambda: visited.kaplan_meier("egfr", "y", by="ward")):
+        with pytest.raises(InvalidValueError, match="keep one row of each"):
+            analyse()
 
 
 def test_a_model_needs_enough_patients_for_each_term():

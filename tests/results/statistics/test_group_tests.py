@@ -80,12 +80,15 @@ def test_a_category_with_rows_of_one_level_has_no_test():
 
 
 def test_there_are_no_tests_without_groups_or_with_several_rows_of_a_patient():
-    rows = rows_of(a=40, b=40).assign(id=np.arange(80) % 40)
-    study = study_of(rows, cluster_col="id", min_cell=0)
-    repeated = study.describe("x", by="arm")
+    rows = rows_of(a=40, b=40)
+    table_one = {"kind": "describe", "columns": ["x"], "by": "arm"}
+    codebook = CODEBOOK | {"arm": {"levels": ["a", "b"]}}
+    plan = make_plan([table_one], codebook, cluster_col="id", min_cell=0, rules=12)
+    [table] = run_plan(plan, rows.rename(columns={"member": "site"})).tables
+    repeated = result_of(build_result(plan.analyses[0], {**table, "patients": 40}, plan, {}))
     for result in (repeated, repeated.release()):
         assert any("no tests between the groups" in note for note in result.notes)
-    for result in (repeated, repeated.release(), study_of(rows.drop(columns="id")).describe("x")):
+    for result in (repeated, repeated.release(), study_of(rows).describe("x")):
         with pytest.raises(lf.NotFoundError, match="two groups"):
             _ = result.tests
 

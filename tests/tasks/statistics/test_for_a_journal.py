@@ -80,8 +80,8 @@ def test_a_release_counts_patients_and_not_their_rows():
     fit = study.glm("y ~ age + gene")
     assert fit.params.notna().all()
     assert fit.release().params.isna().to_dict() == {"Intercept": True, "age": False, "gene": True}
-    with pytest.raises(lf.FitError, match="some patients have several"):
-        study.describe(["gene"]).release()
+    with pytest.raises(lf.InvalidValueError, match="800 rows are of 200; keep one row of each"):
+        study.describe(["gene"])
 
 
 def test_a_spline_and_an_incidence_are_released_with_their_figures():

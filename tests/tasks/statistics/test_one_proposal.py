@@ -1,14 +1,17 @@
-"""Statistics, risk models and the codebook read a generated column alike, or statistics warn."""
+"""Statistics, risk models and the codebook read a generated column alike."""
 
-import json
+import tomllib
 from dataclasses import replace
 
 import numpy as np
 import pandas as pd
+import polars as pl
 import pytest
 from support.harness.node_processes import called
+from support.statistics.method_studies import shown_of
 
 import ledgerfed as lf
+from benchmarks.statistics.statistics_runs import run_plan
 from ledgerfed.data.modalities.cases.outcomes import read_cases
 from ledgerfed.data.modalities.encode import encode, settle
 from ledgerfed.data.modalities.reading.column_proposal import Holds, propose_column
@@ -16,18 +19,20 @@ from ledgerfed.data.modalities.reading.read import read_modality
 from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.tables.read import read_table
 from ledgerfed.data.tables.source import Source
-from ledgerfed.display.notes import Weight, weight_of
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.results.statistics.departures import MARKS, Departure
+from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.sdk.codebook.entries import Codebook
 from ledgerfed.sdk.codebook.suggestion import suggest_codebook
+from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.plans.planning import make_plan
+from ledgerfed.tasks.statistics.site_file import read_rows
 from ledgerfed.tasks.statistics.wanted_columns import column_counts
 
 ROWS = 200
 AGES = [*map(str, range(40, 90))]
 FAMILIES = {
-    # The values, what is mixed into them, and whether statistics then depart from the proposal.
+    # The values, what is mixed into them, and whether a note must then say so.
     "numbers": (AGES, ["", "NA"], False),
     "sentinels": (AGES, ["999", "-99", "9999"], True),
     "missing words": (AGES, ["?", "UNK", "."], False),
@@ -71,6 +76,8 @@ def warnings_of(result):
         ("40,51,62,73,84,95,999", Holds.NUMBERS, "", "999"),
         ("0,1,?", Holds.NUMBERS, "0,1", "?"),
         ("Male,male,Female,?", Holds.CATEGORY, "Female,Male", "?"),
+        ("AK,AL,MN,MT,ND,NY", Holds.CATEGORY, "AK,AL,MN,MT,ND,NY", ""),
+        ("neg,pos,ND", Holds.CATEGORY, "neg,pos", "ND"),
         ("01,02,07", Holds.CATEGORY, "01,02,07", ""),
         ("01,1,2,3,4,5", Holds.NUMBERS, "", ""),
         ("0,1,2,3+", Holds.ORDERED_LEVELS, "0,1,2,3+", ""),
@@ -89,8 +96,8 @@ def test_the_proposal(cells, kind, levels, missing):
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("family", FAMILIES)
-def test_the_three_agree_or_statistics_warn_also_in_the_release(tmp_path, family, seed):
-    values, others, departs = FAMILIES[family]
+def test_the_three_agree(tmp_path, family, seed):
+    values, others, is_noted = FAMILIES[family]
     rng = np.random.default_rng([seed, len(family)])
     cells = rng.choice(values, ROWS).astype(object)
     mixed = rng.choice(ROWS, rng.integers(1, 25), replace=False)
@@ -112,55 +119,86 @@ def test_the_three_agree_or_statistics_warn_also_in_the_release(tmp_path, family
     )
     encoded = encode(encoding, table, read_cases(patients(cells)[["unique_id"]])[0])
     assert np.isnan(encoded.values[:, 0]).sum() == missing_rows
-    assert encoded.notes or not departs
+    assert encoded.notes or not is_noted
 
     exact = lf.simulate_statistics(path, member_col="site").describe("x")
     shown = exact.table
-    agrees = shown["missing"][0] == missing_rows and {*shown["level"].dropna()} == {*entry.levels}
-    assert agrees != departs
-    for result in (exact, exact.release()):
-        assert [weight_of(note) for note in warnings_of(result)] == [Weight.DECISIVE] * departs
-        assert all(note in result.summary() for note in warnings_of(result))
+    assert (shown["missing"][0], {*shown["level"].dropna()}) == (missing_rows, {*entry.levels})
+    assert any("'x': read " in note for note in exact.notes) or not is_noted
 
 
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "analyse",
     [
-        lambda study: study.describe("x"),
-        lambda study: study.glm("died ~ np.log(x)", "binomial"),
-        lambda study: study.kaplan_meier("days", "died", by="old"),
-        lambda study: study.cox("days ~ risk", event="died", subset="x > 50"),
-        lambda study: study.validate("died", "risk", against="x"),
+        lambda study: study.describe("x").table,
+        lambda study: study.glm("died ~ np.log(x)", "binomial").params,
+        lambda study: study.kaplan_meier("days", "died", by="old").table,
+        lambda study: study.cox("days ~ risk", event="died", subset="x > 50").params,
+        lambda study: study.validate("died", "risk", against="x").table,
     ],
 )
-def test_each_result_that_uses_the_column_warns_and_its_release_has_no_count(analyse):
-    study = lf.simulate_statistics(ages(), member_col="site", columns={"old": "x > 65"})
-    exact = analyse(study)
-    [warning], [released] = warnings_of(exact), warnings_of(exact.release())
-    assert warning.startswith("'x': 999 is used as a value in 16 rows; ")
-    assert released == warning.replace(" in 16 rows", "")
-    assert not warnings_of(study.describe("days"))
+def test_each_result_is_that_of_empty_cells(analyse):
+    coded, empty = (
+        analyse(lf.simulate_statistics(ages(code), "site", columns={"old": "x > 65"}))
+        for code in (999, np.nan)
+    )
+    assert coded.equals(empty)
+
+
+def coded_table():
+    return ages().assign(sex=np.resize(["Male", "male", "Female", "?", "Female"], ROWS))
 
 
 @pytest.mark.parametrize(
-    ("cells", "secret"),
-    [([*["Female", "Male"] * 99, "Female", "mALE"], "mALE"), ([*["0", "1"] * 99, "0", "refused"], "refused")],
+    "kind", [pd.DataFrame, pl.from_pandas, lambda table: table.astype({"sex": "category"})]
 )
-def test_a_release_shows_no_patients_own_spelling_in_its_warning(cells, secret):
-    exact = lf.simulate_statistics(patients(cells), member_col="site").describe("x", categorical="x")
-    [warning], [released] = warnings_of(exact), warnings_of(exact.release())
-    assert (secret in warning, secret in released) == (True, False)
+def test_codes_are_missing_and_spellings_are_one_level_also_by_the_written_plan_at_a_site(tmp_path, kind):
+    study = lf.simulate_statistics(kind(coded_table()), "site")
+    result = study.describe(["x", "sex"])
+    assert result.table["mean"][0] == pytest.approx(ages().x[16:].mean())
+    assert ([*result.table["level"][1:]], [*result.table["missing"]]) == (["Female", "Male"], [16, 40, 40])
+    assert "the table, 'x': read '999' as missing in 16 rows" in result.notes
+    assert not warnings_of(result) + warnings_of(result.release())
+
+    plan = WrittenPlan.taken_from(tomllib.loads(study.write_plan(tmp_path / "p.toml").read_text())).finished()
+    coded_table().to_csv(tmp_path / "t.csv", index=False)
+    values = read_rows(Source(str(tmp_path / "t.csv")), plan).values
+    assert (np.nanmax(values["x"]), np.nansum(values["sex"])) == (89, 80)
 
 
-@pytest.mark.slow_after_first
-def test_the_remedies_end_the_warnings(tmp_path):
-    table = ages().assign(sex=np.resize(["Male", "male", "Female", "?", "Female"], ROWS))
-    table.to_csv(tmp_path / "t.csv", index=False)
-    (tmp_path / "t.columns.toml").write_text("[statistics]\nx = {missing = [999]}\n")
-    columns = {"sex": {"levels": ["Female", "Male"]}}
-    result = lf.simulate_statistics(tmp_path / "t.csv", "site", columns=columns).describe(["x", "sex"])
-    assert (warnings_of(result), [*result.table["missing"]]) == ([], [16, 40, 40])
+def at_a_site(tmp_path, entry, settings="", rules=13):
+    ages().to_csv(tmp_path / "t.csv", index=False)
+    (tmp_path / "t.columns.toml").write_text(f"[statistics]\n{settings}\n")
+    plan = make_plan([{"kind": "describe", "columns": ["x"]}], {"x": entry}, rules=rules)
+    return read_rows(Source(str(tmp_path / "t.csv")), plan)
+
+
+@pytest.mark.parametrize(
+    ("entry", "keys", "missing"),
+    [
+        ({"range": [18, 110]}, {}, 16),
+        ({"range": [0, 1000]}, {}, 16),
+        ({"range": [0, 999]}, {}, 0),
+        ({"levels": [*range(40, 90), 999]}, {}, 0),
+        ({"range": [0, 1000]}, {"settings": "x = {missing = []}"}, 0),
+        ({"range": [0, 1000]}, {"rules": 12}, 0),
+    ],
+)
+def test_a_code_is_a_value_only_if_the_codebook_says_so_or_the_plan_is_older(tmp_path, entry, keys, missing):
+    assert np.isnan(at_a_site(tmp_path, entry, **keys).values["x"]).sum() == missing
+
+
+def test_levels_that_the_codebook_lists_stay_apart():
+    columns = {"sex": {"levels": ["Male", "male", "Female", "?"]}}
+    result = lf.simulate_statistics(coded_table(), "site", columns=columns).describe("sex")
+    assert [*result.table["missing"]] == [0] * 4
+
+
+def test_a_code_or_a_spelling_at_one_visit_differs_from_no_value():
+    first = coded_table().assign(x=50 + np.arange(ROWS) % 9, sex="Male")
+    visits = pd.concat([first, first[:9].assign(x=999, sex="male")])
+    assert [*lf.simulate_statistics(visits, "site").describe(["x", "sex"]).table["missing"]] == [0, 0]
 
 
 def test_what_a_plan_alone_shows_as_missing_is_missing_in_the_proposal():
@@ -168,48 +206,36 @@ def test_what_a_plan_alone_shows_as_missing_is_missing_in_the_proposal():
         assert propose_column(read_cells(pd.Series(["1", "2", mark])), is_category=True).missing == (mark,)
 
 
-def test_numbers_that_stay_text_warn_unless_they_get_a_range():
+def test_few_numbers_with_a_limit_are_refused_until_they_get_a_range():
     table = patients(np.resize(["<0.5", "0.7", "1.1", "2.5"], ROWS))
-    assert (
-        "each value counts as a level" in warnings_of(lf.simulate_statistics(table, "site").describe("x"))[0]
-    )
+    with pytest.raises(lf.InvalidValueError, match=r"has '<0\.5'; give the column a range"):
+        lf.simulate_statistics(table, "site").describe("x")
     ranged = lf.simulate_statistics(table, "site", columns={"x": {"range": [0, 3]}})
-    assert not warnings_of(ranged.describe("x"))
+    assert ranged.describe("x").table["mean"][0] == pytest.approx(1.2)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
-    ("rows", "columns", "analyse", "said"),
-    [
-        (16, None, lambda study: study.glm("died ~ x", "binomial"), "its range ends at 999"),
-        (16, {"x": {"range": [0, 1000]}}, lambda study: study.describe("x"), "999 seems to be used"),
-        (2, {"x": {"range": [0, 1000]}}, lambda study: study.describe("x"), None),
-    ],
+    ("rows", "high", "said"),
+    [(2, 999, "its range ends at 999"), (16, 1000, "999 seems to be"), (2, 1000, "")],
 )
-def test_nodes_warn_of_what_the_plan_and_the_certified_table_show(tmp_path, rows, columns, analyse, said):
-    study = lf.simulate_statistics(ages(rows=rows), "site", columns=columns, workspace=tmp_path / "study")
-    command = ("results", "--dir", str(analyse(study).workspace), "--release")
-    text = called(*command, "--csv", str(tmp_path / "out")).out
-    notes = json.loads(called(*command, "--json").out)["results"][0]["notes"]
-    files = "".join(path.read_text() for path in (tmp_path / "out").glob("*.warnings.txt"))
-    for shown in (text, " ".join(notes), files):
-        assert f"'x': {said}" in shown if said else "999" not in shown
+def test_a_stored_study_warns_of_what_its_plan_and_table_show(rows, high, said):
+    plan = make_plan([{"kind": "describe", "columns": ["x"]}], {"x": {"range": [0, high]}}, rules=12)
+    [exact] = shown_of(run_plan(plan, ages(rows=rows))).values()
+    for result in (exact, release_analysis(exact)):
+        assert [note[: len(said) + 5] for note in warnings_of(result)] == [f"'x': {said}"] * bool(said)
 
 
 def test_founder_and_custodian_are_told(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    ages().assign(sex="Male").to_csv("north.csv", index=False)
+    ages().to_csv("north.csv", index=False)
     (tmp_path / "plan.toml").write_text(
-        '[columns]\nx = {range = [0, 1000]}\nsex = {levels = ["Male", "male"]}\n'
-        '[[analysis]]\nname = "t"\nkind = "describe"\ncolumns = ["x", "sex"]\n'
+        '[columns]\nx = {range = [18, 110]}\n[[analysis]]\nname = "t"\nkind = "describe"\ncolumns = ["x"]\n'
     )
     told = called("init", "north.csv", "--task", "statistics", "--option", "plan=plan.toml").out
-    columns = {"x": {"range": [0, 1000]}, "sex": {"levels": ["Male", "male"]}}
-    plan = make_plan([{"name": "t", "kind": "describe", "columns": ["x", "sex"]}], columns)
-    doubts = " ".join(count.doubt for count in column_counts(Source("north.csv"), plan))
-    for shown in (" ".join(told.split()), doubts):
-        assert "999 is used as a value in 16 rows" in shown
-        assert "'Male', 'male' differ only in letter case" in shown
+    assert "read '999' as missing in 16 rows" in " ".join(told.split())
+    plan = make_plan([{"kind": "describe", "columns": ["x"]}], {"x": {"range": [18, 110]}})
+    [count] = column_counts(Source("north.csv"), plan)
+    assert (count.missing, count.outside) == (16, 0)
 
 
 @pytest.mark.parametrize(

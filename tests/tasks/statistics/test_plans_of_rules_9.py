@@ -12,15 +12,17 @@ from ledgerfed.tasks.statistics.settings import analysis_in_words, disclosure_in
 from ledgerfed.tasks.statistics.site_file import read_rows
 
 ROWS = cohort(2, 60).assign(
-    record=lambda own: "p" + (own.index // 3).astype(str), left=lambda own: 1 - own.dead
+    visit=lambda own: own.index % 3,
+    record=lambda own: "p" + (own.index // 3).astype(str),
+    left=lambda own: 1 - own.dead,
 )
 
 
 @pytest.fixture(scope="module")
 def plan(tmp_path_factory):
     study = study_of(ROWS, cluster_col="record")
-    study.cumulative_incidence("days", "dead", "left", weights_col="w")
-    study.kaplan_meier("days", "dead", "arm", propensity="arm ~ age", estimand="ATT")
+    study.cumulative_incidence("days", "dead", "left", weights_col="w", subset="visit == 0")
+    study.kaplan_meier("days", "dead", "arm", propensity="arm ~ age", estimand="ATT", subset="visit == 0")
     study.cox("days ~ rcs(age, [40, 60, 80])", "dead", competing="left")
     written = study.write_plan(tmp_path_factory.mktemp("plan") / "plan.toml").read_text("utf-8")
     return WrittenPlan.taken_from(tomllib.loads(written)).finished()

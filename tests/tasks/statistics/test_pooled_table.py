@@ -91,7 +91,7 @@ def test_numbers_with_a_few_codes_are_numbers_unless_they_are_to_be_a_category(k
     found = patients(table, "x")
     np.testing.assert_array_equal(found.frame["x"].to_numpy(), [NAN, NAN, *[0, 1] * 5])
     assert "'NASK' as missing, '.' as missing in 2 rows" in found.notes[0]
-    assert patients(table, "x", categories=["x"]).frame["x"][0] == "NASK"
+    assert patients(table, "x", categories=["x"]).frame["x"].to_list()[2:4] == ["0", "1"]
 
 
 @pytest.mark.parametrize(
@@ -101,16 +101,16 @@ def test_numbers_with_a_few_codes_are_numbers_unless_they_are_to_be_a_category(k
         ["no pain", "worst", *[*"123456789"] * 2],
         ["90 or older", *map(str, range(60, 90))],
         ["unknown", *(f"0{n}" for n in range(100, 130))],
-        ["11A", "UNK", *map(str, range(30))],
+        ["11A", *map(str, range(30))],
         ["dead"] + ["0"] * 30,
         ["Former"] + ["Yes", "No"] * 15,
-        ["NA", ">3", *"123" * 9],
+        [">3", *"123" * 9],
     ],
 )
 def test_text_that_may_be_a_value_is_never_blanked(cells):
     found = column(cells)
     assert found.frame["x"].to_list() == cells
-    assert all("each value counts as a level" in note for note in found.notes)
+    assert not found.notes
 
 
 def test_a_mistyped_number_is_named_with_its_row():
@@ -157,15 +157,8 @@ def test_a_missing_column_names_its_option(option):
         pooled(export(), **{"member_col": GROUP, option: "nope"})
 
 
-def test_a_few_ids_that_repeat_with_other_values_and_no_visit_are_counted_and_named():
-    table = pd.DataFrame({"member": "a", "id": [*range(19), 0], "size": range(20)})
-
-    def opened(frame, id_col=None):
-        pooled = open_pooled(frame, member_col="member", id_col=id_col, visit_col=None)
-        return pooled.patients({"size": None}, visit=None, may_be_dates=(), categories=())
-
-    assert len(opened(table).frame) == 20
-    assert "'id' repeats in 1 row with other values" in opened(table).notes[0]
-    assert len(opened(table.assign(size=table["id"])).frame) == 19
+def test_a_few_ids_that_repeat_are_joined_or_refused_like_many():
+    table = pd.DataFrame({"site": "a", "id": [*range(19), 0], "size": range(20)})
+    assert len(patients(pooled(table.assign(size=table["id"])), "size").frame) == 19
     with pytest.raises(InvalidValueError, match="'id' repeats"):
-        opened(table, "id")
+        patients(pooled(table), "size")

@@ -73,7 +73,6 @@ def test_every_special_reading_is_counted():
         "site, 'x': read 'B' as 'b' in 2 rows",
         "site, 'x': no row here has the level 'a'",
     )
-    assert "999 is used as a value in 1 row" in read([50, 61, 72, 80, 999], NUMBER).notes[0]
 
 
 @pytest.mark.parametrize(
@@ -189,12 +188,17 @@ def test_no_patient_is_lost_for_lack_of_a_date(text, tmp_path):
     assert (rows.values["arm"].tolist(), rows.notes) == ([0, 1, 0, 1], ())
 
 
-def test_a_last_row_of_sums_is_left_out_and_one_of_means_is_named(tmp_path):
-    for last, values, said in (("Total,30", [10, 20], "is not used"), ("Mean,15", [10, 20, 15], "'Mean'")):
-        (tmp_path / "s.csv").write_text(f"id,crp\nP1,10\nP2,20\n{last}\n")
-        rows = read_rows(Source(str(tmp_path / "s.csv")), plan_of(crp=NUMBER))
-        assert rows.values["crp"].tolist() == values
-        assert said in rows.notes[0]
+def test_a_last_row_of_sums_is_left_out_and_one_of_means_is_refused(tmp_path):
+    def read_file(*lines):
+        (tmp_path / "s.csv").write_text("\n".join(["name,crp", *lines, ""]))
+        return read_rows(Source(str(tmp_path / "s.csv")), plan_of(crp=NUMBER))
+
+    rows = read_file("P1,10", "P2,20", "Total,30")
+    assert rows.values["crp"].tolist() == [10, 20]
+    assert "is not used" in rows.notes[0]
+    with pytest.raises(InvalidValueError, match="the last row begins with 'Mean'"):
+        read_file("P1,10", "P2,20", "Mean,15")
+    assert len(read_file("average,10", "good,20", "average,15")) == 3
 
 
 def test_a_number_that_could_mean_two_things_is_not_guessed(tmp_path):

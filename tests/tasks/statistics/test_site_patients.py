@@ -89,9 +89,10 @@ def test_a_repeating_instrument_needs_its_instance(saved):
     np.testing.assert_array_equal(rows.values["weight"], WEIGHT + 1)
 
 
-def test_ids_under_an_unknown_heading_are_pointed_out_and_found_by_the_visits(saved):
+def test_ids_under_an_unknown_heading_are_refused_and_found_by_the_visits(saved):
     source = saved({"nr": np.repeat(np.arange(N), 2), "etype": [1, 2] * N, "time": np.arange(2 * N)})
-    assert "'nr' repeats like an id, once for each 'etype'" in read_rows(source, plan_of("time")).notes[0]
+    with pytest.raises(InvalidValueError, match='id_col = "nr"'):
+        read_rows(source, plan_of("time"))
     plan = plan_of("time", visit_col="etype", visit="2")
     np.testing.assert_array_equal(read_rows(source, plan).values["time"], np.arange(1, 2 * N, 2))
     assert len(table_patients(source, id_headings(source, plan)).names) == N

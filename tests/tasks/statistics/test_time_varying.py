@@ -11,6 +11,7 @@ from support.harness.command_line import PROGRAM
 from support.harness.node_processes import Running, called
 from support.statistics.conformance import deviations, r_answers
 from support.statistics.conformance_cases import CASES, heart, intervals
+from support.statistics.method_studies import run_of, shown_of
 
 import ledgerfed as lf
 from ledgerfed.display.notes import Weight, weight_of
@@ -33,11 +34,6 @@ formula = "{FORMULA}"
 event = "event"
 entry = "start"
 ph_test = "km"
-[[analysis]]
-name = "wrong"
-kind = "cox"
-formula = "stop ~ transplant"
-event = "event"
 [[analysis]]
 name = "baseline"
 kind = "describe"
@@ -66,40 +62,40 @@ def test_intervals_count_patients_and_leave_out_rows_that_do_not_end_after_their
     assert not warnings_of(fit) + warnings_of(fit.release())
 
 
-@pytest.mark.parametrize("controls", [{"cluster_col": "patient"}, {"id_col": ""}])
-def test_a_cox_model_or_a_curve_of_repeated_rows_without_entry_warns(controls):
-    study = study_of(heart().assign(other=lambda rows: (rows.stop > 900) * 1), min_cell=0, **controls)
-    for result in (
-        study.cox(FORMULA, "event"),
-        study.cox(FORMULA, "event", competing="other"),
-        study.kaplan_meier("stop", "event"),
-        study.cumulative_incidence("stop", "event", "other"),
+@pytest.mark.parametrize("controls", [{"cluster_col": "patient"}, {"id_col": ""}, {}])
+def test_a_cox_model_or_a_curve_of_intervals_without_entry_is_refused(controls):
+    rows = heart().assign(other=lambda rows: (rows.stop > 900) * 1)
+    study = study_of(rows if controls else rows.drop(columns="patient"), **controls)
+    for analyse in (
+        lambda: study.cox(FORMULA, "event"),
+        lambda: study.cox(FORMULA, "event", competing="other"),
+        lambda: study.kaplan_meier("stop", "event"),
+        lambda: study.cumulative_incidence("stop", "event", "other"),
     ):
-        for (note,) in (warnings_of(result), warnings_of(result.release())):
-            assert weight_of(note) == Weight.DECISIVE
-            assert note.endswith("`entry`")
-            assert plain_of(note).endswith("the time of delayed entry")
+        with pytest.raises(lf.InvalidValueError, match='a Cox model with entry = "start"'):
+            analyse()
 
 
-def test_the_default_release_of_such_a_model_warns_and_that_of_a_curve_is_withheld():
+def test_a_stored_study_whose_sites_did_not_check_that_still_warns():
+    cox = {"kind": "cox", "formula": "days ~ age", "event": "dead"}
+    earlier, checked = (shown_of(run_of([cox], id_col="", rules=rules))["0"] for rules in (12, 13))
+    (note,) = warnings_of(earlier)
+    assert weight_of(note) == Weight.DECISIVE
+    assert plain_of(note).endswith("the time of delayed entry")
+    assert not warnings_of(checked)
+
+
+def test_other_models_and_one_row_of_each_patient_need_no_entry():
     study = study_of(heart(), cluster_col="patient")
-    assert warnings_of(study.cox(FORMULA, "event").release())
-    with pytest.raises(lf.FitError, match="a Cox model with their start as `entry`"):
-        study.kaplan_meier("stop", "event").release()
+    assert study.glm("event ~ age", "binomial").nobs == 172
+    assert study.cox("stop ~ age", "event", subset="start == 0").nobs == 103
 
 
-def test_other_models_and_one_row_of_each_patient_get_no_warning():
-    study = study_of(heart(), cluster_col="patient")
-    assert not warnings_of(study.glm("event ~ age", "binomial"))
-    assert not warnings_of(study.cox("stop ~ age", "event", subset="start == 0"))
-
-
-def test_the_error_and_the_note_on_repeated_ids_name_entry():
-    rows, hint = heart().rename(columns={"patient": "id"}), "set cluster_col, and a Cox model's entry"
-    with pytest.raises(lf.InvalidValueError, match=hint):
+@pytest.mark.parametrize("last_with_two_rows", [4, 103])
+def test_the_error_on_repeated_ids_names_entry(last_with_two_rows):
+    rows = heart().query(f"start == 0 or patient <= {last_with_two_rows}")
+    with pytest.raises(lf.InvalidValueError, match="set cluster_col, and a Cox model's entry"):
         study_of(rows).cox(FORMULA, "event", entry="start")
-    few_repeats = rows[(rows.start == 0) | (rows.id < 5)]
-    assert any(hint in note for note in study_of(few_repeats).cox("stop ~ age", "event").notes)
 
 
 @pytest.mark.integration
@@ -134,7 +130,6 @@ def test_real_nodes_give_the_fit_of_r_and_the_tests_of_table_one(tmp_path, monke
     errors = deviations(case, results["intervals"], r_answers()[case.name])
     assert [str(error) for error in errors if error.is_miss] == []
     assert "172 rows of 103 patients from 3 of 3 sites, 75 patients" in results["intervals"].summary()
-    assert warnings_of(results["wrong"].release())
     simulated = study_of(heart().query("start == 0")).describe("age", by="event")
     pd.testing.assert_frame_equal(results["baseline"].tests, simulated.tests, rtol=1e-6)
     assert "Welch's t" in called("results", "--release", "--dir", "south").out

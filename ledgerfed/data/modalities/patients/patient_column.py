@@ -74,6 +74,11 @@ class PatientColumn:
     name: str
     evidence: Evidence
 
+    @property
+    def is_certain(self) -> bool:
+        """Whether rows may be joined by it, and patients known by it, without asking."""
+        return self.evidence in (Evidence.KEY, Evidence.HEADING)
+
 
 def find_patients(
     frame: pd.DataFrame,

@@ -37,7 +37,7 @@ def test_a_diagnosis_of_two_patients_is_left_to_fill_in(tmp_path):
 
 def test_the_rows_of_one_patient_make_no_level_common():
     rows = ROWS.assign(person=np.where(ROWS.diagnosis == "scurvy", -1, ROWS.index), site=0)
-    codebook = codebook_of(rows, [{"kind": "describe", "columns": ["diagnosis"]}], cluster_col="person")
+    codebook = codebook_of(rows, [{"kind": "glm", "formula": "age ~ diagnosis"}], cluster_col="person")
     assert codebook["diagnosis"]["levels"] == ["asthma", "gout"]
 
 
