@@ -19,7 +19,6 @@ from ledgerfed.data.modalities.patients.likely_roles import LikelyRoles
 from ledgerfed.data.modalities.reading.source import Source
 from ledgerfed.data.tables.dates.timing import Timing
 from ledgerfed.data.tables.formats.simulation_files import read_files
-from ledgerfed.display.notes import Weight, weight_of
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 from ledgerfed.tasks.risk.simulation.random_members import with_random_members
 
@@ -175,12 +174,20 @@ def test_a_follow_up_time_among_the_predictors_is_named_above_the_verdict():
 
 
 @pytest.mark.parametrize(
-    ("headings", "alarms"),
-    [(["rain (mm)", "beer (l)"], 1), (["temperature", "pressure"], 1), (["north (kWh)", "south (kWh)"], 0)],
+    ("headings", "differ"),
+    [
+        (["rain (mm)", "beer (l)"], True),
+        (["temperature", "pressure"], True),
+        (["north (kWh)", "south (kWh)"], False),
+    ],
 )
-def test_different_quantities_as_members_raise_an_alarm(headings, alarms):
+def test_different_quantities_are_members_only_if_that_is_asked_for(headings, differ):
     WALKS[[*"ab"]].set_axis(headings, axis=1).assign(date=DAYS).to_csv("t.csv", index=False)
-    assert [*map(weight_of, read_files([Path("t.csv")]).notes)].count(Weight.ALARM) == alarms
+    if differ:
+        with pytest.raises(lf.InvalidValueError, match=r"--target.*--series columns"):
+            read_files([Path("t.csv")])
+    found = read_files([Path("t.csv")], series="columns" if differ else None)
+    assert {*found.frame[found.names.series]} == {*headings}
 
 
 def test_rows_are_not_counted_beside_dates_that_cannot_be_read():

@@ -33,16 +33,17 @@ def test_a_meters_readings_are_not_summed_and_the_question_leads_to_its_use():
     np.testing.assert_allclose(daily, 2.4, rtol=0.15)
 
 
-def test_turnstiles_get_a_warning_as_levels_and_their_entries_as_increases(recwarn):
+def test_turnstiles_are_forecast_as_levels_and_their_entries_as_increases(recwarn):
     rng = np.random.default_rng(0)
     times = pd.date_range("2026-03-02", periods=6 * 28, freq="4h")
     entries = rng.poisson(np.where(times.hour >= 8, 300, 20), (2, len(times))) + np.array([[0], [5]])
     totals = pd.DataFrame({"east": 4e6 + entries[0].cumsum(), "west": entries[1].cumsum()}, times)
     totals.rename_axis("time").to_csv("gates.csv")
 
-    _, as_levels = forecasts("simulate", "gates.csv")
+    levels, as_levels = forecasts("simulate", "gates.csv")
     warned = [str(warning.message) for warning in recwarn]
-    assert (as_levels.out.count("give --agg increase"), warned) == (1, [])
+    assert (as_levels.out.count("give --agg increase"), warned) == (0, [])
+    assert levels[0] == pytest.approx(totals.east.iloc[-1], abs=400)
     counts, _ = forecasts("simulate", "gates.csv", "--agg", "increase", "--horizon", "6")
     np.testing.assert_allclose(counts.reshape(2, 6).sum(axis=1), [1_240, 1_270], rtol=0.05)
 

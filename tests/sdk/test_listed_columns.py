@@ -478,6 +478,27 @@ def test_a_forecast_takes_the_increase_of_what_the_codebook_calls_a_counter(site
     ]
 
 
+def test_a_site_whose_zeros_may_have_no_row_signs_once_its_codebook_says_what_they_are(sites):
+    beds = np.random.default_rng(0).poisson(0.7, 200)
+    beds[[0, -1]] = 1
+    table = planted.ward(1).assign(day=pd.date_range("2026-01-01", periods=200), beds=beds)
+    table[beds > 0].to_csv(sites.home("south") / "data" / "ward.csv", index=False)
+    planted.confirm(sites.home("south"), "ward", beds={"missing": ()})
+    with pytest.raises(InvalidValueError, match="--agg sum"):
+        site(sites, "south").propose("own", "ward", purpose="Why", target="beds")
+    site(sites).propose("study", "ward", purpose="Why", target="beds")
+    sites.share()
+    study = site(sites, "south").studies["study"]
+    assert "in a codebook" in study.review("ward").problem
+    with pytest.raises(InvalidValueError, match="--agg sum"):
+        study.approve("ward")
+
+    planted.confirm(sites.home("south"), "ward", beds={"agg": "sum", "missing": ()})
+    study.approve("ward", other_size=True)
+    source = own_files(sites.record("south", "study").folder).source
+    np.testing.assert_array_equal(read_member(source, Basis("beds", "", DAY, (1,))).panels[0].target, beds)
+
+
 def test_a_custodian_says_in_the_form_what_a_number_is_in_forecasts(sites):
     with client(sites, Role.CUSTODIAN) as custodian:
         entries = custodian.get("/v1/datasets/ward/codebook").json()["entries"]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from importlib.metadata import distributions
@@ -95,21 +94,18 @@ def _risk_trial() -> Piece:
 
 def do(trial: Trial) -> dict[str, Any]:
     """Return ledgerfed's errors for each series of a table, with its line, and the rounds by mode."""
-    from ledgerfed.data.tables.grid.regular import CounterWarning
     from ledgerfed.sdk.simulate import simulate
 
     table, h = _table(trial)
     lines = {panel.name: line for line, own in table.items() for panel in own}
     panels, cutoffs = _tested(table, h)
     notes: list[str] = []
-    # A dryer that heats up rises as a counter does, and `evaluate` has no --agg.
-    with warnings.catch_warnings(action="ignore", category=CounterWarning):
-        hidden, shown = (forecast_errors(panels, cutoffs, h, notes.append, mode) for mode in _MODES)
-        known = known_at(panels, cutoffs[0])
-        played = {
-            SECURE_SUM: simulate(known, h, privacy=SECURE_SUM).played,
-            OPEN: simulate(known, h, privacy=OPEN, rounds=convergence.ROUNDS).played,
-        }
+    hidden, shown = (forecast_errors(panels, cutoffs, h, notes.append, mode) for mode in _MODES)
+    known = known_at(panels, cutoffs[0])
+    played = {
+        SECURE_SUM: simulate(known, h, privacy=SECURE_SUM).played,
+        OPEN: simulate(known, h, privacy=OPEN, rounds=convergence.ROUNDS).played,
+    }
     errors = {name: own | {WITH_OPEN: shown[name][TOGETHER]} for name, own in hidden.items() if name in shown}
     return {
         "series": [

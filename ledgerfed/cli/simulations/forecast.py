@@ -5,7 +5,6 @@ The models take long to import. So `trained` imports them only after the tables 
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -17,7 +16,6 @@ from ledgerfed.cli.simulations.table_flags import countries
 from ledgerfed.data.tables.dates.timing import Timing
 from ledgerfed.data.tables.formats.simulation_files import Found, read_files
 from ledgerfed.data.tables.formats.write import EXCEL_ROWS
-from ledgerfed.data.tables.grid.regular import CounterWarning
 from ledgerfed.data.tables.table import names_among
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import require_at_most
@@ -101,9 +99,7 @@ def trained(line: Line, cost: int = 1) -> Iterator[tuple[Found, Simulation]]:
         privacy=privacy,
     )
     with pool(line.jobs or default_jobs(cost * series)) as executor:
-        with warnings.catch_warnings(action="ignore", category=CounterWarning):  # it is printed as a note
-            federation = Simulation(request, executor)
-        yield found, federation
+        yield found, Simulation(request, executor)
 
 
 def _read(line: Line, timing: Timing) -> Found:

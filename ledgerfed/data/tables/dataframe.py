@@ -43,6 +43,7 @@ from ledgerfed.data.tables.frame_columns import (
     require_columns,
     require_numbers,
 )
+from ledgerfed.data.tables.grid.absent_rows import refuse_absent_zeros
 from ledgerfed.data.tables.grid.series_rows import LongRows, SeriesRows
 from ledgerfed.data.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
 from ledgerfed.data.tables.layout.keys import distinct
@@ -103,7 +104,8 @@ def read_series(
 
     Raises:
         InvalidValueError: no data frame, or too large a one; a column is missing; or the times of most series
-            are unreadable, repeated or irregular. The message names the series and the value.
+            are unreadable, repeated or irregular; or absent rows may be zeros. The message names the series
+            and the value.
     """
     table = opened(frame)
     require_columns(table, id_col=names.series, time_col=names.time, target_col=names.target)
@@ -120,6 +122,7 @@ def read_series(
     rows, said = _long_rows(table, names, numbers)
     wanted = Wanted(names.target, "", horizon, frequency, timing, keep_unusual)
     found = to_panels(rows, wanted, partial(_covariates, known, texts, indicators, horizon))
+    refuse_absent_zeros(found.doubts)
     used = tuple(c.column for c in found.covariates if c.known_ahead)
     past = tuple(c.column for c in found.covariates if not c.known_ahead)
     levels = [one for one in levels if one.indicators.keys() <= set(used)]

@@ -8,7 +8,8 @@ The steps of `to_panels`:
    that spans too many steps;
 4. the caller chooses the covariates;
 5. each series becomes a panel, with its public holidays and without the zeros on its closed days
-   (`series.closed_days`).
+   (`series.closed_days`);
+6. a series whose absent rows may be zeros is noted (`tables.grid.absent_rows`).
 
 A node has frequency and covariates from its federation's basis (`tables.member`); a simulation derives them
 from the rows (`tables.dataframe`).
@@ -28,6 +29,7 @@ from ledgerfed.data.series.frequency import Frequency
 from ledgerfed.data.series.panel import Modality, Panel
 from ledgerfed.data.tables.dates.far_dates import FAR, far_away
 from ledgerfed.data.tables.dates.timing import Timing
+from ledgerfed.data.tables.grid.absent_rows import note_absent_rows
 from ledgerfed.data.tables.grid.local_clock import on_local_clock
 from ledgerfed.data.tables.grid.regular import Regulariser
 from ledgerfed.data.tables.grid.resample import far_dates
@@ -135,6 +137,9 @@ def to_panels(
         return with_public_holidays(panel, countries[one.name]) if countries else panel
 
     panels, closed = (tuple(map(on_grid, series)), ()) if wanted.keep_closed else open_days(series, on_grid)
+    if timing.agg is None:  # 6
+        for one, panel in zip(series, panels, strict=True):
+            note_absent_rows(one, panel, remarks)
     doubts = (*remarks.lines(lost=True), *abridged(doubts, "values that are left out"))
     notes, closed = remarks.lines(lost=False), abridged(closed, "closed days")
     return TablePanels(panels, frequency, covariates, as_read, series, newest, doubts, notes, closed)

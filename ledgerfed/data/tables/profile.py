@@ -20,8 +20,10 @@ from ledgerfed.data.regression.screening import screen
 from ledgerfed.data.series.arrays import Floats, usual_size
 from ledgerfed.data.series.frequency import Frequency
 from ledgerfed.data.series.panel import Panel
+from ledgerfed.data.tables.grid.absent_rows import refuse_absent_zeros
 from ledgerfed.data.tables.grid.series_rows import SeriesRows
 from ledgerfed.data.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
+from ledgerfed.data.tables.layout.new_study import is_new_study
 from ledgerfed.data.tables.layout.schema import Layout, lay_out
 from ledgerfed.data.tables.member import MemberRows, usage
 from ledgerfed.data.tables.panels import KNOWN, Covariate, Wanted, all_covariates, to_panels
@@ -75,7 +77,7 @@ def survey(
     `with_modalities` adds further observed covariates to the panels (`forecast.model.training.reading`).
     Raises:
         NotFoundError: there is no such table or column.
-        InvalidValueError: the source is no table, or the role of a column is ambiguous.
+        InvalidValueError: the source is no table, or the role of a column or of absent rows is ambiguous.
     """
     table = source.read()
     layout = lay_out(table, source.target, source.time, source.series, summed=source.agg is not None)
@@ -90,6 +92,8 @@ def survey(
     others += indicators
     rows = source.rows(with_indicators(table, levels), layout, others)
     found = to_panels(rows, wanted, lambda series, *_: _covariates(series, others, texts, indicators))
+    if is_new_study():
+        refuse_absent_zeros(found.doubts)
     series, step = found.series, found.frequency
     known = tuple(name for name in others if Covariate(name, KNOWN, name, True) in found.covariates)
     flags = tuple(name for name in known if is_flag(np.concatenate([rows.columns[name] for rows in series])))

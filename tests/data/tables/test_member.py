@@ -33,9 +33,8 @@ def test_a_single_series_is_named_after_its_file_and_the_note_says_what_is_used(
     (panel,) = found.panels
     assert (panel.name, panel.target_name, panel.period, len(panel)) == ("north", "riders", 86_400, 40)
     np.testing.assert_array_equal(panel.target, [*VALUES[:2], np.nan, *VALUES[3:]])
-    used, rising = found.notes
+    (used,) = found.notes
     assert used == "39 of 40 rows, 2 of 3 columns (ignored: temp_c, which the federation does not use)"
-    assert "hardly ever falls" in rising
 
 
 def test_a_long_table_and_a_wide_one_hold_the_same_series(tmp_path):

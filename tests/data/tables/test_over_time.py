@@ -283,13 +283,12 @@ def hourly_register():
 def test_readings_are_summed_only_once_that_is_confirmed():
     with pytest.raises(InvalidValueError, match=r"hardly ever falls.*--agg increase.*--keep-unusual"):
         read(hourly_register(), freq="D", agg="sum")
-    assert "counters as levels" in kinds(read(hourly_register(), keep_unusual=True, freq="D", agg="sum"))
+    assert len(values(read(hourly_register(), keep_unusual=True, freq="D", agg="sum"))) == 40
 
 
 @pytest.mark.parametrize("timing", [{}, {"freq": "D", "agg": "mean"}, {"freq": "D", "agg": "last"}])
-def test_readings_still_run_as_levels_with_a_warning_that_names_increase(timing):
-    (warning,) = [note for note in read(hourly_register(), **timing).notes if "--agg increase" in note]
-    assert weight_of(warning) is Weight.DECISIVE
+def test_readings_run_as_levels_without_a_doubt(timing):
+    assert read(hourly_register(), **timing).doubts == ()
 
 
 def test_a_days_receipts_that_are_sorted_by_amount_are_no_counter():
@@ -303,11 +302,6 @@ def test_a_node_takes_the_increase_in_its_federations_periods(tmp_path):
     rows.drop(columns="unique_id").to_csv(tmp_path / "meter.csv", index=False)
     member = read_member(Source(str(tmp_path / "meter.csv"), agg="increase"), Basis("y", "", DAY, (1,)))
     np.testing.assert_allclose(member.panels[0].target, np.diff(rows["y"][::24]))
-
-
-def test_python_warns_of_readings_that_are_forecast_as_levels():
-    with pytest.warns(UserWarning, match="agg='increase'"):
-        lf.simulate(hourly_register(), 7, freq="D", agg="last", privacy="open")
 
 
 @pytest.mark.parametrize("seed", range(3))

@@ -98,12 +98,13 @@ def test_the_dates_of_easter_are_those_of_dateutil():
         assert ours(years).tolist() == [reference.easter(int(year), method) for year in years]
 
 
-def test_absent_days_that_may_be_zeros_get_a_note_whose_option_mends_the_forecast():
+def test_absent_days_that_may_be_zeros_are_refused_with_the_option_that_makes_the_forecast_right():
     times = pd.date_range(end="2024-05-12", periods=300)
     sold = drawn(np.full(300, 0.7))
     sold[-8] = 1
     only_sales = np.where(sold > 0, sold, np.nan)
-    assert "agg='sum'" in forecast(times, only_sales, 7)[1]
+    with pytest.raises(lf.InvalidValueError, match="--agg sum"):
+        forecast(times, only_sales, 7)
     found, notes = forecast(times, only_sales, 7, {"agg": "sum"})
     assert found.mean.mean() == pytest.approx(0.7, abs=0.2)
     assert "agg=" not in notes

@@ -4,7 +4,7 @@ Rules:
 - `tables.read` reads a file and `tables.layout.schema` finds which column is which;
 - several files are one series each, named as the file, or as its folder where files have the same name;
 - a single file of numbers with one row a time, and without a named target, holds one series in each column,
-  unless its headings are times of day or the like;
+  unless its headings are times of day or the like, or name different quantities;
 - several key columns stay in the frame as text, and `Found.names.keys` has their names;
 - the frame has times as datetime64, as whole numbers if rows are counted, and as ISO 8601 text with offsets;
 - `Found.notes` says in sentences what was understood.
@@ -44,8 +44,8 @@ from ledgerfed.data.tables.layout.series_keys import holds_several
 from ledgerfed.data.tables.read import read_dated, writing_of
 from ledgerfed.data.tables.table import Kind, Table, free_name, names_among
 from ledgerfed.data.tables.values.faulty_rows import without_faulty_rows
-from ledgerfed.display.notes import alarm
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.limits import some_of
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -138,18 +138,17 @@ def _from_one(
             f"series? Then write a row for each time. To make a member of each column, add --series "
             f"{EACH_COLUMN}; to forecast just one, name it with --target"
         )
+    if is_guessed and layout.each_column and measure_different_things(layout.targets):
+        raise InvalidValueError(
+            f"{table.place}: the columns {some_of(layout.targets)} seem to measure different things; name "
+            f"the one to forecast with --target, or make a member of each with --series {EACH_COLUMN}"
+        )
     table = without_faulty_rows(table, layout)
     frame, notes = _frame(table, layout, timing, member), _notes(table, layout)
     if layout.each_column:
         others = list(table.columns.keys() - set(layout.columns))
         names = Columns(free_name("series", [time, *others]), time, free_name("value", [time, *others]))
         what = f"{table.place}: times in {time!r}, one series in each of {len(layout.targets)} other columns"
-        if is_guessed and measure_different_things(layout.targets):
-            text = (
-                f"{table.place}: each column is taken for a member, though they seem to measure different "
-                "things, so the verdict is not one on sites. To forecast just one, name it with --target"
-            )
-            notes = (alarm(text, "columns as members"), *notes)
         return Found(_long(frame, layout.targets, names), names, (what, *notes), member=member)
     if layout.series is None:
         names = Columns(free_name("series", (*layout.columns, member or "")), time, layout.target)

@@ -7,7 +7,7 @@ Rules:
   (`tables.grid.resample`). With `freq` alone, irregular rows get the date of their period if no two share
   one;
 - values that hardly ever fall may be a counter's readings (`tables.grid.counters`). They are summed only once
-  that is confirmed, and get a note unless their `increase` is asked for;
+  that is confirmed;
 - a series whose instants are regular while its wall times are not, such as every 6 hours in UTC, stays on
   the clock of its newest offset;
 - a series without a value, with another frequency, with irregular times or with many different values for
@@ -34,11 +34,8 @@ from ledgerfed.data.tables.grid.resample import resampled, sensible_frequency
 from ledgerfed.data.tables.grid.series_rows import SeriesRows
 from ledgerfed.data.tables.grid.spacing import RESOLUTIONS, Spacing, spacing_at, spacing_of
 from ledgerfed.data.tables.remarks import Remarks, some_times
-from ledgerfed.display.notes import Weight
 from ledgerfed.errors import InvalidValueError
 
-COUNTER_AS_LEVEL: Final = "counters as levels"
-"""The kind of the note on readings that are not taken for those of a counter."""
 _HOW: Final = "sum for amounts, increase for a counter's readings, mean or time-mean for levels"
 _AGG: Final = f"--agg (in Python, agg=): {_HOW}"
 _BOTH: Final = f"--freq and --agg (in Python, freq= and agg=): {_HOW}"
@@ -50,10 +47,6 @@ _YEARS: Final = Frequency(12, Rule.MONTHS)
 
 class CounterSumError(InvalidValueError):
     """What looks like a counter's readings was to be summed."""
-
-
-class CounterWarning(UserWarning):
-    """What looks like a counter's readings is forecast as it is."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -95,20 +88,16 @@ class Regulariser:
             raise InvalidValueError(f"{name!r} {self.remarks.left_out[name]}")
 
     def _check_counters(self, series: Sequence[SeriesRows]) -> None:
-        """Note the series that look like counters; CounterSumError: they are to be summed."""
-        if self.timing.agg in ("increase", "count"):
+        """Raise CounterSumError if a series that looks like a counter is to be summed unconfirmed."""
+        if self.timing.agg != "sum" or self.keep_unusual:
             return
-        for rows in (rows for rows in series if hardly_falls(rows, rows.target)):
-            like = "rises and hardly ever falls, as a counter's readings do"
-            remedy = "give --agg increase (in Python, agg='increase') for the amount of each period"
-            if self.timing.agg == "sum" and not self.keep_unusual:
+        for rows in series:
+            if hardly_falls(rows, rows.target):
                 raise CounterSumError(
-                    f"{rows.name!r} {like}; is it one? Then {remedy}. To add its values up all the same, "
-                    "confirm with --keep-unusual"
+                    f"{rows.name!r} rises and hardly ever falls, as a counter's readings do; is it one? Then "
+                    "give --agg increase (in Python, agg='increase') for the amount of each period. To add "
+                    "its values up all the same, confirm with --keep-unusual"
                 )
-            used = "summed" if self.timing.agg == "sum" else "forecast as a level"
-            said = f"it {like}, and is {used}; if it is a counter, {remedy}"
-            self.remarks.add(COUNTER_AS_LEVEL, rows.name, said, lost=True, weight=Weight.DECISIVE)
 
     def _wanted(self) -> Frequency | None:
         asked = self.timing.frequency

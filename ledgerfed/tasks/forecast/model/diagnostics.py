@@ -7,10 +7,9 @@ The checks run after the forecast is made, and never change it. In the order of 
 3. a bound of the series, such as 100 %, that the forecast or a prediction interval reaches;
 4. closed days, on which the series never has a value;
 5. missing values among the newest rows, which the model uses as lags;
-6. many absent rows that may stand for zeros;
-7. covariates that lack future values or recent readings, or that mark a kind of day for the first time;
-8. forecast days whose value was 0 a year before;
-9. prediction intervals whose width is extrapolated.
+6. covariates that lack future values or recent readings, or that mark a kind of day for the first time;
+7. forecast days whose value was 0 a year before;
+8. prediction intervals whose width is extrapolated.
 """
 
 from __future__ import annotations
@@ -41,17 +40,13 @@ _NAIVE_WEIGHT_OF_SHIFT: Final = 0.1
 """The seasonal naive forecast gains weight when the models fail. From this weight on, we look for a shift."""
 _NAIVE_WEIGHT_TO_REPORT: Final = 0.5
 """From this weight on, the seasonal naive forecast counts as much as all models together."""
-_NEAR_ZERO_SHARE: Final = 0.25
-"""A series whose minimum is below this share of its median varies enough to reach 0."""
-_MANY_ABSENT_SHARE: Final = 0.05
-"""With a smaller share of absent rows, it changes a forecast little whether they were zeros."""
 _RARE_ZEROS_SHARE: Final = 0.02
 """Up to this share of the values, a zero marks a special day. More zeros are ordinary values."""
 _DAILY_FREQUENCIES: Final = (Frequency(DAY), Frequency(1, Rule.BUSINESS_DAYS))
 
 
 def diagnose_forecast(panel: Panel, basis: Basis, forecast: Forecast, horizon: int) -> Iterator[str]:
-    """Yield the notes on the forecast of one series, by the checks 1 to 9 of the module's docstring.
+    """Yield the notes on the forecast of one series, by the checks 1 to 8 of the module's docstring.
 
     Args:
         panel: the series, with its covariates.
@@ -94,28 +89,19 @@ def diagnose_forecast(panel: Panel, basis: Basis, forecast: Forecast, horizon: i
             "newest values missing",
         )
 
-    # 6. Absent rows that may be zeros.
-    if _may_omit_zeros(panel, closed):
-        yield decisive(
-            "many rows are absent, and no value is 0. They count as unknown, so the forecast is too high if "
-            "they were zeros of an amount, such as days without a sale; only then give --agg sum "
-            "(in Python, agg='sum')",
-            "absent rows",
-        )
-
-    # 7. Covariates: without future values, without recent readings, or with a mark that the past lacks.
+    # 6. Covariates: without future values, without recent readings, or with a mark that the past lacks.
     yield from shortfalls(panel, basis, forecast_times)
     yield from _check_late_readings(panel, basis)
     yield from never_met(panel, forecast_times)
 
-    # 8. Days that may be closed every year.
+    # 7. Days that may be closed every year.
     yield from _check_yearly_closures(panel, forecast_times)
 
-    # 9. Prediction intervals beyond the horizons at which errors were measured.
+    # 8. Prediction intervals beyond the horizons at which errors were measured.
     if forecast.bands and forecast.measured < horizon:
         yield decisive(
             f"too few rows to measure errors beyond horizon {forecast.measured}; from there on the width "
-            "of the prediction intervals is extrapolated, and may be too little",
+            "of the prediction intervals is extrapolated",
             "extrapolated intervals",
         )
 
@@ -219,28 +205,8 @@ def _find_missing_times(panel: Panel, basis: Basis, closed: ClosedDays, newest_t
     return times
 
 
-def _may_omit_zeros(panel: Panel, closed: ClosedDays) -> bool:
-    """Return whether the table seems to leave out its rows of 0, as a list of sales does (check 6)."""
-    has_value = ~np.isnan(panel.target)
-    values = panel.target[has_value]
-
-    # Such a series comes close to 0 and never reaches it. A count comes no closer than 1.
-    minimum = values.min()
-    is_near_zero = minimum == 1 or 0 < minimum < _NEAR_ZERO_SHARE * np.median(values)
-    if not is_near_zero:
-        return False
-
-    # A value is expected in each open row from the first value to the last.
-    rows_with_value = np.flatnonzero(has_value)
-    span = slice(rows_with_value[0], rows_with_value[-1] + 1)
-    is_open = ~closed.rows(panel)[span]
-    is_absent = ~has_value[span]
-    absent_share = is_absent[is_open].mean()
-    return bool(absent_share >= _MANY_ABSENT_SHARE)
-
-
 def _check_late_readings(panel: Panel, basis: Basis) -> Iterator[Note]:
-    """Yield a note on each observed covariate whose readings end before the target's values do (check 7)."""
+    """Yield a note on each observed covariate whose readings end before the target's values do (check 6)."""
     if not basis.observed:
         return
     aligned_panel = align(panel)
@@ -258,7 +224,7 @@ def _check_late_readings(panel: Panel, basis: Basis) -> Iterator[Note]:
 
 
 def _check_yearly_closures(panel: Panel, forecast_times: Times) -> Iterator[Note]:
-    """Yield at most one note, on the forecast days whose value was a rare 0 a year before (check 8)."""
+    """Yield at most one note, on the forecast days whose value was a rare 0 a year before (check 7)."""
     # Only in daily rows is one value a whole day.
     if panel.frequency not in _DAILY_FREQUENCIES:
         return

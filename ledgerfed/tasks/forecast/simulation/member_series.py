@@ -7,14 +7,12 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ledgerfed.data.tables.dataframe import SeriesTable, read_series
-from ledgerfed.data.tables.grid.regular import COUNTER_AS_LEVEL, CounterWarning
 from ledgerfed.data.tables.layout.new_study import new_study
-from ledgerfed.display.notes import kind_of, routine
+from ledgerfed.display.notes import routine
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.limits import checked_horizon, some_of
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.node.simulation.mode import Mode
-from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.progress import progress_bar
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.tasks.forecast.model.predict import newest
@@ -125,7 +123,6 @@ def read_members(request: ForecastRequest, on_progress: Callable[[str], None] | 
             ignore=request.ignore,
             timing=timing,
         )
-    warn([note for note in table.doubts if kind_of(note) == COUNTER_AS_LEVEL], CounterWarning)
 
     # 3. Plan the rounds of the members that are left. Too few of them have only their local forecasts.
     member_of = grouping.member_of(frames, [panel.name for panel in table.panels])
