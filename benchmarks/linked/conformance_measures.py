@@ -23,7 +23,7 @@ from ledgerfed.data.metrics import auroc, calibration
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.notes import kind_of
 from ledgerfed.errors import FitError
-from ledgerfed.tasks.linked.model.contradiction import FALSE_ALARMS
+from ledgerfed.tasks.linked.model.contradiction import FALSE_ALARMS, find_opposed
 from ledgerfed.tasks.linked.model.difference import MeanDifference, Population, add_totals
 from ledgerfed.tasks.linked.model.fit import NO_SIGNAL, Fit, fit_model
 from ledgerfed.tasks.linked.model.scores import without_own_outcomes
@@ -228,7 +228,7 @@ def _add_study(
 ) -> None:
     is_reversed = row.endswith(REVERSED)
     fit = fit_of(draw, replies)
-    named = set() if fit is None else {*fit.contradicting}
+    named = {*find_opposed(replies, population)}
     table.add(row, "AUROC", auroc_of(draw, fit))
     table.add(row, "an honest one is named, %", bool(named - {1} if is_reversed else named))
     if is_reversed:

@@ -123,7 +123,7 @@ class ServiceReport:
         users: how many users are in the table.
         used: the hospitals whose replies are behind the model.
         left_out: why each other hospital's is not.
-        contradicting: those of the `used` whose replies contradict the others'.
+        contradicting: those whose replies contradict the others'; before rules 13 they were `used`.
         patients: the number of linked patients at the hospitals that are used, with its noise.
         events: the number of those with the event, likewise.
         patients_noise: the standard deviation of the noise on `patients`.
@@ -141,6 +141,11 @@ class ServiceReport:
     patients_noise: float = 0.0
     events_noise: float = 0.0
     notes: tuple[str, ...] = ()
+
+    @property
+    def uses_contradicting(self) -> bool:
+        """Whether a reply that contradicts the others' is behind the model."""
+        return any(hospital in self.used for hospital in self.contradicting)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -263,7 +263,7 @@ class LinkedMember:
 def doubts_of_model(report: ServiceReport, name: Names) -> list[str]:
     """Return why a model may be void: which hospitals contradict, and what the fit has found."""
     doubts: list[str] = []
-    if report.contradicting:
+    if report.uses_contradicting:
         doubts.append(alarm(f"the model may be wrong: {describe_contradiction(report, name)}", CONTRADICTION))
     doubts += (note for note in report.notes if weight_of(note) is Weight.ALARM or kind_of(note) == NO_SIGNAL)
     return doubts

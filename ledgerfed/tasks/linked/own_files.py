@@ -20,7 +20,7 @@ from ledgerfed.protocol.messages import MessagePlan
 from ledgerfed.store.study_folders import consortium_home, is_study
 from ledgerfed.tasks.linked.exchange.noise import require_noise
 from ledgerfed.tasks.linked.folder import LinkedFolder
-from ledgerfed.tasks.linked.model.patients import HospitalTable, read_patients
+from ledgerfed.tasks.linked.model.patients import HospitalTable, read_patients, require_linkable
 from ledgerfed.tasks.linked.model.users import Users, read_user_ids
 from ledgerfed.tasks.linked.settings import LinkedTerms, terms_of
 
@@ -82,6 +82,7 @@ def check(site: Site, plan: MessagePlan) -> None:
         )
     require_noise(plan)
     patients = hospital_table(site, terms_of(plan))
+    require_linkable(patients, terms_of(plan).times, "your table")
     for note in patients.notes:
         site.tell("note", note)
     _tell_earlier_withdrawals(site)

@@ -102,7 +102,7 @@ def _add_service_results(certified: Results, member: LinkedMember, report: Servi
         notes=(*doubts, _ON_NOISE, EXPERIMENTAL, *on_files),
     )
     heading = f"There is a model, from {describe_model(report)}."
-    if report.contradicting:
+    if report.uses_contradicting:
         heading += f" It may be wrong: {describe_contradiction(report, name)}."
     if NO_SIGNAL in map(kind_of, doubts):
         heading += " Its risks may be no better than chance."

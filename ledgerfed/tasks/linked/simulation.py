@@ -24,7 +24,7 @@ from ledgerfed.data.modalities.patients.withdrawn import NOBODY
 from ledgerfed.data.modalities.reading.labels import counted, labels, listed
 from ledgerfed.data.modalities.reading.source import Data
 from ledgerfed.data.modalities.reading.source import Source as OpenTable
-from ledgerfed.display.notes import Weight, alarm, decisive, distinct, weight_of
+from ledgerfed.display.notes import Weight, decisive, distinct, weight_of
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
 from ledgerfed.node.runtime.summing import usual_size
 from ledgerfed.node.runtime.task import MessageSeat
@@ -36,7 +36,12 @@ from ledgerfed.tasks.linked.folder import HospitalReport, LinkedFolder, ServiceR
 from ledgerfed.tasks.linked.hospital import Hospital
 from ledgerfed.tasks.linked.model.ids import read_ids
 from ledgerfed.tasks.linked.model.linked_model import LinkedModel, risks_of
-from ledgerfed.tasks.linked.model.patients import HospitalTable, outcome_column, read_patients
+from ledgerfed.tasks.linked.model.patients import (
+    HospitalTable,
+    outcome_column,
+    read_patients,
+    require_linkable,
+)
 from ledgerfed.tasks.linked.model.tables import (
     ID,
     OUTCOME,
@@ -72,7 +77,7 @@ class LinkedSimulation:
         scores: for each hospital, its linked patients' `unique_id`, any `ds`, and `score`. They are a
             modality for `simulate_risk`.
         members: the hospitals' names.
-        contradicting: those whose replies contradict the others'.
+        contradicting: those that are left out, since their replies contradict the others'.
         epsilon: each patient's differential privacy budget at a hospital.
         notes: what of the tables was not used, and what the service should know of its model.
     """
@@ -205,7 +210,7 @@ def simulate_linked(
     InvalidValueError
         The input cannot be used, such as an id that is empty, repeated or mangled.
     FitError
-        Too few patients are linked, with or without the event.
+        Too few patients are linked, with or without the event, or two hospitals contradict each other.
 
     Examples
     --------
@@ -230,6 +235,8 @@ def simulate_linked(
             read_users(user_table, signals, encoders, work), headings=Headings(id_col, time_col)
         )
     hospitals = {name: read_patients(table, encoded.times) for name, table in tables.items()}
+    for name, patients in hospitals.items():
+        require_linkable(patients, encoded.times, tables[name].origin)
 
     with TemporaryDirectory(prefix="ledgerfed-") as directory, progress.steps() as tell:
         folders = _run_study(Path(directory), plan, encoded, hospitals, tell)
@@ -249,7 +256,8 @@ def simulate_linked(
     notes += _notes_on_linkage(hospitals, reports)
     notes += [decisive(note) for note in service.notes if note not in encoded.notes]
     if contradicting:
-        notes.append(alarm(f"these replies contradict the others': {listed(contradicting)}", "contradiction"))
+        left_out = f"left out, since these replies contradict the others': {listed(contradicting)}"
+        notes.append(decisive(left_out, "hospitals left out"))
     _warn_of(notes)
     return LinkedSimulation(
         model=model,

@@ -59,7 +59,10 @@ def finished_study(root, data=None):
 
 
 def fit_again(sites, *, reversed_at=None, left_out=None):
-    """Write the service's model and north's scores; a hospital may have reversed outcomes, or be left out."""
+    """Write the service's model and north's scores; a hospital may have reversed outcomes, or be left out.
+
+    Reversed outcomes stay in the model, as under rules before 13.
+    """
     service = LinkedFolder(study_folder(sites, SERVICE))
     users = Users.from_bytes(service.users.read_bytes())
     directions = Directions.of(users.columns)
@@ -71,7 +74,7 @@ def fit_again(sites, *, reversed_at=None, left_out=None):
             replies[index] = _totals(
                 tables[name], directions.rows(users.columns), places, is_reversed=name == reversed_at
             )
-    fit = fit_model(users, directions, replies)
+    fit = fit_model(users, directions, replies, keeps_opposed=True)
     service.write(service.model, fit.model.to_bytes())
     service.write_report(
         ServiceReport(

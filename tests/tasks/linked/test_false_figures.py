@@ -58,7 +58,11 @@ def sites(tmp_path):
 
 def test_without_scores_the_service_states_no_effect(sites, monkeypatch):
     tables, fit_model = on_paper.write_tables(sites.root / "tables", users=128), service.fit_model
-    monkeypatch.setattr(service, "fit_model", lambda *given: replace(fit_model(*given), own_event_effect=0.1))
+    monkeypatch.setattr(
+        service,
+        "fit_model",
+        lambda *given, **named: replace(fit_model(*given, **named), own_event_effect=0.1),
+    )
     on_paper.propose(sites, "alarm", tables, no_scores=True, epsilon=30)
     sites.approve("north", "alarm", tables["north"])
     on_paper.start(sites, "alarm")

@@ -105,7 +105,7 @@ def test_files_without_times_under_other_headings_with_attributes(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_noise")
-def test_a_reversed_hospital_and_one_without_users_are_warned_of():
+def test_a_reversed_hospital_is_left_out_and_one_without_users_is_warned_of():
     data = linked_data(users=600, hospitals=3, linked=600)
     hospitals = data.hospitals | {"east": pd.DataFrame({"unique_id": [5, 6], "ds": 48, "y": [0, 1]})}
     hospitals["south"]["y"] = 1 - hospitals["south"].y
@@ -116,7 +116,9 @@ def test_a_reversed_hospital_and_one_without_users_are_warned_of():
     assert "contradict the others': 'south'" in warned
     assert "no patient of 'east' is linked" in warned
     assert {warning.filename for warning in caught} == {__file__}
-    assert any(line.startswith("Warning") for line in study.summary())
+    assert study._service.left_out.keys() == {study.members.index("south") + 1}
+    new = study.predict(data.new, {"vitals": data.vitals})
+    assert auroc(data.new.y.to_numpy(float), new.risk.to_numpy()) > 0.8
 
 
 @pytest.mark.slow

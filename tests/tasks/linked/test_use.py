@@ -167,7 +167,7 @@ def test_the_services_results_begin_with_the_answer_and_name_each_hospital(sites
 
 
 @pytest.mark.integration
-def test_a_contradicting_hospital_is_named_wherever_the_model_is_used(sites):
+def test_a_contradicting_hospital_in_a_stored_model_is_named_wherever_that_is_used(sites):
     fit_again(sites, reversed_at="west")
     named = "the reply of west contradicts the others'"
     assert named in run(sites, SERVICE, "results").out.splitlines()[0]

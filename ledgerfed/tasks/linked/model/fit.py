@@ -1,5 +1,7 @@
 """Fits the service's model to the hospitals' noisy totals.
 
+A reply that is opposed to the others' (`contradiction.py`) is left out first.
+
 1. The model is Fisher's linear discriminant. The covariance is that of all users' rows, and the difference of
    the two means is shrunk by its known error (`difference.py`).
 2. A logistic regression on the discriminant gives risks. It needs only the number of events and their mean
@@ -18,7 +20,7 @@ from scipy.special import chdtrc
 
 from ledgerfed.data.metrics import expit
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.display.notes import alarm, decisive
+from ledgerfed.display.notes import decisive
 from ledgerfed.errors import FitError
 from ledgerfed.tasks.linked.model.contradiction import find_opposed
 from ledgerfed.tasks.linked.model.difference import MeanDifference, Population, add_totals, class_sizes
@@ -51,6 +53,7 @@ class Fit:
         own_event_effect: by how much a linked patient's own event has raised its log odds, on average.
         patients: the number of linked patients, with its noise.
         events: the number of those with the event, likewise.
+        used: the hospitals whose replies are behind the model.
         contradicting: the hospitals whose replies are opposed to the others'.
         notes: what could change the service's decision to use the model.
     """
@@ -59,23 +62,37 @@ class Fit:
     own_event_effect: float
     patients: float
     events: float
+    used: tuple[int, ...]
     contradicting: tuple[int, ...]
     notes: tuple[str, ...]
 
 
-def fit_model(users: Users, directions: Directions, replies: Mapping[int, NoisyTotals]) -> Fit:
-    """Return the model of all replies, by hospital, to a table of these users in these directions.
+def fit_model(
+    users: Users, directions: Directions, replies: Mapping[int, NoisyTotals], *, keeps_opposed: bool = False
+) -> Fit:
+    """Return the model of the replies, by hospital, to a table of these users in these directions.
+
+    A study under rules before 13 `keeps_opposed` replies in its model.
 
     Raises:
-        FitError: too few patients are linked, with or without the event; or the users do not differ.
+        FitError: too few patients are linked, with or without the event; the users do not differ; or all
+            replies are opposed to each other.
     """
     if not len(directions) or not replies:
         raise FitError(f"a model needs users that differ, and a reply; got {len(users):,} and {len(replies)}")
-    totals = add_totals(replies.values())
-    _require_both_classes(totals)
-    events, others = class_sizes(totals)
+    _require_both_classes(add_totals(replies.values()))
     rows = directions.rows(users.columns)
     population = Population.of(rows, directions.shares)
+    opposed = find_opposed(replies, population)
+    used = tuple(hospital for hospital in replies if keeps_opposed or hospital not in opposed)
+    if not used:
+        raise FitError(
+            "the signs of risk at one hospital are signs of safety at another, and nothing tells which is "
+            f"right; ask them whether 1 stands for the event ({_RERUN})"
+        )
+    totals = add_totals([replies[hospital] for hospital in used])
+    _require_both_classes(totals)
+    events, others = class_sizes(totals)
 
     # 1. The discriminant.
     difference = MeanDifference.of(totals, population)
@@ -93,14 +110,14 @@ def fit_model(users: Users, directions: Directions, replies: Mapping[int, NoisyT
         intercept=float(level - slope * weights @ linked_mean),
     )
 
-    opposed = find_opposed(replies, population)
     return Fit(
         model=model,
         own_event_effect=float(slope * np.trace(difference.shrinkage) * (1 / events + 1 / others)),
         patients=float(totals.patients),
         events=float(totals.events),
+        used=used,
         contradicting=opposed,
-        notes=_notes(difference, has_opposed=bool(opposed)),
+        notes=_note_no_signal(difference),
     )
 
 
@@ -149,21 +166,15 @@ def _calibrate(scores: Floats, rate: float, gap: float) -> tuple[float, float]:
     return float(coefficients[0]), float(coefficients[1])
 
 
-def _notes(difference: MeanDifference, *, has_opposed: bool) -> tuple[str, ...]:
-    notes: list[str] = []
-    if has_opposed:
-        text = (
-            "the signs of risk at one hospital are signs of safety at another, and the model includes both; "
-            "ask those that are named whether 1 stands for the event, before you use it"
-        )
-        notes.append(alarm(text, "opposed replies"))
-    if (chance := _chance_without_signal(difference)) > SIGNAL_LEVEL:
-        text = (
-            f"the totals show no signal beyond noise (p = {chance:.2f}), so the risks may be no better than "
-            "chance; test the model on known outcomes before you use it"
-        )
-        notes.append(decisive(text, NO_SIGNAL))
-    return tuple(notes)
+def _note_no_signal(difference: MeanDifference) -> tuple[str, ...]:
+    chance = _chance_without_signal(difference)
+    if chance <= SIGNAL_LEVEL:
+        return ()
+    text = (
+        f"the totals show no signal beyond noise (p = {chance:.2f}); only a test on known outcomes can tell "
+        "a weak model from chance"
+    )
+    return (decisive(text, NO_SIGNAL),)
 
 
 def _chance_without_signal(difference: MeanDifference) -> float:

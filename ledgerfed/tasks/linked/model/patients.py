@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from itertools import compress
+from typing import Final
 
 from ledgerfed.data.modalities.cases.outcome_checks import NO_EVENT, is_measurement
 from ledgerfed.data.modalities.cases.outcomes import read_outcomes
@@ -16,12 +17,15 @@ from ledgerfed.data.modalities.reading.source import Source as OpenTable
 from ledgerfed.data.modalities.reading.standard_headings import MEDS_LABEL
 from ledgerfed.data.tables.layout.headings import is_called, plain
 from ledgerfed.data.tables.source import Source
-from ledgerfed.display.notes import Note, alarm, decisive, distinct
+from ledgerfed.display.notes import Note, decisive, distinct
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.tasks.linked.model.ids import names_of, read_linkable_cases, time_kind_of
 from ledgerfed.tasks.linked.model.tables import TIME, Headings, column_settings_of, open_table, without_column
 from ledgerfed.tasks.linked.model.time_kinds import DATES, DAYS, NO_TIMES, TIME_KINDS
 from ledgerfed.tasks.risk.model.cases.own_settings import OUTCOMES, OwnSettings
+
+_MOST_WITH_EVENTS_ALONE: Final = 9
+"""Even where half of all patients have the event, ten in a row have it in one table of a thousand."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -78,7 +82,7 @@ def read_patients(source: Source | Data, times: str, withdrawn: Withdrawn = NOBO
             )
         )
     every_case, _ = read_linkable_cases(table)
-    notes += _check_times(table.origin, every_case, times)
+    _require_comparable_times(table.origin, every_case, times)
     column = outcome_column(table, headings.outcome, settings)
     outcomes = read_outcomes(table, outcome=column)
     notes += outcomes.notes
@@ -89,11 +93,7 @@ def read_patients(source: Source | Data, times: str, withdrawn: Withdrawn = NOBO
         notes.append(Note(f"{table.origin}: left out {gone}", "withdrawn"))
     if len({*outcomes.y}) == 1:
         notes.append(
-            decisive(
-                f"{table.origin}: {column!r} is {outcomes.y[0]:g} for every patient; list the patients with "
-                "and without the event, or the service's risks will be off",
-                "one outcome",
-            )
+            decisive(f"{table.origin}: {column!r} is {outcomes.y[0]:g} for every patient", "one outcome")
         )
     return HospitalTable(
         cases=outcomes.cases,
@@ -103,18 +103,29 @@ def read_patients(source: Source | Data, times: str, withdrawn: Withdrawn = NOBO
     )
 
 
-def _check_times(origin: str, cases: Cases, agreed: str) -> list[str]:
-    """Return a note if few times can match the service's; InvalidValueError: none can."""
-    own = time_kind_of(cases)
-    if own == agreed:
-        return []
-    can_match_at_midnight = {own, agreed} == {DAYS, DATES} and not (cases.times % DAY).all()
-    if can_match_at_midnight:
-        text = (
+def require_linkable(patients: HospitalTable, agreed: str, origin: str) -> None:
+    """Raise InvalidValueError if a table would spoil a study that its hospital has not signed yet.
+
+    `agreed` is the study's kind of times, and `origin` what the message calls the table.
+    """
+    if agreed != NO_TIMES and (own := time_kind_of(patients.cases)) != agreed:
+        raise InvalidValueError(
             f"the times of {origin} are {TIME_KINDS[own]}, and the service's are {TIME_KINDS[agreed]}, so "
-            "only cases at midnight can be linked; agree on the times before you spend epsilon"
+            "only cases at midnight would be linked; write yours as the service does"
         )
-        return [alarm(text, "times at midnight")]
+    if len(patients) > _MOST_WITH_EVENTS_ALONE and all(patients.outcomes):
+        raise InvalidValueError(
+            f"all {len(patients):,} patients of {origin} have the event, which would make the service's "
+            "risks too high; list those without it too"
+        )
+
+
+def _require_comparable_times(origin: str, cases: Cases, agreed: str) -> None:
+    """Raise InvalidValueError if no time can match the service's."""
+    own = time_kind_of(cases)
+    can_match_at_midnight = {own, agreed} == {DAYS, DATES} and not (cases.times % DAY).all()
+    if own == agreed or can_match_at_midnight:
+        return
     if own == NO_TIMES:
         raise InvalidValueError(
             f"{origin} has no column {TIME!r}, and this study links by id and time, so nobody would be "

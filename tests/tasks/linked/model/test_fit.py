@@ -42,8 +42,8 @@ def replies_of(hospitals, y=Y, seed=0):
     return {index: reply_in_clear(rows[own], y[own], NOISE, rng) for index, own in enumerate(hospitals, 1)}
 
 
-def fitted(replies):
-    return fit_model(*service()[:2], replies)
+def fitted(replies, **options):
+    return fit_model(*service()[:2], replies, **options)
 
 
 def thirds():
@@ -99,14 +99,28 @@ def test_outcomes_that_the_signals_do_not_show_get_a_note():
     assert sum(NO_SIGNAL in map(kind_of, fit.notes) for fit in fits) >= 17
 
 
-@pytest.mark.parametrize(("hospitals", "named"), [(3, (2,)), (5, (2,)), (2, (1, 2))])
-def test_reversed_outcomes_are_named(hospitals, named):
+def with_the_second_reversed(hospitals, seed):
     groups, y = np.split(np.arange(1500), hospitals), Y.copy()
     y[groups[1]] = 1 - y[groups[1]]
+    return replies_of(groups, y, seed)
+
+
+@pytest.mark.parametrize("hospitals", [3, 5])
+def test_a_hospital_with_reversed_outcomes_is_named_and_left_out(hospitals):
     for seed in range(5):
-        fit = fitted(replies_of(groups, y, seed))
-        assert fit.contradicting == named
-        assert "opposed replies" in map(kind_of, fit.notes)
+        replies = with_the_second_reversed(hospitals, seed)
+        fit, honest = fitted(replies), {index: reply for index, reply in replies.items() if index != 2}
+        assert (fit.contradicting, fit.used) == ((2,), tuple(honest))
+        assert fit.model.to_bytes() == fitted(honest).model.to_bytes()
+
+
+def test_two_opposed_hospitals_give_no_model_except_under_earlier_rules():
+    for seed in range(5):
+        replies = with_the_second_reversed(2, seed)
+        with pytest.raises(FitError, match="ask them whether 1 stands for the event"):
+            fitted(replies)
+        earlier = fitted(replies, keeps_opposed=True)
+        assert earlier.contradicting == earlier.used == (1, 2)
 
 
 def test_honest_hospitals_of_unlike_size_and_case_mix_are_not_named():

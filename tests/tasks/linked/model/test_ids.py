@@ -9,7 +9,7 @@ from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import Weight, weight_of
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.tasks.linked.model.patients import read_patients
+from ledgerfed.tasks.linked.model.patients import read_patients, require_linkable
 from ledgerfed.tasks.linked.model.time_kinds import DATES, DAYS, NO_TIMES, NUMBERS, ZONED_DATES
 from ledgerfed.tasks.linked.model.users import read_user_ids
 
@@ -124,10 +124,10 @@ def test_times_of_another_kind_are_refused_before_epsilon_is_spent(agreed, colum
     ("agreed", "times"),
     [(DATES, ["2026-01-30", "2026-01-31"]), (DAYS, ["2026-01-30 00:00", "2026-01-31 14:00"])],
 )
-def test_days_against_hours_are_an_alarm(agreed, times):
-    (note,) = read_patients(table(["a1", "b2"], ds=times), agreed).notes
-    assert "only cases at midnight can be linked" in note
-    assert weight_of(note) is Weight.ALARM
+def test_days_against_hours_are_refused_before_a_hospital_signs(agreed, times):
+    patients = read_patients(table(["a1", "b2"], ds=times), agreed)  # a study under way goes on
+    with pytest.raises(InvalidValueError, match="only cases at midnight would be linked"):
+        require_linkable(patients, agreed, "your table")
 
 
 def test_times_that_the_study_lacks_are_ignored_with_a_note():
@@ -181,5 +181,10 @@ def test_patients_without_an_outcome_and_the_withdrawn_are_left_out_with_notes()
     assert "1 withdrawn patient" in patients.notes[1]
 
 
-def test_a_list_of_events_alone_gets_a_note():
+def test_a_list_of_events_alone_is_refused_unless_it_is_so_short_that_it_may_be_chance():
+    ids = [f"a{number}" for number in range(10)]
+    with pytest.raises(InvalidValueError, match="list those without it too"):
+        require_linkable(read_patients(table(ids, y=1), NO_TIMES), NO_TIMES, "your table")
+    for ordinary in (table(ids, y=0), table(ids[:9], y=1)):
+        require_linkable(read_patients(ordinary, NO_TIMES), NO_TIMES, "your table")
     assert "is 1 for every patient" in read_patients(table(["a1", "b2"], y=1), NO_TIMES).notes[0]
