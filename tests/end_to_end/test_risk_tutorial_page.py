@@ -92,7 +92,7 @@ def test_four_nodes_go_from_their_files_to_risks_and_their_bundle_verifies_offli
     later = sum(len(pd.read_csv(clinics / clinic / "later.csv")) for clinic in HOMES)
     assert f"Measured on about {5 * round(later / 5)} patients, none of whom was in the model's" in done.out
     assert "too few for a sound validation" in done.out
-    assert re.search(r"has 1 validation\.\n.*The AUROC is about 0\.[89].*\n.*\nVERIFIED", done.out)
+    assert re.search(r"has 1 validation\.\n.*The AUROC is 0\.[89].*\n.*\nVERIFIED", done.out)
 
 
 @pytest.mark.integration

@@ -9,6 +9,7 @@ from support.harness.node_processes import called
 
 WORDS = frozenset({"detail", "notes", "sections", "remedy", "leaves", "how_often", "readers", "limits"})
 """Sentences may be worded anew, and some depend on the day."""
+_FIGURE = re.compile(r"\d\.\d+")
 
 
 def run(*arguments):
@@ -44,6 +45,8 @@ def require_same(found, said, tolerance=1e-9, where=""):
         assert len(found) == len(said), where
         for index, pair in enumerate(zip(found, said, strict=True)):
             require_same(*pair, tolerance, f"{where}/{index}")
+    elif "/headline/" in where and said.startswith("The AUROC is"):  # that within sites now comes first
+        assert sorted(_FIGURE.findall(found)) == sorted(_FIGURE.findall(said)), where
     elif "/doubts" in where:  # the predictors that could not be read now follow the released doubts
         before_0_3_0 = re.sub("(^|; )[^;]*: missing or unreadable, so taken as unknown$", "", found)
         assert said in (found, before_0_3_0), where

@@ -18,7 +18,7 @@ from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.validation.charts import validation_charts
 from ledgerfed.results.statistics.validation.exact import exact_figures
 from ledgerfed.results.statistics.validation.groups import header_of, is_subgroup
-from ledgerfed.results.statistics.validation.headline import headline
+from ledgerfed.results.statistics.validation.headline import headline, pools_sites
 from ledgerfed.results.statistics.validation.release import release_validation, why_validation_is_withheld
 from ledgerfed.results.statistics.validation.spread import MEASURE_NAMES
 from ledgerfed.results.statistics.validation.text import part_grid, performance_grid, subgroup_grid
@@ -81,7 +81,7 @@ class _ComparedMeasures:
 def _make_subgroup_table(result: AnalysisResult) -> Iterator[value.Table]:
     subgroups = [record for record in result.records() if is_subgroup(record)]
     if subgroups:
-        grid = subgroup_grid(subgroups)
+        grid = subgroup_grid(subgroups, is_pooled=pools_sites(result))
         yield value.Table.of_records(subgroups, name="subgroups", title=grid.title, grid=grid)
 
 
@@ -98,7 +98,9 @@ KIND: Final[Kind[Validation]] = Kind(
     ends_flow_with_own_total=True,
     compared_terms=lambda _: _ComparedMeasures(),
     has_events=lambda _: True,
-    grid=lambda result, analysis: performance_grid(analysis, result.records(), result.inputs),
+    grid=lambda result, analysis: performance_grid(
+        analysis, result.records(), result.inputs, is_pooled=pools_sites(result)
+    ),
     figures=validation_charts,
     part_grid=lambda _result, analysis, part: part_grid(analysis, part),
     headline=headline,

@@ -15,7 +15,8 @@ marks them (`trained`); and a subgroup for each level of the plan's column `by`.
 A *record* is a group's row of the result, by the names of the HEADER; a figure that it lacks is None.
 
 Intervals are normal, and end where the measure does; for the AUROC that is pROC's. The observed share has
-Wilson's interval at the effective sample size, and its ratio to the mean risk takes that mean as known.
+Wilson's interval at the effective sample size, and its ratio to the mean risk takes that mean as known. An
+AUROC or gain has no error and no interval where DeLong's variance is 0, as it is for an AUROC of 1.
 """
 
 from __future__ import annotations
@@ -142,6 +143,12 @@ def judged_measure(measure: str, record: Record) -> str:
     return measure if record.get(WITHIN[measure]) is None else WITHIN[measure]
 
 
+def is_below_chance(measure: str, record: Record) -> bool:
+    """Return whether an AUROC is below one half with its whole interval, if it has one."""
+    upper = record[f"{measure}_upper"]
+    return bool((record[measure] if upper is None else upper) < 0.5)
+
+
 def record_of(name: str, stratum: Table, plan: AnalysisPlan) -> dict[str, Any]:
     """Return a group's exact figures under the columns of the HEADER."""
     record = empty_record(name) | {count: stratum[count] for count in COUNTS}
@@ -158,6 +165,9 @@ def record_of(name: str, stratum: Table, plan: AnalysisPlan) -> dict[str, Any]:
             continue
         value = float(estimate["value"])
         error = sqrt(max(0.0, float(estimate["variance"])))
+        if not error and measure.removesuffix("_within") in WITHIN:
+            record[measure] = value
+            continue
         interval = max(least, value - Z_95 * error), min(most, value + Z_95 * error)
         record.update(zip(columns_of(measure), (value, error, *interval), strict=True))
     if record["gain_se"]:  # a two-sided z-test

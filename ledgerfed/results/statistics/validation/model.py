@@ -1,14 +1,14 @@
 """Notes on the validation of a certified risk model: where its risks come from, and how sound they are.
 
 In such a study, each site computes its patients' risks with a model that another federation has trained.
-The validation's figures are optimistic for patients that were in that training, and of less use where a site
-lacks predictors. So a Table 1 of the same plan counts the rows by kind of risk (`RiskKind`) and by how well
+On patients of that training whose risks are not held out, it measures the *apparent* performance, which its
+result calls so. A Table 1 of the same plan counts the rows by kind of risk (`RiskKind`) and by how well
 their predictors were read (`PredictorsRead`). These counts are the *inputs* of the validation.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Final
 
 from ledgerfed.display.notes import alarm, decisive
@@ -27,7 +27,7 @@ from ledgerfed.protocol.statistics.plan_words import name_column
 _INPUT_WORDS: Final = {
     RiskKind.HELD_OUT: "of training patients with held-out risks: each site took a fifth of its patients out "
     "of the model in turn, by an approximate Newton step. Predictors and penalties were not chosen anew",
-    RiskKind.APPARENT: "of training patients whose risks are not held out, so their figures are optimistic",
+    RiskKind.APPARENT: "of training patients whose risks are not held out",
     RiskKind.UNCERTAIN: "that a site could not tell from its training patients; they count as such, and "
     "their risks are not held out",
     PredictorsRead.LACKING: "from sites that lack a predictor altogether, or cannot read it; there the "
@@ -74,12 +74,15 @@ def _note_model(plan: AnalysisPlan) -> Iterator[str]:
     yield from note_epsilon(FederationConfig.from_bytes(model.configuration.encode()))
 
 
-def input_warnings(inputs: Mapping[str, int | None]) -> Iterator[str]:
-    """Yield the sentence for a validation's headline, if some risks are of patients in the training."""
-    if RiskKind.APPARENT in inputs:
-        yield "There are training patients without held-out risks, whose figures are optimistic."
-    if RiskKind.UNCERTAIN in inputs:
-        yield "Patients who were perhaps in the training count as in it, and their figures may be optimistic."
+def name_apparent(inputs: Collection[str], *, has_external: bool) -> str:
+    """Return "apparent" or "partly apparent" for the figures of a group with the training's patients.
+
+    It is empty if no risk is known to be apparent. The group `has_external` patients, or only trained ones.
+    """
+    if RiskKind.APPARENT not in inputs:
+        return ""
+    is_mixed = has_external or RiskKind.HELD_OUT in inputs or RiskKind.UNCERTAIN in inputs
+    return "partly apparent" if is_mixed else "apparent"
 
 
 def note_case_definition(basis: RiskBasis) -> Iterator[str]:

@@ -26,6 +26,7 @@ from ledgerfed.results.statistics.validation.groups import (
     Groups,
     Record,
     groups_of,
+    is_below_chance,
     is_weighted,
     judged_measure,
     leading_record,
@@ -142,8 +143,11 @@ def _note_weak_estimates(analysis: Validation, estimated: Sequence[Record]) -> I
 
     judged = [(record, judged_measure("auroc", record)) for record in estimated]
     # A score that only tells sites apart is often just below one half within them, and not reversed.
-    ends = {"auroc": "auroc", "auroc_within": "auroc_within_upper"}
-    if below_chance := [record["group"] + _SCOPES[key] for record, key in judged if record[ends[key]] < 0.5]:
+    if below_chance := [
+        record["group"] + _SCOPES[key]
+        for record, key in judged
+        if (record[key] < 0.5 if key == "auroc" else is_below_chance(key, record))
+    ]:
         yield alarm(
             compose(
                 "the AUROC is below one half in: {}; check that {} is the risk of the event, and which value "
@@ -153,9 +157,12 @@ def _note_weak_estimates(analysis: Validation, estimated: Sequence[Record]) -> I
                 name_column(analysis.outcome),
             )
         )
-    if without_error := [record["group"] + _SCOPES[key] for record, key in judged if not record[f"{key}_se"]]:
+    if without_error := [
+        record["group"] + _SCOPES[key] for record, key in judged if record[f"{key}_se"] is None
+    ]:
         yield decisive(
-            f"the AUROC's interval has no width, and means nothing, in: {', '.join(without_error)}"
+            f"the AUROC has no interval in: {', '.join(without_error)}; the risks are constant, or separate "
+            "the outcomes"
         )
 
     for measure in ("intercept", "slope"):
@@ -173,7 +180,7 @@ def _note_pooling(estimated: Sequence[Record], table: Table, plan: AnalysisPlan)
         yield decisive(
             compose(
                 "there is no AUROC within sites, since among fewer than {}{} sites it could show each site's "
-                "events; the pooled one also compares patients of different sites",
+                "events",
                 Wording("min_sites = "),
                 plan.min_sites,
             )
@@ -183,7 +190,7 @@ def _note_pooling(estimated: Sequence[Record], table: Table, plan: AnalysisPlan)
         if lacking := dict.fromkeys(record["group"] for record, key in shown if record[WITHIN[key]] is None):
             yield decisive(
                 f"an AUROC within sites is withheld in: {', '.join(lacking)}, since it could show one site's "
-                "own or a small count; the pooled one also compares patients of different sites"
+                "own or a small count"
             )
     elif table["members"] > 1:
         yield "the AUROC also compares patients of different sites; a new validation gives that within sites"

@@ -226,6 +226,9 @@ def _round_estimates(record: Record, redacted: set[str]) -> dict[str, float]:
         if record.get(measure) is None or measure in redacted:
             continue
         value, error, lower, upper = (record[column] for column in columns_of(measure))
+        if error is None:
+            rounded[measure] = round(value, 2)
+            continue
         decimals = max(0, 1 - floor(log10(error))) if error else 2
         interval = floor(lower * 10**decimals) / 10**decimals, ceil(upper * 10**decimals) / 10**decimals
         figures = round(value, decimals), round(error, decimals), *interval

@@ -20,7 +20,8 @@ from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.results.statistics.methods import HETEROGENEITY
 from ledgerfed.results.statistics.parts import Part
 from ledgerfed.results.statistics.validation.cells import CALIBRATION, NET_BENEFIT
-from ledgerfed.results.statistics.validation.groups import TRAINED, WITHIN, Record, is_subgroup
+from ledgerfed.results.statistics.validation.groups import EXTERNAL, TRAINED, WITHIN, Record, is_subgroup
+from ledgerfed.results.statistics.validation.model import name_apparent
 from ledgerfed.results.statistics.validation.spread import MEASURE_NAMES
 from ledgerfed.results.statistics.words import p_value
 from ledgerfed.results.value import NO_FIGURE, Grid
@@ -62,17 +63,19 @@ def estimate_text(measure: str, record: Record) -> str:
     )
 
 
-def performance_grid(analysis: Validation, records: Sequence[Record], inputs: Collection[str] = ()) -> Grid:
+def performance_grid(
+    analysis: Validation, records: Sequence[Record], inputs: Collection[str], *, is_pooled: bool
+) -> Grid:
     """Return a line for each measure: of all patients, and of those outside and inside the training."""
     groups = [record for record in records if not is_subgroup(record)]
     lines: _Formatters = {
         "patients": partial(_format_number, "patients", ","),
         "with an event": partial(_format_number, "events", ","),
-        **_format_areas("auroc", "AUROC", groups),
+        **_format_areas("auroc", "AUROC", groups, is_pooled=is_pooled),
     }
     if analysis.against is not None:
-        lines |= _format_areas("against", f"AUROC of {analysis.against}", groups)
-        lines |= _format_areas("gain", "gain in AUROC", groups)
+        lines |= _format_areas("against", f"AUROC of {analysis.against}", groups, is_pooled=is_pooled)
+        lines |= _format_areas("gain", "gain in AUROC", groups, is_pooled=is_pooled)
     lines |= {
         "observed": partial(estimate_text, "observed"),
         "expected (mean risk)": lambda record: percent(record["expected"]),
@@ -81,21 +84,29 @@ def performance_grid(analysis: Validation, records: Sequence[Record], inputs: Co
         "calibration slope": partial(estimate_text, "slope"),
         "Brier score": partial(estimate_text, "brier"),
     }
-    renamed = {TRAINED: f"perhaps {TRAINED}"} if RiskKind.UNCERTAIN in inputs else {}
-    names: list[str] = [record["group"] for record in groups]
-    header = ("measure (95 % CI)", *(renamed.get(name, name) for name in names))
+    header = ("measure (95 % CI)", *(_name_group(record["group"], inputs) for record in groups))
     rows = tuple((heading, *map(format_cell, groups)) for heading, format_cell in lines.items())
     return Grid(header, rows, "Performance")
 
 
-def subgroup_grid(subgroups: Sequence[Record]) -> Grid:
+def _name_group(group: str, inputs: Collection[str]) -> str:
+    """Return the heading of a group's column, which says if its performance is the apparent one."""
+    if group == EXTERNAL:
+        return group
+    apparent = name_apparent(inputs, has_external=group != TRAINED and RiskKind.NEW in inputs)
+    if group == TRAINED and RiskKind.UNCERTAIN in inputs:
+        group = f"perhaps {TRAINED}"
+    return f"{group} ({apparent})" if apparent else group
+
+
+def subgroup_grid(subgroups: Sequence[Record], *, is_pooled: bool) -> Grid:
     """Return a line for each subgroup, with its main measures."""
     columns: _Formatters = {
         "subgroup": lambda record: record["group"],
         "patients": partial(_format_number, "patients", ","),
         "observed": lambda record: percent(record["observed"]),
         "expected": lambda record: percent(record["expected"]),
-        **_format_areas("auroc", "AUROC", subgroups, " (95 % CI)"),
+        **_format_areas("auroc", "AUROC", subgroups, " (95 % CI)", is_pooled=is_pooled),
         "intercept (95 % CI)": partial(estimate_text, "intercept"),
         "slope (95 % CI)": partial(estimate_text, "slope"),
     }
@@ -152,12 +163,15 @@ def label_strategies(analysis: Validation, benefits: Sequence[Record]) -> dict[s
     return labels
 
 
-def _format_areas(measure: str, heading: str, records: Sequence[Record], suffix: str = "") -> _Formatters:
-    """Return the formatter of a pooled measure, and of that within sites if any record has it."""
-    formatters: _Formatters = {f"{heading}{suffix}": partial(estimate_text, measure)}
+def _format_areas(
+    measure: str, heading: str, records: Sequence[Record], suffix: str = "", *, is_pooled: bool
+) -> _Formatters:
+    """Return the formatter of a measure within sites if any record has it, and then of the pooled one."""
+    formatters: _Formatters = {}
     if any(record.get(WITHIN[measure]) is not None for record in records):
-        formatters[f"{heading} within sites"] = partial(estimate_text, WITHIN[measure])
-    return formatters
+        formatters[f"{heading} within sites{suffix}"] = partial(estimate_text, WITHIN[measure])
+    name = f"pooled {heading}" if is_pooled else heading
+    return formatters | {f"{name}{suffix}": partial(estimate_text, measure)}
 
 
 def _format_rounding_error(row: Record) -> str:
@@ -175,6 +189,8 @@ def _make_grid(columns: _Formatters, records: Sequence[Record], title: str) -> G
 def _format_with_interval(measure: str, value: float | None, lower: float | None, upper: float | None) -> str:
     if value is None:
         return NO_FIGURE
+    if lower is None:
+        return measure_text(measure, value)
     return f"{measure_text(measure, value)} ({range_text(measure, lower, upper)})"
 
 

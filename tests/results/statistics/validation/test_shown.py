@@ -11,6 +11,7 @@ from support.statistics.predicted_risks import patients, validate
 import ledgerfed as lf
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.results.statistics.tables import table_of
+from ledgerfed.results.statistics.validation.headline import headline
 from ledgerfed.results.statistics.validation.spread import spread_part, student_95
 from ledgerfed.tasks.statistics.output_checks import reasons_to_check
 
@@ -150,6 +151,17 @@ def test_a_group_with_short_follow_up_is_named_and_not_judged(sexes, words):
     for text in texts(validate(rows, time="days", horizon=365, by="sex")):
         assert f"Over 3 % of the {words} are of sites that followed none" in text
         assert ("underpredicts" in text) == (sexes == "f")
+
+
+@pytest.mark.parametrize(
+    ("inputs", "name"),
+    [({"not held out": 9}, "apparent"), ({"not held out": 9, "held out": 9}, "partly apparent")],
+)
+def test_figures_of_risks_that_are_not_held_out_are_called_apparent(inputs, name):
+    shown = replace(validate(patients().assign(seen=1), trained="seen")._shown, inputs=inputs)
+    assert f"this is the {name} performance" in headline(shown)[0]
+    assert table_of(shown).grid.header[1] == f"all ({name})"
+    assert "apparent" not in headline(replace(shown, inputs={"held out": 9}))[0]
 
 
 @pytest.mark.parametrize("named", [True, False])

@@ -1,4 +1,4 @@
-"""Every pooled AUROC has that within sites beside it, on which verdicts rest, and which a release guards."""
+"""The AUROC within sites leads, verdicts rest on it, and a release guards it."""
 
 import numpy as np
 import pandas as pd
@@ -27,8 +27,8 @@ def test_a_risk_that_only_tells_sites_apart_gets_no_credit(sites):
     row, (_, areas, gain, *_) = public.table.iloc[0], public.headline
     assert row.auroc_lower > 0.7
     assert row.auroc_within_lower < 0.5 < row.auroc_within_upper
-    assert areas.startswith(f"The AUROC is about {row.auroc:.3f} ")
-    assert f"pooled, but {row.auroc_within:.3f} " in areas
+    assert areas.startswith(f"The AUROC is {row.auroc_within:.3f} ")
+    assert f"but about {row.auroc:.3f} " in areas
     assert "within sites, not clearly different from chance" in areas
     assert not any("below one half" in note for note in public.notes)
     assert row.gain_lower > 0
@@ -36,12 +36,14 @@ def test_a_risk_that_only_tells_sites_apart_gets_no_credit(sites):
 
 
 @pytest.mark.parametrize("sites", [2, 3])
-def test_among_few_sites_the_pooled_auroc_is_qualified_and_the_gain_gets_no_verdict(sites):
+def test_among_few_sites_the_auroc_is_called_pooled_and_the_gain_gets_no_verdict(sites):
     exact = validate(told_apart_by_site(sites), against="old")
     for result in (exact, exact.release()):
         _, areas, gain, *_ = result.headline
         assert result.table[WITHIN].isna().all(axis=None)
-        assert areas.endswith("not adjusted for site, so differences between the sites may explain it.")
+        assert areas.endswith("pooled; that also compares patients of different sites.")
+        assert gain.endswith("pooled.")
+        assert "pooled AUROC of old" in result.summary()
         assert gain.startswith("Its difference from that of old is")
         [note] = [note for note in result.notes if "AUROC within sites" in note]
         assert "fewer than min_sites = 4 sites" in note
@@ -60,12 +62,30 @@ def test_every_group_has_every_figure_within_sites_and_a_release_rounds_it():
     public = exact.release()
     assert len(public.table) == 5
     assert public.table[WITHIN].equals(exact.table[WITHIN].round(3))
-    assert "pooled, and" in public.headline[1]
+    assert "within sites, and about" in public.headline[1]
     assert public.headline[2].startswith("It is higher than that of old within sites")
     assert any("approximate, since pooled ranks come from bins" in note for note in public.notes)
     text = public.summary()
     assert text.count("AUROC within sites") == 3  # the risk's, the gain, and the subgroups'
-    assert "AUROC of old within sites" in text
+    assert text.index("AUROC of old within sites") < text.index("pooled AUROC of old")
+    assert text.index("AUROC within sites") < text.index("pooled AUROC")
+    assert text.index("AUROC within sites (95 % CI)") < text.index("pooled AUROC (95 % CI)")
+
+
+@pytest.mark.parametrize(("risks", "area"), [((0.2, 0.8), 1), ((0.8, 0.2), 0), ((0.3, 0.3), 0.5)])
+def test_an_auroc_without_variance_has_no_interval(risks, area):
+    rows = patients()
+    result = validate(rows.assign(risk=np.take(risks, rows.dead), old=rows.dead / 2), against="old")
+    assert (result.table.auroc[0], result.table.auroc_within[0]) == pytest.approx((area, area))
+    assert result.table.filter(regex="^(auroc|against|gain).*_(se|lower|upper)$").isna().all(axis=None)
+    assert f"The AUROC is {area:.3f} within sites" in result.summary()
+    assert any("Its difference from that of old" in line for line in result.headline)
+
+
+def test_a_release_of_constant_risks_has_no_interval_either():
+    public = validate(patients().assign(risk=0.3)).release()
+    assert public.table.auroc[0] == 0.5
+    assert public.table.filter(regex="^auroc.*_(se|lower|upper)$").isna().all(axis=None)
 
 
 def test_the_pooled_auroc_of_a_group_at_one_site_is_that_within_it():
