@@ -214,6 +214,8 @@ class Rules(CohortRules):
             as its codebook was proposed; otherwise it only warns.
         knows_dates_next_day: a case with an hour knows a reading that has only a date from the next day on;
             otherwise from midnight.
+        drops_opposed_replies: a linked study's model is without a reply that contradicts the others';
+            otherwise the service is only warned.
     """
 
     version: int
@@ -272,6 +274,7 @@ class Rules(CohortRules):
     needs_convergence: bool = False
     checks_own_rows: bool = False
     knows_dates_next_day: bool = False
+    drops_opposed_replies: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False, lets_epochs_change_weighing=True)
@@ -365,6 +368,7 @@ RULES_13: Final = replace(
     needs_convergence=True,
     checks_own_rows=True,
     knows_dates_next_day=True,
+    drops_opposed_replies=True,
 )
 _NAMED: Final = RULES_7, RULES_8, RULES_9, RULES_10, RULES_11, RULES_12, RULES_13
 _BY_VERSION: Final = {one.version: one for one in (RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, *_NAMED)}
