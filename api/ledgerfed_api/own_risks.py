@@ -122,14 +122,12 @@ class _Snapshot:
     @cached_property
     def predictor(self) -> tuple[Predictor, list[str]]:
         """The member's personal model; the shared one, with a note, if its outcomes cannot be read."""
-        from ledgerfed.tasks.risk.model.predictions.predict import Predictor
-
-        last, own, notes = self._last, None, []
+        own, notes = None, []
         try:
             own = self._member.cohort()
         except LedgerFedError as error:
             notes.append(f"the risks are only the global model's, without the member's own outcomes: {error}")
-        return Predictor.of(self._member.basis, last.model, last.fit, own, last.weight), notes
+        return self._member.predictor(self._last, own), notes
 
     @cached_property
     def ranking(self) -> Ranking:
@@ -234,13 +232,14 @@ def _rows(frame: pd.DataFrame, basis: RiskBasis, level: float) -> Iterator[dict[
         yield {
             "unique_id": str(row["unique_id"]),
             "ds": ds.isoformat() if hasattr(ds, "isoformat") else ds,
+            "risk": None if isnan(row["risk"]) else row["risk"],
             "lower": 0.0 if isnan(lower) else lower,
             "upper": 1.0 if isnan(upper) else upper,
             "has_interval": not isnan(lower),
             "reason_list": _BETWEEN_REASONS.split(row["reasons"]) if row["reasons"] else [],
             "since_entry": row.get("since_entry"),
             "contributions": {name: row[f"contribution-{name}"] for name in basis.modalities},
-            **{name: row[name] for name in ("risk", "baseline", "doubts", "clipped", "model_kind")},
+            **{name: row[name] for name in ("baseline", "doubts", "clipped", "model_kind")},
         }
 
 

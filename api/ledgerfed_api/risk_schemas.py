@@ -45,7 +45,8 @@ class WithheldTerm(Schema):
     feature: str
     coefficient: Real = Field(description="The model predicts with it; it is no estimate of an effect")
     reasons: list[str] = Field(
-        description="One or more of masked, cut, separation, collinear, constant and regime; or "
+        description="One or more of masked, cut, separation, collinear, constant, interactions and regime; "
+        "`noise`, `one pass` or `small sites` for a fit that gives no odds ratio at all; or "
         "`no interval` after a fit by descent, which publishes no precision"
     )
     per: Real | None = Field(None, description="As of an item; null unless the reason is `no interval`")
@@ -188,7 +189,9 @@ class Risk(Schema):
 
     unique_id: str
     ds: str | int | float | None = Field(description="The time of the prediction; dates in ISO 8601")
-    risk: Real
+    risk: Real | None = Field(
+        description="Null for a case with a rare value that open updates have masked; `doubts` names it"
+    )
     lower: Real
     upper: Real
     has_interval: bool = Field(

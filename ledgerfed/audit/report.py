@@ -832,8 +832,8 @@ def _describe_risk_model(figures: RiskFigures) -> Iterator[str]:
         gaining = sum(member.gains for member in validation.members)
         yield (
             f"as members report it for their personal models before round {last.number}, on their held-out "
-            f"subjects: AUROC {validation.auroc:.3f} pooled and {validation.auroc_within_sites:.3f} within "
-            f"sites, log loss {validation.log_loss:.3f} "
+            f"subjects: AUROC {validation.auroc_within_sites:.3f} within sites and {validation.auroc:.3f} "
+            f"pooled, log loss {validation.log_loss:.3f} "
             f"against {validation.local_log_loss:.3f} of local models; "
             f"{gaining} of {len(validation.members)} members report a lower "
             "log loss, without a confidence interval"

@@ -112,7 +112,9 @@ def ratio_lines(ratios: pd.DataFrame, level: float, top: int) -> list[str]:
     Intercepts are none.
     """
     terms = ratios[(ratios["modality"] != "") & ratios["odds_ratio"].notna()]
-    if len(terms) and terms["std_error"].isna().all():
+    if terms.empty:
+        return [f"no odds ratios ({', '.join(ratios['withheld'].unique()).strip(', ')})", FOR_INFERENCE]
+    if terms["std_error"].isna().all():
         largest = (terms["coefficient"] * terms["per"]).abs().sort_values(ascending=False).index[:top]
         heading = "the certified model's odds ratios for a rise by `per`, without intervals"
         shown = terms.loc[largest, ["modality", "feature", "per", "odds_ratio"]]
@@ -158,9 +160,9 @@ def sum_lines(privacy: SecureSum | None) -> Iterator[str]:
         return
     yield "each sum is of other subjects; updates are proved to be bounded, and are not scored"
     if privacy.noise is None:
-        yield "`cases` are what the members declare, unchecked; odds ratios and intervals are approximate"
+        yield "`cases` are what the members declare, unchecked"
     else:
-        yield f"the sums have noise (epsilon {privacy.noise.epsilon}); the intervals are a rough guide"
+        yield f"the sums have noise (epsilon {privacy.noise.epsilon})"
 
 
 def comparison_heading(privacy: SecureSum | None) -> str:

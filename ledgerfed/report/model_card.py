@@ -161,6 +161,8 @@ def _describe_method(risk: RiskFigures) -> str:
     else:
         fitting = "Newton steps on open updates"
     sentences = [f"{model} {penalty}, fitted by {fitting}."]
+    if basis.site_intercepts:
+        sentences.append("Each site had an intercept of its own; the model's fits their overall event rate.")
     if risk.is_noisy:
         sentences.append("Noise was added for differential privacy.")
     if not last.fit.converged:

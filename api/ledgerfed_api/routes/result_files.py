@@ -114,16 +114,19 @@ def get_model_figure(
 def get_model_export(desk: DeskOf, federation: FederationId, round_id: RoundId, request: Request) -> Response:
     """The JSON file of `ledgerfed models --export`; its precision only for those who get whole models."""
     from ledgerfed.tasks.risk.model.predictions.export import export_bytes, export_model
+    from ledgerfed.tasks.risk.model.predictions.masked_values import with_unlearned
 
     with desk.look(federation) as view:
         founding = risk_figures.require_risk(view)
         record = risk_figures.fitting_round(view, view.round(round_id))
         model, fit = risk_figures.fitted(view, record)
         basis = risk_figures.basis_of(view, record).cut_at(fit.limit or founding.limit)
+        unlearned = risk_figures.defences_of(view, record).unlearned
         is_whole = gets_whole_models(request, view.store.directory)
     if is_whole:
         mark_shown(request.scope, Content.UPDATES)
-    exported = export_bytes(export_model(basis, model, fit, record.number, with_precision=is_whole))
+    document = export_model(basis, model, fit, record.number, with_precision=is_whole)
+    exported = export_bytes(with_unlearned(document, unlearned))
     return _attach(exported, f"model-round-{record.number}", "json")
 
 

@@ -2,7 +2,7 @@
 
 Read `figures` first, which collects what the dashboard, the API and the audit report show. Then:
 
-1. The model: `heading`, `odds_ratios`, `estimable`, `within_sites`, `feature_words`.
+1. The model: `heading`, `odds_ratios`, `estimable`, `feature_words`.
 2. Its quality, as members report it: `reported`.
 3. Its training: `newton_steps`, `step_scores`, `descent_progress`, `privacy_loss`.
 4. What the defences against bad updates did to it: `defences`, `defence_notes`, `counted_cases`.

@@ -35,20 +35,21 @@ from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.results.conduct import is_refusal
 from ledgerfed.results.risk import counted_cases
 from ledgerfed.results.risk.counted_cases import MemberCases
-from ledgerfed.results.risk.defences import Defences
+from ledgerfed.results.risk.defences import NOISE, ONE_PASS, SMALL_SITE, SMALL_SITES, Defences
 from ledgerfed.results.risk.estimable import (
     CONSTANT,
     CUT,
     MASKED,
     REGIME,
     SEPARATION,
+    UNADJUSTED,
+    UNCONVERGED,
     Counts,
     Flags,
     levels_of,
 )
 from ledgerfed.results.risk.feature_words import column_words, flag_words
-from ledgerfed.results.risk.odds_ratios import NO_INTERVALS, OWN_INTERVALS, exponentiate
-from ledgerfed.results.site_confounding import CONFOUNDED, Z_95
+from ledgerfed.results.risk.odds_ratios import FOR_EFFECTS, NO_INTERVALS, OWN_INTERVALS
 
 Name = Callable[[int], str]
 """Returns what a sentence calls the member with a registry index."""
@@ -72,6 +73,15 @@ _CAUSES: Final = {
     counted_cases.REPUTATION: "its reputation is low",
 }
 """How a sentence gives the short reasons of tables and JSON; any other stands as it is."""
+_HIDDEN_BIASES: Final = {
+    UNADJUSTED: "members that lack a modality move part of its effect to other features",
+    UNCONVERGED: "a fit's few steps reach only part of a rare finding's effect",
+}
+_WITHOUT_RATIOS: Final = {
+    NOISE: "differential privacy shrinks the coefficients, and allows no base rate for each site",
+    ONE_PASS: "a fit in one pass does not converge",
+    SMALL_SITES: f"the sites have fewer than {SMALL_SITE} cases on average",
+}
 
 # The kinds of notes, by which code can find a note without reading its words.
 FAILED_TEST: Final = "failed test"
@@ -107,10 +117,11 @@ def notes_on(defences: Defences, name: Name = by_index) -> list[str]:
     else:
         notes += _note_one_pass_weights(defences, name)
     notes += _note_site_intercepts(defences, name)
-    notes += _note_confounding_by_site(defences)
+    notes += _note_missing_ratios(defences)
 
     # The columns, and why some have no odds ratio.
     notes += _note_disjoint_modalities(defences)
+    notes += _note_biased_by_hiding(defences)
     notes += _note_masking(defences)
     notes += _note_separation(defences)
     notes += map(routine if defences.basis.is_penalised else decisive, _note_collinearity(defences))
@@ -202,8 +213,8 @@ def _note_silent_members(defences: Defences, name: Name) -> Iterator[str]:
         else:
             yield decisive(
                 compose(
-                    "{}. A member with fewer than {} events or non-events{} must not, which selects on the "
-                    "outcome; the ledger has neither their reason nor their number of cases",
+                    "{}. The model is fitted to the others' cases; an update needs {} events and as many "
+                    "non-events{}",
                     line,
                     min_events,
                     _MIN_EVENTS,
@@ -280,8 +291,8 @@ def _note_descent(defences: Defences, name: Name) -> Iterator[str]:
             "from others"
         )
     yield (
-        "each member's gradient is clipped and has noise, so odds ratios are approximate. Clipping has left "
-        f"about {defences.unclipped:.0%} of the cases' weight"
+        "each member's gradient is clipped and has noise. Clipping has left "
+        f"about {defences.unclipped:.0%} of the cases' weight, and the intervals are wider for that"
     )
 
 
@@ -297,7 +308,7 @@ def _note_one_pass_weights(defences: Defences, name: Name) -> Iterator[str]:
     if counted is None:
         yield (
             "under differential privacy, each subject is clipped to the same weight and each sum "
-            "has noise: odds ratios are shrunk, intervals are rough, and the cases that count are not known"
+            "has noise, so the cases that count are not known"
         )
         return
     known_members = [member for member in defences.members if member.cases and member.counted]
@@ -311,11 +322,11 @@ def _note_one_pass_weights(defences: Defences, name: Name) -> Iterator[str]:
     line = f"in the hidden sums, the {cases:,} {which_cases} count for {counted:,.0f} ({share:.0%})"
     if lighter := [member for member in known_members if member.reasons]:
         losses = _list_largest_losses(lighter, name, lambda member: member.cases)
-        yield _weigh_loss(f"{line}, and odds ratios are approximate: {losses}", counted, cases)
+        yield _weigh_loss(f"{line}: {losses}", counted, cases)
     elif counted < (1 - SLIGHT) * cases:
         batches = sums.opened - 1 if sums.totals else sums.opened
         half = "the first batch has half its weight, and " if batches > 1 else ""
-        yield f"{line}: {half}a large or unusual batch is scaled to the bounds; odds ratios are approximate"
+        yield f"{line}: {half}a large or unusual batch is scaled to the bounds"
     if sums.totals and not known_members:
         yield (
             f"{sums.totals[0] * privacy.min_cases:,} further subjects have given the shared "
@@ -333,8 +344,8 @@ def _weigh_loss(line: str, counted: float, cases: int) -> Note:
 
 
 def _note_site_intercepts(defences: Defences, name: Name) -> Iterator[str]:
-    """Yield by how much the global intercept was moved, so that it fits members with unlike event rates."""
-    if defences.fit.offset is None:
+    """Yield by how much a common intercept was moved, so that it fits members with unlike event rates."""
+    if defences.fit.offset is None or defences.basis.site_intercepts:
         return
     offset = defences.fit.offset / ONE  # from a fixed-point integer
     if defences.is_hidden:
@@ -356,27 +367,26 @@ def _note_site_intercepts(defences: Defences, name: Name) -> Iterator[str]:
     )
 
 
-def _note_confounding_by_site(defences: Defences) -> Iterator[str]:
-    """Yield the odds ratios that differ within sites, and where nodes cannot test that, that any may."""
-    if defences.basis.site_intercepts:
-        return
-    remedy = compose("to adjust for site, fit with {}", _SITE_INTERCEPTS)
-    if defences.is_noisy:
-        remedy = compose("{} and without differential privacy", remedy)
-    terms = []
-    for column in defences.confounded:
-        ratio, lower, upper = exponentiate(column.within, Z_95 * column.error)
-        name = _name_column(defences, column.position)
-        terms.append(compose("{} (about {:.3g}, from {:.3g} to {:.3g})", name, ratio, lower, upper))
-    if terms:
-        template = "within sites, the odds ratio differs for {}: the model credits differences between "
-        yield decisive(compose(template + "sites to predictors; {}", _list_some(terms), remedy), CONFOUNDED)
-    if defences.steps is None:
-        template = "the odds ratios are not adjusted for site: differences between sites may explain them; {}"
-        yield decisive(compose(template, remedy), CONFOUNDED)
-    elif defences.is_hidden:
-        template = "the odds ratios are not adjusted for site. A simulation compares them within sites, "
-        yield Note(compose(template + "and nodes cannot under secure aggregation; {}", remedy), CONFOUNDED)
+def _note_missing_ratios(defences: Defences) -> Iterator[str]:
+    """Yield why the fit gives no odds ratio at all, or else what those that it gives compare."""
+    if defences.why_no_ratios:
+        template = "there are no odds ratios, as {}; the model serves to predict. To estimate effects, use {}"
+        yield Note(compose(template, _WITHOUT_RATIOS[defences.why_no_ratios], FOR_EFFECTS), "no odds ratios")
+    elif not defences.basis.site_intercepts:
+        template = (
+            "the model was founded without {}, so its odds ratios also compare cases of different sites"
+        )
+        yield Note(compose(template, _SITE_INTERCEPTS), "one intercept")
+
+
+def _note_biased_by_hiding(defences: Defences) -> Iterator[str]:
+    """Yield the columns that have no odds ratio because updates are hidden."""
+    for reason, cause in _HIDDEN_BIASES.items():
+        if (is_biased := defences.findings.reasons[reason]).any():
+            template = (
+                "under secure aggregation, {}, so there is no odds ratio for {}; to estimate it, use {}"
+            )
+            yield compose(template, cause, _list_columns(defences, is_biased), FOR_EFFECTS)
 
 
 def _note_disjoint_modalities(defences: Defences) -> Iterator[str]:
@@ -386,7 +396,7 @@ def _note_disjoint_modalities(defences: Defences) -> Iterator[str]:
     modalities = defences.basis.modalities
     pairs = [" with ".join(repr(modalities[position]) for position in pair) for pair in defences.fit.apart]
     yield (
-        f"no member has {_list_some(pairs, ' or ')}: their odds ratios are not adjusted for each other, and "
+        f"no member has {_list_some(pairs, ' or ')}, so the odds ratios of each are those without the other; "
         "the risk of a case with both comes with a doubt"
     )
 
@@ -416,12 +426,16 @@ def _note_masking(defences: Defences) -> Iterator[str]:
             names.append(name)
             columns.append(compose("{} ({} cases, at {})", name, cases, members))
         # Python gives the decisive note as a warning, before any result. So the counts have their own note.
-        consequence = (
-            "rare values are masked for privacy, so there is no odds ratio for {}. Cases with such values "
-            "may get a wrong risk"
+        line = compose(
+            "rare values are masked for privacy, so there is no odds ratio for {}", _list_some(names, most=2)
         )
-        yield decisive(compose(consequence, _list_some(names, most=2)))
-        method = "{}: {}. Where such a value is recoded, related features take over part of its effect"
+        if unlearned := [_name_column(defences, position) for position in defences.unlearned]:
+            template = "{}, and no risk for a case with a rare value of {}; secure aggregation masks nothing"
+            line = compose(template, line, _list_some(unlearned, most=2))
+        yield decisive(line)
+        method = (
+            "{}: {}. The other odds ratios are those of a model that takes such a value for the usual one"
+        )
         yield routine(compose(method, lead, _list_some(columns)))
         lead = "further rare values are masked"
     is_slightly_masked = (facts.hidden > 0) & defences.findings.used & ~is_withheld
@@ -557,6 +571,8 @@ def _note_interactions(defences: Defences) -> Iterator[str]:
 
 def _note_shrinkage(defences: Defences) -> Iterator[str]:
     """Yield by how much the ridge penalty shrinks the odds ratios that are shown."""
+    if defences.why_no_ratios:
+        return
     shrinkages = {}
     for term in defences.terms():
         is_intercept = not term.modality
@@ -593,7 +609,7 @@ def _note_unknowns(defences: Defences) -> Iterator[str]:
         yield (
             f"updates are hidden, so each member's {damping}, {cut}separation and collinearity are not known"
         )
-    if defences.config.has_descent:
+    if defences.config.has_descent and not defences.why_no_ratios:
         yield NO_INTERVALS if defences.own is None else OWN_INTERVALS
 
 

@@ -17,9 +17,10 @@ and a fit's figures are fixed-point integers, in which ONE stands for 1.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property
+from typing import Final
 
 import numpy as np
 
@@ -33,15 +34,28 @@ from ledgerfed.protocol.risk.column_mark import Values, mark_of, read_mark
 from ledgerfed.protocol.risk.descent import WEIGHT_BITS
 from ledgerfed.protocol.risk.newton import Fit, Summary, decode_newton, read_summary
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.versions import rules_of
 from ledgerfed.results.risk.counted_cases import MemberCases, published_cases
 from ledgerfed.results.risk.descent_progress import FitProgress
-from ledgerfed.results.risk.estimable import ColumnFacts, Findings, centred, findings, penalties
+from ledgerfed.results.risk.estimable import (
+    MASKED,
+    ColumnFacts,
+    Findings,
+    centred,
+    find_unlearned,
+    findings,
+    penalties,
+)
 from ledgerfed.results.risk.newton_steps import JITTER, Floats, Step
 from ledgerfed.results.risk.odds_ratios import OddsRatio, OwnCovariance, odds_ratios, precision_of
-from ledgerfed.results.risk.within_sites import ConfoundedColumn, find_confounded_columns
 
 Blobs = Callable[[bytes], bytes]
 """Returns a document or a payload by its hash."""
+# Why a fit gives no odds ratio at all, as results show it.
+NOISE, ONE_PASS, SMALL_SITES = "noise", "one pass", "small sites"
+SMALL_SITE: Final = 20
+"""With fewer cases on average, no member can estimate the intervals of a descent. With open updates few such
+sites can send, and the ridge then shrinks an effect out of its interval."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -59,7 +73,6 @@ class Defences:
         unread: whether the round's updates are not at hand, so that their marks of the columns are missing.
         own: a member's estimate of the covariance, from its own cases. It stands in for the precision of a
             model that was fitted by gradient descent under secure aggregation, which publishes none.
-        steps: the members' last Newton steps, each times its weight; None if they are hidden or unread.
     """
 
     config: FederationConfig
@@ -71,7 +84,6 @@ class Defences:
     columns: ColumnFacts
     unread: bool = False
     own: OwnCovariance | None = None
-    steps: Sequence[Step] | None = None
 
     @classmethod
     def published(
@@ -104,9 +116,8 @@ class Defences:
             updates = [*_read_updates(manifest, blobs)]
         except (NotFoundError, StoreError):
             return replace(defences, unread=True)
-        marks = np.array([_read_marks(basis, summary, step) for summary, step, _ in updates])
-        steps = [Step(weight * step.information, weight * step.moment) for _, step, weight in updates]
-        return replace(defences, columns=_add_marks_to_facts(defences, marks), steps=steps)
+        marks = np.array([_read_marks(basis, summary, step) for summary, step in updates])
+        return replace(defences, columns=_add_marks_to_facts(defences, marks))
 
     @property
     def is_hidden(self) -> bool:
@@ -152,41 +163,70 @@ class Defences:
         ridge = np.r_[penalties(self.basis, self.fit), np.zeros(self.basis.intervals)]
         return precision_of(self.model) - np.diag(ridge + floor)
 
+    @property
+    def informing_cases(self) -> Floats:
+        """About how many cases [p] inform each column of an open fit, with their members' weights."""
+        basis, fit = self.basis, self.fit
+        # A column's information is about that of a case, times the cases that differ, each by one scale.
+        if basis.site_intercepts:  # the common intercept then lacks the members' information
+            event_rate = fit.events / max(1, fit.cases)
+            information_per_case = event_rate * (1 - event_rate)
+        else:
+            information_per_case = self.information[-1, -1] / (self.counted or 1)
+        # In a 0/1 column, a case differs by 1 / scale instead.
+        squared_scales = np.array(
+            [float(column.scale) ** 2 if column.flag else 1.0 for column in basis.columns]
+        )
+        column_information = np.diag(centred(self.information, len(basis.columns)))
+        return np.asarray(column_information * squared_scales / max(information_per_case, 1e-3))
+
     @cached_property
     def findings(self) -> Findings:
         """The columns whose odds ratios would mislead, with the reasons."""
         cases = self.fit.cases or sum(member.cases or 0 for member in self.members)
         # Several cases of one patient tell less than as many independent ones, by the design effect.
         effective_cases = cases * ONE // self.fit.design_effect
-        return findings(self.basis, self.model, self.fit, self.columns, effective_cases)
+        own = self.own if rules_of(self.config).frees_site_intercepts else None
+        return findings(self.basis, self.model, self.fit, self.columns, effective_cases, own)
 
     @cached_property
-    def confounded(self) -> list[ConfoundedColumn]:
-        """The columns with an odds ratio that differs within sites, as far as the `steps` show it."""
-        if self.basis.site_intercepts or self.steps is None or len(self.steps) < 2:
-            return []
-        withheld = self.findings.withheld()
-        return [
-            column
-            for column in find_confounded_columns(self.basis, self.fit, self.steps)
-            if self.findings.used[column.position] and column.position not in withheld
-        ]
+    def unlearned(self) -> tuple[int, ...]:
+        """The positions of the columns whose rare values get no risk, as the fit has not seen them."""
+        if self.is_hidden or not rules_of(self.config).frees_site_intercepts:
+            return ()
+        return find_unlearned(self.basis, self.columns, self.findings.reasons[MASKED], self.informing_cases)
+
+    @property
+    def why_no_ratios(self) -> str:
+        """Why this kind of fit gives no odds ratio at all; empty if it gives some."""
+        if not rules_of(self.config).frees_site_intercepts:
+            return ""
+        if self.is_noisy:
+            return NOISE
+        if self.is_hidden and not self.config.has_descent:
+            return ONE_PASS
+        is_exact = not self.is_hidden and not self.basis.is_penalised
+        has_small_sites = self.fit.cases < SMALL_SITE * self.model.contributors
+        return SMALL_SITES if self.basis.site_intercepts and has_small_sites and not is_exact else ""
 
     def terms(self, level: float = 95) -> list[OddsRatio]:
         """Return the model's terms with intervals at `level` per cent; misleading ones have no odds ratio."""
-        terms = odds_ratios(self.basis, self.model, self.fit, level, self.findings.withheld(), self.own)
+        withheld = self.findings.withheld()
+        if self.why_no_ratios:
+            withheld = dict.fromkeys(range(self.basis.width), self.why_no_ratios)
+        terms = odds_ratios(self.basis, self.model, self.fit, level, withheld, self.own)
         if self.is_noisy:  # the ridge's share of a noisy precision is not known
             return [replace(term, shrinkage=np.nan) for term in terms]
         return terms
 
 
-def _read_updates(manifest: Manifest, blobs: Blobs) -> Iterator[tuple[Summary, Step, float]]:
-    """Yield the summary, the step and the weight of each update with weight, as the evidence names them."""
+def _read_updates(manifest: Manifest, blobs: Blobs) -> Iterator[tuple[Summary, Step]]:
+    """Yield the summary and the step of each update with weight, as the evidence names them."""
     for opening in RoundEvidence.from_bytes(blobs(manifest.evidence)).openings:
-        if weight := manifest.verdicts[opening.index].weight:
+        if manifest.verdicts[opening.index].weight:
             payload = blobs(opening.update_hash)
             summary, _ = read_summary(payload)
-            yield summary, Step.of(decode_newton(payload, opening)), weight / ONE
+            yield summary, Step.of(decode_newton(payload, opening))
 
 
 def _read_marks(basis: RiskBasis, summary: Summary, step: Step) -> list[tuple[int, int, int]]:
@@ -210,7 +250,7 @@ def _add_marks_to_facts(
     defences: Defences, marks: np.ndarray[tuple[int, ...], np.dtype[np.int64]]
 ) -> ColumnFacts:
     """Return the facts with what the members' marks [m, p, 3] add."""
-    basis, fit = defences.basis, defences.fit
+    basis = defences.basis
     values, sides = marks[..., 0], marks[..., 1:]
 
     # A member that sends a column as a constant may have masked it, and so up to `min_events` - 1 cases.
@@ -220,23 +260,12 @@ def _add_marks_to_facts(
     is_marked = marks.any(2)
     varying_members = ((values != Values.UNIFORM) & is_marked).sum(0)
 
-    # A column's information is about that of a case, times the cases that differ, each by one scale.
-    if basis.site_intercepts:  # the common intercept may then lack the information of some members
-        event_rate = fit.events / max(1, fit.cases)
-        information_per_case = event_rate * (1 - event_rate)
-    else:
-        information_per_case = defences.information[-1, -1] / (defences.counted or 1)
-    # In a 0/1 column, a case differs by 1 / scale instead.
-    squared_scales = np.array([float(column.scale) ** 2 if column.flag else 1.0 for column in basis.columns])
-    column_information = np.diag(centred(defences.information, len(basis.columns)))
-    informing_cases = column_information * squared_scales / max(information_per_case, 1e-3)
-
     return replace(
         defences.columns,
         hidden=masking_members * (basis.min_events - 1),
         masking=masking_members,
         # Where a column varies and is not masked, at least `min_events` of the member's cases inform it.
-        shown=np.maximum(informing_cases, varying_members * basis.min_events),
+        shown=np.maximum(defences.informing_cases, varying_members * basis.min_events),
         cut=(values >= Values.CUT).sum(0),  # CUT or MOSTLY_CUT
         mostly_cut=2 * (values == Values.MOSTLY_CUT).sum(0) > varying_members,
         sides=np.bitwise_or.reduce(sides, 0),  # a bit for events and one for non-events, at any member

@@ -11,6 +11,8 @@ column; the results only withhold its odds ratio. The reasons are:
 - collinear: the other columns explain all but 1 / INFLATED of its variance. With few cases for the columns
   that always happens, and only duplicates count;
 - constant: no member's cases tell anything of it;
+- unadjusted: under secure aggregation, members that lack a modality move part of its effect to the column;
+- unconverged: it is a rare flag with a clear effect, of which the few steps of a descent reach only a part;
 - regime: features have separate slopes at the operating points of a regime (`protocol.risk.basis`). The
   products of feature and point have the odds ratios. The point's intercept, the regime and the feature itself
   share their effects with these;
@@ -35,7 +37,7 @@ from ledgerfed.protocol.risk.column_mark import EVENTS, NON_EVENTS
 from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.score import ONE
 from ledgerfed.results.risk.newton_steps import JITTER, Floats
-from ledgerfed.results.risk.odds_ratios import SWITCHED_OFF, precision_of
+from ledgerfed.results.risk.odds_ratios import SWITCHED_OFF, OwnCovariance, precision_of
 
 Counts: TypeAlias = npt.NDArray[np.int64]
 Flags: TypeAlias = npt.NDArray[np.bool_]
@@ -44,15 +46,22 @@ Flags: TypeAlias = npt.NDArray[np.bool_]
 MASKED, CUT, SEPARATION, COLLINEAR, CONSTANT = "masked", "cut", "separation", "collinear", "constant"
 REGIME: Final = "regime"
 IN_RULES: Final = "interactions"
+UNADJUSTED, UNCONVERGED = "unadjusted", "unconverged"
 
 MOST_HIDDEN: Final = 0.1
 """Hiding this share of a column's cases moves its estimate by about a third of a standard error."""
+MOSTLY_HIDDEN: Final = 0.75
+"""With more than this share hidden, the ridge leaves too little of a rare value's effect for a risk."""
 INFLATED: Final = 500.0
 """A column is collinear above this variance inflation factor."""
 CASES_PER_COLUMN: Final = 5
 """With fewer cases for each column, columns explain each other by chance."""
 CERTAIN: Final = 0.02
 """A model is certain if its cases keep under this share of the variance that outcomes have without it."""
+FLAT: Final = 20.0
+"""A descent is slow along a column with so many times less information than the intercept has."""
+CLEAR: Final = 3.0
+"""Of a coefficient of so many standard errors, a slow descent lacks over half a standard error."""
 RUNAWAY: Final = 3.0
 """A standardised column has no estimate if its coefficient and its standard error both exceed this."""
 
@@ -74,6 +83,7 @@ class ColumnFacts:
             single outcomes only if a threshold divides the events from the non-events.
         products: the columns' centred cross-products [p, p]; None if they are not known.
         together: the positions of columns that separate the outcomes only jointly.
+        unadjusted: the positions of columns whose estimates are biased by members that lack a modality.
     """
 
     is_exact: bool
@@ -85,6 +95,7 @@ class ColumnFacts:
     sides: Counts
     products: Floats | None
     together: tuple[int, ...] = ()
+    unadjusted: tuple[int, ...] = ()
 
     @classmethod
     def unknown(cls, p: int) -> ColumnFacts:
@@ -161,7 +172,14 @@ def penalties(basis: RiskBasis, fit: Fit) -> Floats:
     return np.array([fit.ridge[column.group] / ONE for column in basis.columns])
 
 
-def findings(basis: RiskBasis, model: GlobalModel, fit: Fit, facts: ColumnFacts, cases: int) -> Findings:
+def findings(
+    basis: RiskBasis,
+    model: GlobalModel,
+    fit: Fit,
+    facts: ColumnFacts,
+    cases: int,
+    own: OwnCovariance | None = None,
+) -> Findings:
     """Return which columns get no odds ratio.
 
     Args:
@@ -170,6 +188,7 @@ def findings(basis: RiskBasis, model: GlobalModel, fit: Fit, facts: ColumnFacts,
         fit: the state of its fit, with the penalties and the numbers of cases and events.
         facts: what is known of the columns.
         cases: the effective number of cases behind the model.
+        own: a member's estimate of the covariance after a descent.
     """
     p = len(basis.columns)
     used = penalties(basis, fit) < SWITCHED_OFF
@@ -206,6 +225,8 @@ def findings(basis: RiskBasis, model: GlobalModel, fit: Fit, facts: ColumnFacts,
         SEPARATION: separates,
         COLLINEAR: is_collinear,
         CONSTANT: is_constant & ~is_masked & ~separates,
+        UNADJUSTED: np.isin(np.arange(p), facts.unadjusted),
+        UNCONVERGED: _find_slow_flags(basis, model, fit, own),
         REGIME: is_of_regime,
         IN_RULES: _find_columns_in_rules(basis),
     }
@@ -217,6 +238,43 @@ def findings(basis: RiskBasis, model: GlobalModel, fit: Fit, facts: ColumnFacts,
         collinear=tuple(collinear_groups),
         lost_intercept=basis.width - 1 if is_intercept_lost else None,
     )
+
+
+def find_unlearned(
+    basis: RiskBasis, facts: ColumnFacts, is_masked: Flags, informing: Floats
+) -> tuple[int, ...]:
+    """Return the positions of the masked features of whose rare values the model knows next to nothing.
+
+    So many cases [p] are `informing` it. They can be far fewer than are shown: a member that alone shows a
+    strong effect disagrees with the others, and loses weight.
+    """
+    positions = []
+    for position in np.flatnonzero(is_masked).tolist():
+        column, hidden, shown = basis.columns[position], facts.hidden[position], facts.shown[position]
+        # A log has many rare codes, and a model that pools the rows learns little of each either.
+        is_attribute = basis.encodings[basis.modalities.index(column.modality)].encoder in (
+            "columns",
+            "static",
+        )
+        # Fewer than `min_events` are only what remains of a column that differs between sites, and in none.
+        is_mostly_hidden = shown >= basis.min_events and hidden > MOSTLY_HIDDEN * (
+            hidden + informing[position]
+        )
+        if column.shape is Shape.LINEAR and (not shown or (is_attribute and is_mostly_hidden)):
+            positions.append(position)
+    return tuple(positions)
+
+
+def _find_slow_flags(basis: RiskBasis, model: GlobalModel, fit: Fit, own: OwnCovariance | None) -> Flags:
+    """Return the flags [p] whose coefficients a descent has left too near to zero."""
+    p = len(basis.columns)
+    if own is None or fit.information is None:
+        return np.zeros(p, np.bool_)
+    variances = np.diag(own.matrix)[:p]
+    coefficients = np.ldexp(model.theta.values, -model.theta.scale)[:p]
+    is_flag = np.array([column.flag for column in basis.columns])
+    is_flat = variances * fit.information / ONE > FLAT
+    return np.asarray(is_flag & is_flat & (coefficients**2 > CLEAR**2 * variances))
 
 
 def _find_columns_in_rules(basis: RiskBasis) -> Flags:

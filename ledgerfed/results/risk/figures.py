@@ -46,7 +46,7 @@ UNREPORTED: Final = (
     "member can measure the model on its own cases."
 )
 NOISY: Final = decisive(
-    "Under differential privacy, odds ratios are shrunk and noisy, and their intervals only rough. Cases and "
+    "Under differential privacy, the coefficients are shrunk and noisy, and estimate no effect. Cases and "
     "events are not counted.",
     "noise",
 )

@@ -42,12 +42,15 @@ NO_INTERVALS: Final = compose(
     "would show patients; {}, from its own cases",
     Wording("`ledgerfed model` estimates them on a member's machine", "a site's custodian gets estimates"),
 )
+FOR_EFFECTS: Final = Wording(
+    "`glm` of the task `statistics`", "a logistic regression in a study of statistics"
+)
 OWN_INTERVALS: Final = compose(
     "this fit publishes no information matrix, so intervals and {} are estimated from one member's cases, "
     "and are missing for a column that too few of those inform; they are approximate, and to test an effect, "
     "use {}",
     Wording("`shrinkage`", "the ridge's share"),
-    Wording("`glm` of the task `statistics`", "a logistic regression in a study of statistics"),
+    FOR_EFFECTS,
 )
 _LARGEST_EXPONENT: Final = 700.0
 """`exp` overflows a float a little above 709."""

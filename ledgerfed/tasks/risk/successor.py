@@ -17,7 +17,7 @@ from ledgerfed.options import given_for
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import BOUNDS
 from ledgerfed.protocol.risk.basis import AUTO, Column, RiskBasis, Shape, regime_in_words
-from ledgerfed.protocol.versions import RULES
+from ledgerfed.protocol.versions import RULES, numbered_rules
 from ledgerfed.results.risk.feature_words import column_words
 from ledgerfed.tasks.risk.cohort_files import has_attributes
 from ledgerfed.tasks.risk.init import proposal_of, risk_founder
@@ -94,6 +94,9 @@ def _plan(earlier: RiskDecisions, options: Mapping[str, Any], *, lacks_regime: b
     could_bend = any(not column.flag for column in basis.columns) and basis.is_penalised
     kept["nonlinear"] = _bends(basis) or not could_bend
     kept["regime"] = AUTO if lacks_regime else regime_setting(basis.points)
+    was_chosen = earlier.rules is not None and numbered_rules(earlier.rules).frees_site_intercepts
+    if not was_chosen:  # one intercept for all sites was the default then
+        del kept["site_intercepts"]
     if options.get("horizon", basis.horizon) != basis.horizon:
         del kept["every"]
     return RiskPlan(**kept | given_for(RiskPlan, options))

@@ -58,6 +58,20 @@ def in_floats(model: GlobalModel) -> SharedModel:
     return SharedModel(model_to_theta(model), model_to_precision(model))
 
 
+def calibrated(model: GlobalModel, fit: Fit) -> SharedModel:
+    """Return a model with site intercepts whose common intercept is as certain as the overall event rate.
+
+    In the certified precision only the site intercepts' wide prior tells of it. But predictions use an
+    intercept that was fitted to the cases afterwards. The slopes' covariance stays as it is.
+    """
+    shared = in_floats(model)
+    intercept_row = shared.precision[-1]
+    means = intercept_row / intercept_row[-1]
+    of_event_rate = fit.events * (1 - fit.events / max(1, fit.cases))
+    further = max(0.0, of_event_rate - intercept_row[-1])
+    return SharedModel(shared.theta, shared.precision + further * np.outer(means, means))
+
+
 def global_theta(model: GlobalModel, fit: Fit) -> Floats:
     """Return the coefficients [d] for a case of no particular member: the intercept has the fit's offset."""
     theta = in_floats(model).theta.copy()

@@ -13,28 +13,31 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.node.simulation.loop import NAME
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.risk.column_mark import EVENTS, NON_EVENTS, Values, read_mark
+from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.results.risk import counted_cases as why
 from ledgerfed.results.risk.counted_cases import MemberCases, published_cases
 from ledgerfed.results.risk.defences import Defences
 from ledgerfed.results.risk.estimable import CASES_PER_COLUMN, ColumnFacts, centred
-from ledgerfed.results.risk.newton_steps import Step
+from ledgerfed.results.risk.newton_steps import Step, penalty_matrix
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.model.cases.cohort import Cohort
 from ledgerfed.tasks.risk.model.cases.units import Design, modality_of_columns
 from ledgerfed.tasks.risk.model.column_marks import at_limit, column_marks
-from ledgerfed.tasks.risk.model.imputation import completed
+from ledgerfed.tasks.risk.model.imputation import Donor, absent_modalities, impute_from_donors
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.measures.measuring import measured_cases
-from ledgerfed.tasks.risk.model.newton import newton_step, open_gap
+from ledgerfed.tasks.risk.model.newton import newton_step
 from ledgerfed.tasks.risk.model.privacy.disclosure import shortage
 from ledgerfed.tasks.risk.model.privacy.masking import masked_design
-from ledgerfed.tasks.risk.model.shared_model import in_floats
-from ledgerfed.tasks.risk.simulation.federation import RiskFederation
+from ledgerfed.tasks.risk.model.shared_model import in_floats, total
+from ledgerfed.tasks.risk.simulation.federation import RiskFederation, donors_of
 from ledgerfed.tasks.risk.simulation.rounds import Given
 
 NEARLY_SEPARATED: Final = 0.98
 """From this AUROC on its own cases, a model's columns are tried for complete separation."""
+MOST_BIAS: Final = 0.5
+"""In standard errors. A 95 % interval with this bias still covers in 92 %."""
 _IF_ALIKE: Final = {why.UNLIKE: "differs by chance", why.LARGE_OR_UNLIKE: "large, or differs by chance"}
 
 
@@ -71,24 +74,32 @@ def defences_of(federation: RiskFederation, alike: Collection[str] = ()) -> Defe
         model=rounds.model,
         fit=rounds.fit,
         members=members,
-        columns=facts,
+        columns=replace(facts, unadjusted=_find_unadjusted(federation, [cohort for cohort, _ in counts])),
         own=federation.covariance(),
-        steps=[] if alike else [*_steps(federation, members, fitted)],
     )
 
 
-def _steps(
-    federation: RiskFederation, members: Sequence[MemberCases], fitted: Sequence[Cohort]
-) -> Iterator[Step]:
-    """Yield each counting member's Newton step about the last model, also if updates were hidden."""
-    basis, model = federation.basis, in_floats(federation.rounds.model)
-    for member, cohort in zip(members, fitted, strict=True):
-        if member.counted == 0 or not len(cohort):
-            continue
-        weight = 1.0 if member.counted is None else member.counted / len(cohort)
-        rows = cohort.rows(basis, completed(cohort.design, basis, model.precision))
-        step = newton_step(rows, basis, model.theta, cohort.units, gap=open_gap(cohort.rules))
-        yield Step(weight * step.information, weight * step.moment)
+def _find_unadjusted(federation: RiskFederation, cohorts: Sequence[Cohort]) -> tuple[int, ...]:
+    """Return the columns that a hidden fit biases, since members cannot fill in a modality that they lack.
+
+    The bias is what a Newton step would change, if they filled it in from the others as with open updates.
+    """
+    if federation.secure is None or not any(absent_modalities(cohort.design) for cohort in cohorts):
+        return ()
+    basis, fit, theta = federation.basis, federation.rounds.fit, in_floats(federation.rounds.model).theta
+
+    def step_with(donors: Sequence[Donor], cohort: Cohort) -> Step:
+        rows = cohort.rows(basis, impute_from_donors(cohort.design, basis, donors))
+        return newton_step(rows, basis, theta, cohort.units)
+
+    alone = [step_with([], cohort) for cohort in cohorts]
+    donors = donors_of(alone, cohorts)
+    filled = total([step_with(donors, cohort) for cohort in cohorts])
+    hidden = total(alone)
+    covariance = np.linalg.inv(filled.information + penalty_matrix(basis, np.array(fit.ridge) / ONE))
+    bias = covariance @ (filled.moment - hidden.moment - (filled.information - hidden.information) @ theta)
+    errors = np.sqrt(np.diag(covariance) * fit.design_effect / ONE)
+    return tuple(np.flatnonzero((np.abs(bias) > MOST_BIAS * errors)[: len(basis.columns)]).tolist())
 
 
 def in_patients(defences: Defences, federation: RiskFederation) -> Defences:
@@ -172,7 +183,9 @@ def _facts(
     has = design.present[:, modality_of_columns(basis)].T & counted
     usual = (x[present] for x, present in zip(design.X.T, has, strict=True))
     shown = np.array([(x != np.median(x)).sum() if len(x) else 0 for x in usual], np.float64)
-    with_ones = np.c_[design.X, np.ones(len(design.X))]
+    # With site intercepts, only what varies within a site tells of a column.
+    parts = [one.X - one.X.mean(0) for one in sent] if basis.site_intercepts else [design.X]
+    with_ones = np.c_[np.vstack(parts), np.ones(len(design.X))]
     return ColumnFacts(
         is_exact=True,
         hidden=hidden.sum(0),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from functools import cached_property
 
 import numpy as np
@@ -147,7 +147,8 @@ class RiskSimulation:
             A row for each case, in their order: `risk`, its interval, and the reasons. `baseline` and each
             modality's contribution are log odds, and sum to those of the risk; with a horizon, to those of
             the hazard in its first interval. `doubts` names predictors that could not be read, and values far
-            from the model's range.
+            from the model's range. With open updates, `risk` is NaN where a case has a rare value that
+            masking has kept from the model.
         """
         federation = self._federation if round is None else self._federation.after_round(round)
         normal_quantile(level)
@@ -156,7 +157,7 @@ class RiskSimulation:
         parts = []
         notes: set[str] = set()
         for member, chosen in self._sites.by_member(members, len(frame)):
-            predictor = federation.predictor(member)
+            predictor = replace(federation.predictor(member), unlearned=self._defences.unlearned)
             notes.update(predictor.notes)
             columns = predictor.columns(
                 encoded_of(encoded, chosen), int(chosen.sum()), level, asked[chosen].since_entry

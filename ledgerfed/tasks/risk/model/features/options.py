@@ -91,13 +91,17 @@ class RiskOptions:
                     )
 
     def with_noise(self) -> RiskOptions:
-        """Return the choices under differential privacy: no regime is sought, as that would read outcomes."""
+        """Return the choices under differential privacy.
+
+        No regime is sought, as that would read outcomes. There are no site intercepts, through which one
+        patient would change what all others of the site add.
+        """
         if self.interactions:
             raise InvalidValueError(
                 "interactions publish thresholds from the members' cases, which epsilon does not cover; "
                 "leave one out"
             )
-        return replace(self, regime=NONE) if self.regime == AUTO else self
+        return replace(self, site_intercepts=False, regime=NONE if self.regime == AUTO else self.regime)
 
     @property
     def is_plain(self) -> bool:

@@ -38,7 +38,7 @@ def held_out(cohort: Cohort, rows: RiskRows, basis: RiskBasis, shared: SharedMod
     if not weight:  # the model has none of these cases
         return log_odds
     gap = open_gap(cohort.rules)
-    site_offset, site_variance = site_intercept(rows, basis, shared.theta, cohort.units, gap)
+    site_offset, site_variance = site_intercept(rows, basis, shared.theta, cohort.units, gap, cohort.rules)
     for fold in np.unique(cohort.fold):
         in_fold = cohort.fold == fold
         fold_rows = rows[in_fold]

@@ -29,7 +29,7 @@ from ledgerfed.tasks.risk.model.cases.units import modality_of_columns
 from ledgerfed.tasks.risk.model.imputation import completed, own_cross_products
 from ledgerfed.tasks.risk.model.likelihood import INTERCEPT_RIDGE, RiskRows
 from ledgerfed.tasks.risk.model.newton import BASELINE_PRIOR
-from ledgerfed.tasks.risk.model.shared_model import SharedModel, in_floats
+from ledgerfed.tasks.risk.model.shared_model import SharedModel, calibrated, in_floats
 
 FEWEST_CASES: Final = 20
 INFORMING: Final = 5
@@ -77,6 +77,8 @@ class OwnEstimate(SharedModel):
 
 def with_estimated_precision(basis: RiskBasis, model: GlobalModel, fit: Fit, cohort: Cohort) -> SharedModel:
     """Return the model with its own precision, or else with that which a member's cases estimate."""
+    if fit.information is None and basis.site_intercepts and cohort.rules.frees_site_intercepts:
+        return calibrated(model, fit)
     shared = in_floats(model)
     if fit.information is None or not len(cohort):
         return shared

@@ -22,7 +22,7 @@ from ledgerfed.tasks.risk.model.measures.certified_risks import certified_log_od
 from ledgerfed.tasks.risk.model.measures.measuring import MeasuredCases, measured_cases
 from ledgerfed.tasks.risk.model.measures.time_alone import has_recurring_cases, own_time_alone
 from ledgerfed.tasks.risk.model.measures.validation import held_out
-from ledgerfed.tasks.risk.model.newton import SITE_VARIANCE
+from ledgerfed.tasks.risk.model.newton import EARLIER_VARIANCE
 from ledgerfed.tasks.risk.model.personalisation.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.personalisation.model_kinds import CERTIFIED, FEDERATED, KIND, LOCAL, kind_of
 from ledgerfed.tasks.risk.model.personalisation.own_information import assumed_fit, with_estimated_precision
@@ -82,7 +82,10 @@ def blend(
         X = X * overlap.factors(basis, cohort.design)
     rows = cohort.rows(basis, X)
     federated = held_out(cohort, rows, basis, shared, weight)
-    offset, variance = own_offset(cohort, rows, federated, design_effect, always=basis.site_intercepts)
+    is_kept_whole = basis.site_intercepts and not cohort.rules.frees_site_intercepts
+    offset, variance = own_offset(
+        cohort, rows, federated, design_effect, always=is_kept_whole, may_differ=basis.site_intercepts
+    )
 
     def mix_log_odds(share: float) -> Floats:
         return (1 - share) * (federated + offset) + share * local.held_out
@@ -171,10 +174,19 @@ def own_comparison(
 
 
 def own_offset(
-    cohort: Cohort, rows: RiskRows, log_odds: Floats, design_effect: float, *, always: bool
+    cohort: Cohort,
+    rows: RiskRows,
+    log_odds: Floats,
+    design_effect: float,
+    *,
+    always: bool,
+    may_differ: bool = False,
 ) -> tuple[float, float]:
-    """Return the intercept that a member's cases support beside `log_odds` [n, K], and its variance."""
-    ridge = 1 / SITE_VARIANCE if always else INTERCEPT_RIDGE
+    """Return the intercept that a member's cases support beside `log_odds` [n, K], and its variance.
+
+    It is shrunk unless it is `always` taken. Where sites `may_differ`, shrinking makes it no more certain.
+    """
+    ridge = 1 / EARLIER_VARIANCE if always else INTERCEPT_RIDGE
     offset, precision = rows.offset(log_odds, ridge)
 
     # In a member without events the precision vanishes at the estimate, so it is taken on the way there.
@@ -193,4 +205,4 @@ def own_offset(
     if always:
         return offset, variance
     shrinkage = max(0.0, 1 - DOUBT * variance / max(offset**2, _LEAST_DIVISOR))
-    return shrinkage * offset, shrinkage * variance
+    return shrinkage * offset, variance if may_differ else shrinkage * variance

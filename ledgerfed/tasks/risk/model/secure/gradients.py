@@ -6,9 +6,9 @@ Rules:
 - every number that follows from the member's events has new noise in each sum, so that the sums with and
   without a member do not show its events. Only the first fit's total of events is exact;
 - a gradient is clipped to CLIP reaches, and both get noise of NOISE. That is no differential privacy;
-- the features are fitted beside a member's own intercept, if it has one. From rules 10 on, those in which it
-  is UNLIKE the others are fitted beside the common one, unless the founder asks for `site_intercepts`. So the
-  slopes also explain why event rates differ between members, as on pooled rows;
+- the features are fitted beside a member's own intercept, if it has one. Without `site_intercepts`, from
+  rules 10 on, those in which it is UNLIKE the others are fitted beside the common one. So the slopes then
+  also explain why event rates differ between members, as on pooled rows;
 - a modality that a case lacks is filled in from the member's other cases;
 - in a fit with a whitening, directions and gradients are those of the whitened columns;
 - a vote has three significant bits.
@@ -43,7 +43,7 @@ from ledgerfed.tasks.risk.model.cases.units import Design, first_statistic_colum
 from ledgerfed.tasks.risk.model.imputation import impute_locally
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.measures.validation import design_effect_in
-from ledgerfed.tasks.risk.model.newton import site_intercept
+from ledgerfed.tasks.risk.model.newton import profile_residuals, site_intercept
 from ledgerfed.tasks.risk.model.secure.sketch import in_whitened, sketch_of
 
 CLIP: Final = 0.6
@@ -138,8 +138,8 @@ def gradient_of(
     residuals, weights = rows.residuals(log_odds)
 
     # 1. Take the features' gradient beside the member's own intercept, which is 0 if it has none.
-    site_offset, _ = site_intercept(rows, basis, theta, cohort.units)
-    site_residuals, _ = rows.residuals(log_odds + site_offset)
+    site_offset, _ = site_intercept(rows, basis, theta, cohort.units, rules=cohort.rules)
+    site_residuals, _ = profile_residuals(rows, basis, log_odds + site_offset, cohort.rules)
     gradient = in_whitened(share * site_residuals.sum(1) @ rows.X, whitening)
     clip_radius = CLIP * allowed.reach(features) / ONE * np.sqrt(features)
 

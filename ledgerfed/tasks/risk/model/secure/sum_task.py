@@ -129,7 +129,7 @@ def update_of(batch: Cohort, basis: RiskBasis, before: BatchStart) -> tuple[int,
     # 2. Take the gradient and the information.
     whitening = _make_whitening(plan)
     if plan.weight:
-        step = newton_step(rows, basis, shared.theta, batch.units)
+        step = newton_step(rows, basis, shared.theta, batch.units, rules=rules_of(before.config))
         gradient = step.moment - step.information @ shared.theta
         information = step.information
         intercept_row = whitening.metric[-1]
