@@ -100,13 +100,13 @@ def short_follow_up(rng: Generator, sites: Sites) -> dict[str, Covered]:
 
 
 def risk_model(rng: Generator, sites: Sites, privacy: str) -> dict[str, Covered]:
-    """A fit with its ridge and `site_intercepts`; nothing of a risk model is rounded for a release."""
+    """A fit with the defaults; nothing of a risk model is rounded for a release."""
     table = sites.patients(rng, (100,) * 4)
     table = table.assign(y=rng.binomial(1, expit(EFFECT * table.a + sites.risk[table.index] - 0.5)))
     senders = (pd.crosstab(table.member.to_numpy(), table.y.to_numpy()).min(axis=1) >= 5).sum()
     if privacy == "open" and senders < 3:  # refused, so it shows no interval
         return {EXACT: {}}
-    fed = lf.simulate_risk(table.reset_index(drop=True), privacy=privacy, site_intercepts=True)
+    fed = lf.simulate_risk(table.reset_index(drop=True), privacy=privacy)
     ratios = fed.coefficients().set_index("feature")
     a, b = sites.offsets[0] + (1, 0)
     new = pd.DataFrame({"unique_id": ["new"], "member": ["site-0"], "a": [a], "b": [b]})

@@ -102,6 +102,9 @@ class CohortRules:
             the features.
         steadies_own_model: in a risk federation, a member's own model standardises flags too, and has the
             posterior mean of the ridge penalty; otherwise the penalty with the least cross-validated loss.
+        frees_site_intercepts: a risk model's site intercepts have a wide prior and no bias at small sites,
+            and results withhold the odds ratios and risks that its fit cannot give; otherwise the prior is
+            standard normal, and they give them.
     """
 
     fits_unlike_sites: bool = False
@@ -109,6 +112,7 @@ class CohortRules:
     keeps_other_populations: bool = False
     fits_between_sites: bool = False
     steadies_own_model: bool = False
+    frees_site_intercepts: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -362,6 +366,7 @@ RULES_13: Final = replace(
     version=13,
     sums_whole_years=True,
     starts_without_echo=True,
+    frees_site_intercepts=True,
     guards_pairs=True,
     screens_cells=True,
     compares_within_sites=True,

@@ -1,6 +1,7 @@
 """Logistic regression and LightGBM on obvious features, with none of ledgerfed's encoders or fitting.
 
-Five folds by group choose the ridge and the number of trees, from the training cases alone.
+Five folds by group choose the ridge and the number of trees, from the training cases alone. Pooled logistic
+regression has an intercept for each member, and predicts with one that fits their overall event rate.
 """
 
 from __future__ import annotations
@@ -8,6 +9,7 @@ from __future__ import annotations
 import numpy as np
 import numpy.typing as npt
 import pandas as pd
+from scipy.optimize import brentq
 from scipy.special import expit
 
 from benchmarks.risk.machine_data import MachineSet
@@ -16,6 +18,8 @@ from ledgerfed.data.series.arrays import Floats
 
 RIDGES = np.logspace(3, -3, 13)
 FOLDS = 5
+SITE_RIDGE = 1 / 16
+"""Keeps the intercept of a member without events finite."""
 TREES = {"learning_rate": 0.07, "num_leaves": 12, "min_data_in_leaf": 10, "lambda_l2": 3, "max_bin": 63}
 
 Integers = npt.NDArray[np.int64]
@@ -82,24 +86,41 @@ def with_indicators(data: MachineSet) -> list[Floats]:
 def logistic(X: Floats, cases: pd.DataFrame, tests: Floats) -> Floats:
     """Return the tests' risks under the ridge with the least cross-validated log loss."""
     y, fold = cases.y.to_numpy(float), folds_of(cases)
+    sites = pd.get_dummies(cases.member).to_numpy(float)
     held_out = np.zeros((len(RIDGES), len(y)))
     for k in np.unique(fold):
-        held_out[:, fold == k] = ridge_path(X[fold != k], y[fold != k], X[fold == k])
-    return np.asarray(ridge_path(X, y, tests)[np.argmin([log_loss(y, risk) for risk in held_out])])
+        is_out = fold == k
+        held_out[:, is_out] = ridge_path(X[~is_out], sites[~is_out], y[~is_out], X[is_out], sites[is_out])
+    return np.asarray(ridge_path(X, sites, y, tests)[np.argmin([log_loss(y, risk) for risk in held_out])])
 
 
-def ridge_path(X: Floats, y: Floats, tests: Floats) -> Floats:
-    """Return the risks [RIDGES, tests] of logistic regression on standardised columns, cut at four SDs."""
+def ridge_path(X: Floats, sites: Floats, y: Floats, tests: Floats, test_sites: Floats | None = None) -> Floats:
+    """Return the risks [RIDGES, tests] of logistic regression on standardised columns, cut at four SDs.
+
+    `sites` has a 0/1 column for each member. Without `test_sites`, the tests are of no particular one.
+    """
     centre, scale = X.mean(0), X.std(0)
     scale = np.where(scale > 1e-9, scale, np.inf)
     design, asked = (
         np.c_[np.ones(len(rows)), np.clip((rows - centre) / scale, -4, 4)] for rows in (X, tests)
     )
-    theta, risks = np.zeros(design.shape[1]), []
+    width = design.shape[1]
+    theta, risks = np.zeros(width + sites.shape[1]), []
     for ridge in RIDGES:
-        theta = newton(design, y, np.r_[1e-6, np.full(X.shape[1], ridge)], theta)
-        risks.append(expit(asked @ theta))
+        penalty = np.r_[1e-6, np.full(X.shape[1], ridge), np.full(sites.shape[1], SITE_RIDGE)]
+        theta = newton(np.c_[design, sites], y, penalty, theta)
+        if test_sites is None:
+            offset = overall_offset(design @ theta[:width], y)
+        else:
+            offset = test_sites @ theta[width:]
+        risks.append(expit(asked @ theta[:width] + offset))
     return np.array(risks)
+
+
+def overall_offset(log_odds: Floats, y: Floats) -> float:
+    """Return what must be added to the log odds for the mean risk to be the event rate."""
+    rate = np.clip(y.mean(), 1e-6, 1 - 1e-6)
+    return float(brentq(lambda offset: expit(log_odds + offset).mean() - rate, -1000, 1000))
 
 
 def newton(design: Floats, y: Floats, penalty: Floats, theta: Floats) -> Floats:

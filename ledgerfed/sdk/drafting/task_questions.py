@@ -54,7 +54,7 @@ TASK_QUESTIONS: Final = {
             Question("horizon", "Within", Ask.NUMBER),
         ),
         settings=(
-            _yes_or_no("site_intercepts", "A base rate for each site", "By default, unless there is noise."),
+            _yes_or_no("site_intercepts", "A base rate for each site", "By default; odds ratios need it."),
             _yes_or_no("nonlinear", "Nonlinear effects", "By default, where held-out data support them."),
             _yes_or_no("interactions", "Rules from boosted trees", "Their thresholds become public."),
             Question(

@@ -49,6 +49,8 @@ def proposed(
     options = with_modalities(RiskOptions(outcome=decisions_of(founder).target, **plan), modalities)
     if (privacy := founder.decisions.privacy) is not None and privacy.epsilon is not None:
         options = options.with_noise()
+    elif privacy is not None and not decisions_of(founder).by_descent:
+        options = options.in_one_pass()
     data = risk_data(founder.source, founder.places)
     basis, notes = propose_basis(
         data,

@@ -65,10 +65,10 @@ def risk_founder(request: Request) -> Founder:
     plan, privacy = RiskPlan(**given_for(RiskPlan, options)), request.privacy
     if privacy is not None:
         refuse_open_limits(options)
-    if privacy is not None and privacy.epsilon is not None:  # so that the founder's file says what holds
-        plan = replace(plan, site_intercepts=False)
     has_own_sums = privacy is not None and bool(privacy.batches or privacy.epsilon)
     require_fit(options.get("fit"), is_hidden=privacy is not None, has_own_sums=has_own_sums)
+    if has_own_sums or options.get("fit") == ONE_PASS:  # so that the founder's file says what holds
+        plan = replace(plan, site_intercepts=False)
     usual_name = "risk" if target == "y" else name_after(target)
     has_plain_sums = privacy is not None and privacy.epsilon is None
     decisions = RiskDecisions(

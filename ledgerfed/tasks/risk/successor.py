@@ -94,8 +94,9 @@ def _plan(earlier: RiskDecisions, options: Mapping[str, Any], *, lacks_regime: b
     could_bend = any(not column.flag for column in basis.columns) and basis.is_penalised
     kept["nonlinear"] = _bends(basis) or not could_bend
     kept["regime"] = AUTO if lacks_regime else regime_setting(basis.points)
-    was_chosen = earlier.rules is not None and numbered_rules(earlier.rules).frees_site_intercepts
-    if not was_chosen:  # one intercept for all sites was the default then
+    # One intercept for all sites was the default of earlier rules, and a fit in one pass has no choice.
+    was_default = earlier.rules is None or not numbered_rules(earlier.rules).frees_site_intercepts
+    if was_default or (earlier.privacy is not None and not earlier.by_descent):
         del kept["site_intercepts"]
     if options.get("horizon", basis.horizon) != basis.horizon:
         del kept["every"]

@@ -21,7 +21,7 @@ terms = cache(noise_terms)
 @cache
 def hospitals(members=7, each=300, seed=0):
     """Return the basis, and each hospital's cohort."""
-    return cohorts(*sites(members, each, seed))
+    return cohorts(*sites(members, each, seed), site_intercepts=False)
 
 
 def configuration(basis, epsilon=8.0, members=7):

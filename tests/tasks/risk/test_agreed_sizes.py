@@ -34,8 +34,9 @@ def test_only_a_descent_from_rules_10_on_has_sizes(clinics):
     config = Hidden().configuration(*clinics)
     assert (config.rules, config.sizes) == (RULES.version, (1024,) * 4)
     assert FederationConfig.from_bytes(config.to_bytes()) == config
+    basis, members = clinics
     for other in (Hidden(one_pass=True), Hidden(noise_terms(8.0, None))):
-        assert "sizes" not in other.configuration(*clinics).document()
+        assert "sizes" not in other.configuration(replace(basis, site_intercepts=False), members).document()
     with pytest.raises(InvalidValueError, match="fitted by descent under rules 10"):
         replace(config, rules=9)
     with pytest.raises(second_verifier().BROKEN, match="a descent under rules 10"):

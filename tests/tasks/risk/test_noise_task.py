@@ -163,7 +163,7 @@ def test_a_hazard_from_an_event_log_is_calibrated():
     life, watched = rng.exponential(100 * np.exp(-wear)), rng.uniform(10, 60, n)
     log = pd.DataFrame({"unique_id": range(n), "ds": np.minimum(life, watched), "y": 1 * (life < watched)})
     data = RiskData(log, {"machines": pd.DataFrame({"unique_id": range(n), "wear": wear})})
-    basis, _ = propose_basis(data, RiskOptions(horizon=10, every=5), Work())
+    basis, _ = propose_basis(data, RiskOptions(horizon=10, every=5).with_noise(), Work())
     whole = read_cohort(data, basis)
     run = finished(basis, [whole[whole.unit % 4 == k] for k in range(4)])
     risk = risk_of(whole.rows(basis).log_odds(in_floats(run.models[-1]).theta))

@@ -60,7 +60,9 @@ def test_odds_ratios_have_intervals_only_where_a_members_cases_inform_them(fed):
 
 
 def test_a_simulation_takes_intervals_from_a_member_that_has_all_modalities(fed):
-    assert fed.coefficients().lower.notna().all()
+    found = fed.coefficients().set_index("feature")
+    assert found.lower[found.withheld == ""].notna().all()
+    assert found.lower.notna()["sodium"]
 
 
 @pytest.mark.slow
@@ -90,8 +92,10 @@ def test_a_simulation_of_small_members_says_why_its_risks_have_no_intervals():
         assert fed.predict()["risk-lo-95"].isna().all()
 
 
-def test_a_simulation_says_that_a_wholly_missing_modality_is_not_adjusted_for(fed):
-    assert any("cannot fill 'labs' in" in note for note in fed.notes)
+def test_a_simulation_withholds_what_a_wholly_missing_modality_is_not_adjusted_for(fed):
+    withheld = fed.coefficients().set_index("feature").withheld
+    assert (withheld["pulse"], withheld["age"]) == ("unadjusted", "")
+    assert any("members that lack a modality" in note and "'pulse'" in note for note in fed.notes)
 
 
 @pytest.mark.slow

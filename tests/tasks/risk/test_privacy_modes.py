@@ -106,6 +106,7 @@ def test_opposite_event_rates_do_not_stall_a_descent(tmp_path):
 @pytest.mark.parametrize(("rules", "intercept"), [(RULES_9, np.log(1 / 4)), (RULES_10, 0)])
 def test_an_open_update_with_a_quarter_of_the_odds_keeps_the_common_intercept(rules, intercept):
     basis, cohort = partner(ADULTS, ADULTS)
+    basis = replace(basis, site_intercepts=False)
     own, _ = site_intercept(cohort.rows(basis), basis, np.zeros(2), CASES, open_gap(rules))
     assert own == pytest.approx(intercept, abs=0.05)
 

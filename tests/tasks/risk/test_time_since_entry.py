@@ -171,7 +171,8 @@ def test_a_stored_basis_keeps_its_bytes_and_its_cases():
 def test_an_update_does_not_hold_the_row_of_the_longest_survivor():
     ids = [*range(40)]
     log = {"unique_id": ids, "ds": [*np.linspace(1, 18, 39), 300], "y": np.arange(40) % 2}
-    basis, _, cohort = cases_of(log, {"unique_id": ids, "x": [*np.linspace(-1, 1, 39), 3]}, ridge=0)
+    table = {"unique_id": ids, "x": [*np.linspace(-1, 1, 39), 3]}
+    basis, _, cohort = cases_of(log, table, ridge=0, site_intercepts=False)
     rows, theta = cohort.rows(basis), np.zeros(basis.width)
     whole = newton_step(rows, basis, theta, 40)
     sent = newton_step(rows, basis, theta, 40, masked_terms(rows, cohort.unit, basis))

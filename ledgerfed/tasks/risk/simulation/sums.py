@@ -26,6 +26,7 @@ from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.tasks.risk.model.cases.cohort import Cohort
+from ledgerfed.tasks.risk.model.features.options import RiskOptions
 from ledgerfed.tasks.risk.model.secure.noise import noise_terms
 from ledgerfed.tasks.risk.noise_defaults import with_noise
 from ledgerfed.tasks.risk.options import ONE_PASS, require_fit
@@ -73,6 +74,12 @@ class Hidden:
         if batches is not None:
             return cls(one_pass=True, batches=SecureSettings(batches=batches).batches)
         return cls(one_pass=fit == ONE_PASS) if is_hidden else None
+
+    def restricted(self, options: RiskOptions) -> RiskOptions:
+        """Return the founder's choices as far as these sums allow them."""
+        if self.noise:
+            return options.with_noise()
+        return options.in_one_pass() if self.one_pass else options
 
     def configuration(self, basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> FederationConfig:
         """Return a founder's default configuration, with bounds that are made for the `usual_size`."""

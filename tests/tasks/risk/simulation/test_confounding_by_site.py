@@ -20,7 +20,18 @@ from ledgerfed.results.risk.figures import RiskFigures, RiskRound
 from ledgerfed.tasks.risk.model.newton import newton_step, site_intercept
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
-TABLE = unlike_sites(1, 6, 150)
+
+
+def confounded_table():
+    """Six sites with ever more events, at which the inert assay reads ever higher."""
+    rng, level = np.random.default_rng(0), np.repeat(np.linspace(-1, 1, 6), 150)
+    assay, marker, age = rng.normal(size=(3, len(level)))
+    table = pd.DataFrame({"assay": assay + level, "marker": marker, "age": 60 + 10 * age})
+    y = rng.binomial(1, expit(level + 0.6 * marker + 0.5 * age - 0.7))
+    return table.assign(member=np.repeat([f"site-{number}" for number in range(6)], 150), y=y)
+
+
+TABLE = confounded_table()
 
 
 def ratios(fed):
@@ -85,7 +96,7 @@ def test_a_study_of_earlier_rules_keeps_its_prior(rules, variance):
 def test_a_fit_that_cannot_estimate_effects_predicts_and_shows_no_odds_ratio(table, options, why):
     fed = lf.simulate_risk(table, **options)
     found = fed.coefficients()
-    assert fed.basis.site_intercepts == (why != "noise")
+    assert fed.basis.site_intercepts == (why == "small sites")
     assert set(found.withheld) == {why}
     assert found[["odds_ratio", "lower", "upper", "std_error"]].isna().all(axis=None)
     assert fed.predict(table.drop(columns="y")).risk.notna().all()

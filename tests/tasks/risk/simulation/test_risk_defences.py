@@ -164,7 +164,7 @@ def test_members_with_too_few_events_share_one_line_that_names_the_selection():
     assert fed.cases().why.tolist() == [""] * 8 + ["too few events"] * 16
     (public,) = notes_on(Ledger(fed).published())
     assert public.startswith("16 of 24 members sent nothing: member 8, ")
-    assert "selects on the outcome" in public
+    assert "The model is fitted to the others' cases" in public
 
 
 @pytest.mark.slow

@@ -110,18 +110,20 @@ def test_a_founder_states_its_size_which_needs_rules_9():
         replace(config, rules=8)
 
 
-def test_the_mean_risk_fits_all_members_and_one_with_its_own_intercept_is_named():
+@pytest.mark.parametrize("site_intercepts", [True, False])
+def test_the_mean_risk_fits_all_members_and_one_that_alone_has_its_own_intercept_is_named(site_intercepts):
     outcomes, tables = patients("aaaa", shifts=[5, 0, 0, 0])
-    fed = trained((outcomes, tables))
+    fed = trained((outcomes, tables), site_intercepts=site_intercepts)
     assert fed.predict(outcomes[["unique_id"]]).risk.mean() == pytest.approx(outcomes.y.mean(), abs=0.03)
-    assert any("site intercept" in note and "'m00'" in note for note in fed.notes)
+    assert any("site intercept" in note and "'m00'" in note for note in fed.notes) != site_intercepts
 
 
-def test_the_mean_risk_fits_all_members_under_secure_aggregation_too():
+@pytest.mark.parametrize("site_intercepts", [True, False])
+def test_the_mean_risk_fits_all_members_under_secure_aggregation_too(site_intercepts):
     outcomes, tables = patients("aaaa", shifts=[3, 0, 0, 0])
-    fed = trained((outcomes, tables), privacy="secure-sum")
+    fed = trained((outcomes, tables), privacy="secure-sum", site_intercepts=site_intercepts)
     assert fed.predict(outcomes[["unique_id"]]).risk.mean() == pytest.approx(outcomes.y.mean(), abs=0.03)
-    assert any("event rates differ" in note for note in fed.notes)
+    assert any("event rates differ" in note for note in fed.notes) != site_intercepts
 
 
 def test_only_the_one_member_with_two_modalities_together_bridges_them():

@@ -103,6 +103,10 @@ class RiskOptions:
             )
         return replace(self, site_intercepts=False, regime=NONE if self.regime == AUTO else self.regime)
 
+    def in_one_pass(self) -> RiskOptions:
+        """Return the choices without site intercepts, beside which a liar could move the common one."""
+        return replace(self, site_intercepts=False)
+
     @property
     def is_plain(self) -> bool:
         """Whether the model is the maximum likelihood estimate on the features as they are recorded."""

@@ -47,6 +47,7 @@ from ledgerfed.tasks.risk.model.personalisation.model_kinds import CERTIFIED, KI
 from ledgerfed.tasks.risk.model.personalisation.own_information import FEWEST_CASES, with_estimated_precision
 from ledgerfed.tasks.risk.model.personalisation.personal import blend
 from ledgerfed.tasks.risk.model.predictions.doubtful_values import checked_values, is_mostly_doubtful
+from ledgerfed.tasks.risk.model.predictions.masked_values import withhold_risks
 from ledgerfed.tasks.risk.model.predictions.overlap import Overlap
 from ledgerfed.tasks.risk.model.predictions.reasons import reasons
 from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
@@ -92,6 +93,7 @@ class Predictor:
         own_covariance: that of `own_part` [d, d].
         overlap: the modalities that the model has not seen together.
         labels: if given, even empty, reasons and doubts name features as a page does.
+        unlearned: the positions of the columns whose rare values get no risk (`masked_values`).
     """
 
     basis: RiskBasis
@@ -105,6 +107,7 @@ class Predictor:
     own_covariance: Floats | None = None
     overlap: Overlap = field(default_factory=Overlap)
     labels: Labels | None = None
+    unlearned: tuple[int, ...] = ()
 
     @classmethod
     def of(
@@ -249,7 +252,7 @@ class Predictor:
             f"contribution-{name}": terms[:, column_modalities == position].sum(1)
             for position, name in enumerate(basis.modalities)
         }
-        return {
+        columns = {
             "risk": risk_of(log_odds),
             f"risk-lo-{level:g}": lower,
             f"risk-hi-{level:g}": upper,
@@ -261,6 +264,7 @@ class Predictor:
             **shown_since_entry(basis, since_entry, cases),
             KIND: [self.kind] * cases,
         }
+        return withhold_risks(columns, basis, design, self.unlearned, self.labels)
 
     def risk(self, design: Design, since_entry: Floats | None = None) -> Floats:
         """Return the risks [n] alone."""
