@@ -164,13 +164,11 @@ def test_unclear_roles_are_asked_for_with_the_likely_answers(table, command, lis
     assert listed in ended.err
 
 
-def test_a_follow_up_time_among_the_predictors_is_named_above_the_verdict():
+def test_a_follow_up_time_among_the_predictors_is_refused():
     ended = simulated(BASE.assign(hospital=ROW % 2, time=TIMES, died=Y), f"{RISK} died --member-col hospital")
-    heading, _mode, alarm, _, answer, *_ = ended.out.splitlines()
-    assert f"died = 1 ({Y.sum()} events) in 160 subjects" in heading
-    assert heading.endswith("age, cholesterol, time.")
-    assert alarm.startswith("warning: t.csv: the predictor 'time' seems to be the follow-up time")
-    assert "joining" in answer.lower()
+    assert not ended.out
+    assert "t.csv: the predictor 'time' seems to be the follow-up time" in ended.err
+    assert all(flag in ended.err for flag in ("--time", "--ignore", "--predictors"))
 
 
 @pytest.mark.parametrize(

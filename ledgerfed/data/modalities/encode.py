@@ -13,6 +13,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from ledgerfed.data.modalities.dated_rows import as_known
 from ledgerfed.data.modalities.durations import duration_text
 from ledgerfed.data.modalities.encoder import (
     Cases,
@@ -38,7 +39,7 @@ from ledgerfed.data.modalities.table_encoders.tabular import kept_variables
 from ledgerfed.data.modalities.table_encoders.variables import Variables
 from ledgerfed.display.notes import Note, decisive, distinct, weight_of_loss
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
-from ledgerfed.protocol.encoding import Encoding, Settings
+from ledgerfed.protocol.encoding import KNOWN_BEFORE, Encoding, Settings
 
 _BY_SUFFIX: Final = {"bands": recording_files.SUFFIXES, "image": image_files.SUFFIXES}
 _EVENTS: Final = "events"
@@ -61,9 +62,13 @@ def settle(
     """
     settings = {key: _pinnable(value) for key, value in (chosen or {}).items() if value is not None}
     kind = str(settings.pop("encoder", "") or _default(table, settings, expected))
+    known_before = Options(kind, settings, settings, table).names(KNOWN_BEFORE)
+    settings.pop(KNOWN_BEFORE, None)
     encoder = load_encoder(kind)
     with _one_line(kind, table):
         settings = _pinnable(encoder.settle(_prepared(kind, table, settings), settings))
+        if known_before:
+            settings[KNOWN_BEFORE] = known_before
         return Encoding(name, kind, settings, encoder.weights(settings))
 
 
@@ -76,7 +81,7 @@ def encode(encoding: Encoding, table: ModalityTable, cases: Cases, work: Work = 
     """
     encoder = load_encoder(encoding.encoder)
     require_same_clock(table, table.origin, cases, "the cases")
-    table = _prepared(encoding.encoder, table, encoding.settings)
+    table = as_known(encoding, _prepared(encoding.encoder, table, encoding.settings), cases)
     notes = (*table.notes, *_unmatched(table, cases))
     with _one_line(encoding.encoder, table):
         settings = encoding.settings

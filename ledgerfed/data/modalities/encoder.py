@@ -41,7 +41,7 @@ class Cases:
     is the time since the unit's entry in horizons, for a model whose hazard depends on it. `entry` [n] is
     the time of that entry where a table states it, and not finite elsewhere; only predictions have it.
     `owners` [n] name each case's patient or machine where several units are the rows of one
-    (`repeated_patients`).
+    (`repeated_patients`). `withheld` [n] says why a case of a prediction gets no risk, or is empty.
     """
 
     units: Texts
@@ -51,15 +51,23 @@ class Cases:
     since_entry: Floats | None = None
     entry: Floats | None = None
     owners: Texts | None = None
+    withheld: Texts | None = None
 
     def __len__(self) -> int:
         return len(self.units)
 
     def __getitem__(self, chosen: Flags | npt.NDArray[np.intp]) -> Cases:
         since_entry, entry = (None if one is None else one[chosen] for one in (self.since_entry, self.entry))
-        owners = None if self.owners is None else self.owners[chosen]
+        owners, withheld = (None if one is None else one[chosen] for one in (self.owners, self.withheld))
         return Cases(
-            self.units[chosen], self.times[chosen], self.clock, self.zoned, since_entry, entry, owners
+            self.units[chosen],
+            self.times[chosen],
+            self.clock,
+            self.zoned,
+            since_entry,
+            entry,
+            owners,
+            withheld,
         )
 
     @property

@@ -11,7 +11,7 @@ from ledgerfed.data.modalities.encoder import Clock, ModalityTable
 from ledgerfed.data.modalities.named import names_of
 from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.encoding import Settings
+from ledgerfed.protocol.encoding import KNOWN_BEFORE, Settings
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -25,7 +25,7 @@ class Options:
 
     def __post_init__(self) -> None:
         for key in self.given:
-            if key not in self.known:
+            if key not in (*self.known, KNOWN_BEFORE):
                 raise InvalidValueError(
                     f"{self.table.origin}: the encoder {self.encoder!r} has no setting {key!r}, "
                     f"only {', '.join(self.known)}"

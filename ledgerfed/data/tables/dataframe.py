@@ -126,6 +126,8 @@ def read_series(
     used = tuple(c.column for c in found.covariates if c.known_ahead)
     past = tuple(c.column for c in found.covariates if not c.known_ahead)
     levels = [one for one in levels if one.indicators.keys() <= set(used)]
+    for category in levels:
+        category.require_seen_ahead()
     with_levels = tuple(one.column for one in levels)
     idle = [name for name in others if name not in (*used, *past, *with_levels)]
     static = _static(table, names.series, idle)

@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+from ledgerfed.data.modalities.cases.later_columns import names_follow_up
 from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, Entry
 from ledgerfed.sdk.drafting.answers import Mistakes, number_text, read_number, read_whole_number
@@ -211,6 +212,12 @@ def _write_predictors(
             raise FieldError(f"“{title}” has another role already. Untick it.", *place)
         is_looked_up = codebook is not None and name not in inherited
         levels = find_column(columns, name, *place).levels if is_looked_up else ()
+        # A tick vouches for a predictor, as --predictors does, but whoever ticks all has not meant that.
+        if name not in inherited and not levels and names_follow_up(name):
+            title = columns[name].title if name in columns else name
+            raise FieldError(
+                f"“{title}” seems to be the follow-up time. Untick it, or make it the time.", *place
+            )
         if (levels and are_numbers(levels)) or name in chosen.categories:
             categories.append(name)
     settings = {

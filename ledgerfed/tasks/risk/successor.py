@@ -21,7 +21,7 @@ from ledgerfed.protocol.versions import RULES, numbered_rules
 from ledgerfed.results.risk.feature_words import column_words
 from ledgerfed.tasks.risk.cohort_files import has_attributes
 from ledgerfed.tasks.risk.init import proposal_of, risk_founder
-from ledgerfed.tasks.risk.model.cases.one_table import ATTRIBUTES, attributes_encoding
+from ledgerfed.tasks.risk.model.cases.one_table import ATTRIBUTES, NAMED, attributes_encoding
 from ledgerfed.tasks.risk.model.features.options import regime_setting
 from ledgerfed.tasks.risk.model.predictions.needed_history import history_in_words
 from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan
@@ -124,6 +124,7 @@ def _with_predictors(earlier: ModalitySettings, options: Mapping[str, Any]) -> M
     if added := [name for name in _names(options.get("predictors", ())) if plain(name) not in known]:
         chosen["variables"] += added
         chosen.pop("flags", None)  # found again, among the new predictors too
+    chosen[NAMED] = _names(options.get("predictors", ()))
     return replace(earlier, chosen=chosen | ({"categories": categories} if categories else {}))
 
 

@@ -34,6 +34,7 @@ from ledgerfed.tasks.risk.model.predictions.predict import (
 )
 from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.predictions.since_entry import TrainingEntries, with_entry
+from ledgerfed.tasks.risk.model.predictions.withholding import withhold
 from ledgerfed.tasks.risk.withdrawal.methods import Withdrawing
 from ledgerfed.tasks.transformer.model.risk_ensemble import Ensemble, comparison
 from ledgerfed.tasks.transformer.model.risk_inputs import COHORT_RULES, Examples, RiskNetwork, with_waveforms
@@ -122,9 +123,13 @@ class TransformerRiskMember(Withdrawing):
             self.basis, encoded, len(asked), last.ensemble.left_out, last.ensemble.confirmed
         )
         log = TrainingEntries({}, has_same_ids=not modalities)
-        asked, assumed = with_entry(self.basis, asked, cases, tables, log, (files.id_col, files.time_col))
+        asked = with_entry(self.basis, asked, cases, tables, log, (files.id_col, files.time_col))
         frame = with_short_histories(frame.assign(**columns, **checked), self.basis, tables, asked)
-        notes += [*doubts(self.basis, tables, asked, encoded, last.ensemble.confirmed), *assumed, *left_out]
+        confirmed = last.ensemble.confirmed
+        frame, on_withheld = withhold(
+            frame, self.basis, tables, asked, encoded, confirmed=confirmed, left_out=last.ensemble.left_out
+        )
+        notes += [*doubts(self.basis, tables, asked, encoded, confirmed), *on_withheld, *left_out]
         return Predictions(with_round_and_model(frame, last.round, last.model), tuple(notes))
 
     def predict(

@@ -129,7 +129,7 @@ def test_a_code_that_is_not_pinned_is_named_and_no_other_patient_changes_a_case(
     encoding = settled(units(age=[45, 63, 70, 58]))
     assert "missing" not in encoding.settings
     values, notes = features(units(age=AGES), encoding)
-    assert "999 in 2 rows seems to stand for a missing value, but is used" in notes
+    assert "999 in 2 rows seems to stand for a missing value, and the model's setting" in notes
     assert values.age[1] == features(units(age=[*AGES, 800]), encoding)[0].age[1] == 999
 
 

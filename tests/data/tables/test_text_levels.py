@@ -32,8 +32,10 @@ def test_forecasts_follow_the_levels_of_the_rows_to_come():
     fed = lf.simulate(frame.head(120), h=3, X_df=ahead, privacy="open")
     assert list(fed.forecast()["ledgerfed"]) == pytest.approx([100, 250, 150], rel=0.1)
     other = ahead.assign(promotion=["TV ", "flyer", "radio"])
-    with pytest.warns(UserWarning, match="radio, which no row had in training; counted as 'regular'"):
-        assert list(fed.forecast(X_df=other)["ledgerfed"]) == pytest.approx([250, 150, 100], rel=0.1)
+    with pytest.raises(lf.InvalidValueError, match="radio in the rows to forecast, which no row had"):
+        fed.forecast(X_df=other)
+    usual = other.replace("radio", "regular")
+    assert list(fed.forecast(X_df=usual)["ledgerfed"]) == pytest.approx([250, 150, 100], rel=0.1)
 
 
 @pytest.mark.parametrize(

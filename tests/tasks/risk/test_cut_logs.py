@@ -48,7 +48,7 @@ def test_a_cut_history_gives_the_same_inputs_or_a_doubt(encoder, rows, horizon):
     basis = basis_of(log := log_of(rows, encoder), horizon, encoder=encoder)
     # Steps of 12 rows stay clear of the 5 % by which a first row may be late.
     given, cases, tables = cut(log, [*range(0, rows, 12), rows - 2, rows - 1])
-    cases, _ = with_entry(basis, cases, given, tables, None, tuple(KEYS))
+    cases = with_entry(basis, cases, given, tables, None, tuple(KEYS))
     doubted = with_short_histories(given.assign(doubts=""), basis, tables, cases).doubts != ""
     X = design_of(basis, {"a": encode(basis.encodings[0], tables["a"], cases)}, len(cases)).X
     inputs = np.column_stack([X, cases.since_entry]) if horizon else X

@@ -31,6 +31,7 @@ ROWS = pd.concat(
 LOG = pd.DataFrame({"unique_id": range(18), "ds": LIVES + 1, "y": 1, "member": np.arange(18) % 3})
 WINDOW = "the rows of the last 60 units of ds"
 STATED = f"{WINDOW}, and the unit's entry"
+LATE = "its rows of 'a' begin late; send the older rows, or give its 'entry' if it is new"
 ALL = "all rows since the entry, to compute the features 'change', 'count', 'std'"
 
 
@@ -55,11 +56,13 @@ def rows(first, last=95):
 
 
 def said(basis, tables, **case):
-    """Return the doubt of one case, and the notes."""
+    """Return the doubt of one case, and why it gets no risk."""
     given = pd.DataFrame([{"unique_id": 0, **case}])
     read, cases, frame = asked_cases(given, tables, "unique_id", "ds")
-    cases, notes = with_entry(basis, cases, given, read, None, ("unique_id", "ds"))
-    return with_short_histories(frame.assign(doubts=""), basis, read, cases).doubts[0], notes
+    cases = with_entry(basis, cases, given, read, None, ("unique_id", "ds"))
+    return with_short_histories(frame.assign(doubts=""), basis, read, cases).doubts[0], [
+        *filter(None, cases.withheld)
+    ]
 
 
 @pytest.mark.slow
@@ -69,7 +72,9 @@ def test_the_stated_stretch_gives_the_risk_of_the_whole_log_and_a_shorter_one_a_
     found = fed.predict(pd.DataFrame({"unique_id": [*firsts], "ds": 95, "entry": 1}), {"a": table})
     assert fed.needed_history == {"a": STATED}
     assert found.risk[1] == pytest.approx(found.risk[0], rel=1e-12)
-    assert found.doubts.tolist() == ["", "", f"a: the rows begin at 86, but the model needs {WINDOW}"]
+    assert found.risk.isna().tolist() == [False, False, True]
+    doubt = f"no risk: {LATE}; a: the rows begin at 86, but the model needs {WINDOW}"
+    assert found.doubts.tolist() == ["", "", doubt]
 
 
 @pytest.mark.slow
@@ -101,7 +106,7 @@ def test_a_single_row_and_a_case_without_a_time_are_judged_too():
 
 def test_without_an_entry_a_short_log_that_does_not_begin_at_zero_gets_a_doubt():
     doubt = f"a: the rows begin at 86 (no 'entry' says that the unit is new), but the model needs {WINDOW}"
-    assert said(usual(), {"a": rows(86)}, ds=95) == (doubt, [])
+    assert said(usual(), {"a": rows(86)}, ds=95) == (doubt, [LATE])
     assert said(replace(usual(), knots=(), intervals=4), {"a": rows(36)}, ds=95) == ("", [])
 
 
@@ -160,10 +165,8 @@ def test_dates_and_a_delay():
     assert history_in_words(basis)["a"].startswith("the rows of the last 60 days, counted from 5 days before")
     case = {"ds": pd.Timestamp("2026-04-06"), "entry": pd.Timestamp("2026-01-01")}
     assert [bool(said(basis, {"a": dated(rows(first))}, **case)[0]) for first in (31, 36)] == [False, True]
-    doubt, (note,) = said(basis, {"a": dated(rows(36))}, ds=case["ds"])
-    assert doubt == ""
-    assert "taken for new ones" in note
-    assert "taken for the entry" in said(basis, {"a": dated(rows(30))}, ds=case["ds"])[1][0]
+    assert said(basis, {"a": dated(rows(36))}, ds=case["ds"]) == ("", [LATE])
+    assert "tell no entry" in said(basis, {"a": dated(rows(30))}, ds=case["ds"])[1][0]
     assert said(basis, {"a": dated(rows(1))}, ds=case["ds"]) == ("", [])
 
 

@@ -94,8 +94,8 @@ def test_follow_up_columns_are_named_and_baseline_columns_are_not(time_col, hori
 
 
 @pytest.mark.slow
-def test_a_chosen_predictor_that_leaks_is_warned_of():
-    with pytest.warns(UserWarning, match="the predictor 'DIED_IN_HOSPITAL' seems to be known only after"):
+def test_a_chosen_predictor_that_looks_like_a_leak_is_named():
+    with pytest.warns(UserWarning, match="the study takes 'DIED_IN_HOSPITAL' as known before the outcome"):
         federation = lf.simulate_risk(TRIAL, **ROLES, predictors="age,died_in_hospital")
     assert not any("held out together" in note for note in federation.notes)
 

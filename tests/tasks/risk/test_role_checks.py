@@ -136,7 +136,8 @@ def test_the_end_of_follow_up_and_an_event_with_its_own_time_are_later():
 
 def test_a_node_raises_an_alarm_on_a_follow_up_time_only_if_it_is_a_predictor():
     table = TRIAL.assign(time=TIME)
-    assert "'time' seems to be the follow-up time" in alarms(cohort_at_a_node(table, table).notes)[0]
+    founders = TRIAL.assign(time=np.random.default_rng(1).permutation(TIME))
+    assert "'time' seems to be the follow-up time" in alarms(cohort_at_a_node(founders, table).notes)[0]
     assert not alarms(cohort_at_a_node(TRIAL, table).notes)
 
 

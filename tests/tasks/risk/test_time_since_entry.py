@@ -51,8 +51,8 @@ def test_a_falling_hazard_gives_the_risk_at_entry_and_later():
         assert fed.predict(found.at(time)).risk.mean() == pytest.approx(found.risk(time).mean(), rel=0.2)
     assert fed.predict().risk.tolist() == at_entry.tolist()
     assert fed.predict(found.at(30)).since_entry.eq(30).all()
-    with pytest.warns(UserWarning, match="the times are dates .* so all risks are those at entry"):
-        assert fed.predict(found.at(DAY_0)).risk.tolist() == at_entry.tolist()
+    with pytest.warns(UserWarning, match="no risk for .* its times are dates"):
+        assert fed.predict(found.at(DAY_0)).risk.isna().all()
 
 
 @pytest.mark.slow
@@ -124,8 +124,8 @@ def test_machines_that_are_first_seen_when_old_count_from_the_entry_that_the_log
     risks = fed.predict(found.at(200)[alive])
     assert risks.since_entry.eq(200).all()
     assert risks.risk.mean() == pytest.approx(found.risk(200)[alive].mean(), rel=0.15)
-    with pytest.warns(UserWarning, match="the event log states entries.*give the cases the column 'entry'"):
-        fed.predict(found.at(200)[alive], {"t": table})
+    with pytest.warns(UserWarning, match="the event log states entries.*give the column 'entry'"):
+        assert fed.predict(found.at(200)[alive], {"t": table}).risk.isna().all()
 
 
 def test_a_case_begins_after_news_or_where_the_last_horizon_ends():

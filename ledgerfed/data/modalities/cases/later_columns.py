@@ -51,10 +51,13 @@ _ENDPOINT: Final = (
 )
 _FOLLOW_UP_TIMES: Final = (
     rf"({_ENDPOINT} ?|[fst])?(times?|zeit|tempo|tiempo|temps)( (in )?{_UNITS})?|"
-    rf"{_ENDPOINT} ?(period|duration|(in )?{_UNITS})|"
+    rf"(?!osmo$){_ENDPOINT} ?(period|duration|(in )?{_UNITS})|"
     rf"(time|{_UNITS}) ?(to|until|till|of) ?(last \w+( \w+)?|censor\w*|progression|{_ENDPOINT})( {_UNITS})?|"
     r"surv(ival)?|overall survival|os|[derp]fs|follow ?up|fup?|lenfol|tt[efpr]"
 )
+"""`osmo` is an osmolarity, and not OS in months."""
+_MAY_BE_ANYTHING: Final = r"times?|zeit|tempo|tiempo|temps"
+"""Such a heading may also be that of a loan's term, or of a count."""
 _PERIODS: Final = r"(n )?(days|weeks|months|years|hours)|t|duration|[a-z]{1,2} ?time"
 _AFTERWARDS: Final = rf"{DEATH}|cens(or(ed|ing)?)?|cnsr|[fd]u?stat(us)?|followup|autopsy|rul|after"
 _PERHAPS_AFTERWARDS: Final = (
@@ -65,6 +68,8 @@ _PERHAPS_AFTERWARDS: Final = (
 _PERHAPS_ALONE: Final = r"(.*vital )?status|event|cause|time in hospital|(hospital|icu) days"
 _FEWEST_TIMES: Final = 7
 """With fewer different values, a column counts visits or is a category."""
+_AT_TERM: Final = (36, 41)
+"""Weeks with such a median are those of pregnancies."""
 _SIGNIFICANCE: Final = 0.01
 _CHANCE_OF_A_PART, _CHANCE_OF_PARTS = 0.05, 1e-4
 _NEARLY_ALL: Final = 0.9
@@ -125,9 +130,21 @@ def has_shorter_times(times: Floats, y: Floats) -> bool:
     return bool((auroc(y[known], times[known]) - 0.5) / error < NormalDist().inv_cdf(_SIGNIFICANCE))
 
 
+def names_follow_up(name: str) -> bool:
+    """Return whether a heading is one that follow-up times have."""
+    return is_called(name, _FOLLOW_UP_TIMES)
+
+
+def is_surely_follow_up(name: str, times: Floats, y: Floats) -> bool:
+    """Return whether one of the `LaterColumns.times` is no mere guess from a heading such as `time`."""
+    if is_called(name, "weeks") and _AT_TERM[0] <= np.nanmedian(times) <= _AT_TERM[1]:
+        return False
+    return not is_called(name, _MAY_BE_ANYTHING) or has_shorter_times(times, y)
+
+
 def _is_follow_up_time(frame: pd.DataFrame, name: str, y: Floats) -> bool:
     is_standard = name.upper() == adam.TIME and any(other.upper() == adam.CENSORING for other in frame)
-    is_named = is_standard or is_called(name, _FOLLOW_UP_TIMES)
+    is_named = is_standard or names_follow_up(name)
     if not is_named and not is_called(name, _PERIODS):
         return False
     times = read_cells(frame[name]).numbers

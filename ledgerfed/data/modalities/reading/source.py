@@ -47,6 +47,8 @@ if TYPE_CHECKING:
 
 Data: TypeAlias = "pd.DataFrame | IntoDataFrame | str | Path | Source | Changed | Part"
 """A pandas, polars or pyarrow frame, the path of a file, the URL of a database, or a table that is open."""
+HOURS_APART: Final = "days without hours"
+"""The kind of the note on a table whose hours stand in a column of their own."""
 _OPTIONAL: Final = frozenset(("numeric_value", "text_value"))
 """The columns that a shard of MEDS may lack."""
 
@@ -91,8 +93,8 @@ class Source:
         hours = [other for other, cells in self.frame.items() if is_clock(str(cells.iloc[0]))]
         if not hours or times.clock is not Clock.DATES or (times.values % DAY > 0).any():
             return times
-        note = f"{place} has days only, so a row counts from midnight; write the time in {hours[0]!r} into it"
-        return replace(times, notes=(*times.notes, Note(note, "days without hours")))
+        note = f"{place} has days only; the hours in {hours[0]!r} are not read"
+        return replace(times, notes=(*times.notes, Note(note, HOURS_APART, about=hours[0])))
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -19,6 +19,7 @@ import numpy as np
 import numpy.typing as npt
 
 from ledgerfed.data.modalities.cache import Cache, Numbers
+from ledgerfed.data.modalities.dated_rows import as_known
 from ledgerfed.data.modalities.encoder import Cases, ModalityTable, Work
 from ledgerfed.data.modalities.file_table import file_table
 from ledgerfed.data.modalities.options import Options
@@ -72,7 +73,7 @@ def raw_windows(
         InvalidValueError: a recording cannot be read.
     """
     plan = band_settings(Options(encoding.encoder, SETTINGS, encoding.settings, table))
-    files = file_table(table, plan.column, SUFFIXES, "recordings")
+    files = file_table(as_known(encoding, table, cases), plan.column, SUFFIXES, "recordings")
     recipe = _RECIPE, plan.channels, plan.rate, window.samples, window.decimation, plan.dropouts
     cache = Cache(work.cache, recipe, window.channels * window.samples)
     found = np.zeros((len(cases), window.channels, window.samples), np.float32)

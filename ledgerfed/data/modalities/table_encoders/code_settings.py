@@ -5,23 +5,27 @@ decided once, on the founder's table, and pinned. From then on a cell is read by
 case as in training, and whatever other units or later rows hold.
 
 A member may use a code that the founder does not. So a risk federation also pins `codes_outside`: for each
-variable, the bounds beyond which any usual code is one. A code that neither setting covers is only named.
+variable, the bounds beyond which any usual code is one. A new study refuses a code that neither covers.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from typing import Final
 
 import numpy as np
 
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.reading.column_proposal import FEWEST_BESIDE_CODE
 from ledgerfed.data.modalities.reading.labels import counted, label
+from ledgerfed.data.modalities.reading.other_names import toml_key
 from ledgerfed.data.modalities.table_encoders.variables import Variable, Variables
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.values.missing_codes import CODES, codes_among, is_code
-from ledgerfed.display.notes import Note, decisive, weight_of_loss
+from ledgerfed.display.notes import Note, Weight, weight_of_loss
 from ledgerfed.protocol.encoding import BOUNDS
+
+CODES_AS_VALUES: Final = "codes used as values"
 
 
 def pin_codes(found: Variables, numbers: Sequence[str], options: Options) -> dict[str, dict[str, list[str]]]:
@@ -102,11 +106,14 @@ def without_codes(
         )
     declared_free = codes is not None and not codes
     return values, notes + [
-        decisive(
+        Note(
             f"{place}: {label(code)} in {counted(int(is_code(values, code).sum()), 'row')} seems to stand "
-            "for a missing value, but is used as a measurement, since the model's setting 'missing' "
-            "does not list it; leave these cells empty, or list it as `missing` in your column settings",
-            "codes used as values",
+            "for a missing value, and the model's setting 'missing' does not list it; write "
+            f"{toml_key(variable.name)} = {{missing = [{label(code)}]}} in your column settings, or "
+            "{unit_confirmed = true} if it is measured",
+            CODES_AS_VALUES,
+            Weight.DECISIVE,
+            about=variable.name,
         )
         for code in (() if declared_free else codes_among(values, FEWEST_BESIDE_CODE))
     ]

@@ -11,7 +11,7 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Flags, ModalityTable, Texts
 from ledgerfed.data.modalities.reading.column_proposal import ColumnProposal, Holds, propose_column
 from ledgerfed.data.modalities.reading.labels import Codes, coded, counted, label, listed
-from ledgerfed.data.modalities.reading.other_names import as_missing, renaming, similar_name
+from ledgerfed.data.modalities.reading.other_names import as_missing, renaming, similar_name, toml_key
 from ledgerfed.data.modalities.reading.source import find_name
 from ledgerfed.data.modalities.table_encoders.cells import (
     NO_LEVEL,
@@ -25,11 +25,12 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.data.tables.table import UNNAMED
 from ledgerfed.data.tables.values.numbers import DOTS, ERRORS, is_number, on_errors
-from ledgerfed.display.notes import Note, decisive, on_column, weight_of_loss
+from ledgerfed.display.notes import Note, Weight, decisive, on_column, weight_of_loss
 from ledgerfed.errors import InvalidValueError
 
 UNUSED_COLUMNS: Final = "unused columns"
 """The kind of the note on a table's columns that the model does not use."""
+MIXED_MEASUREMENTS: Final = "mixed measurements"
 _AS_READ: Final = "how a column is read"
 _NO_VARIABLES: Final = "columns that are no variables"
 _LARGEST: Final = 1e100
@@ -229,11 +230,13 @@ def variables_of(table: ModalityTable, pinned: Collection[str] = ()) -> Variable
     categories = [name for name in cells if named[label(name)].is_category()]
     if 0 < len(cells) - len(categories) <= _FEW_COLUMNS and len(categories) <= _FEW_COLUMNS:
         notes += [
-            decisive(
+            Note(
                 f"{table.origin}: rows of one unit and time differ in {name!r}. If it names what was "
-                "measured, all measurements are now mixed in one variable; a long table needs the columns "
-                "'variable' and 'value'",
-                "mixed measurements",
+                "measured, call it 'variable' and the measurements 'value'; if all rows measure the same, "
+                f"write {toml_key(name)} = {{unit_confirmed = true}} in the column settings",
+                MIXED_MEASUREMENTS,
+                Weight.DECISIVE,
+                about=name,
             )
             for name in categories
             if seems_long(table, name)

@@ -4,7 +4,8 @@ Rules:
 - the levels are those of the rows with a value; letter case and surrounding spaces do not matter;
 - the most frequent one is the reference, and each other gets an indicator, such as `promotion=tv`;
 - an empty cell is missing, unless over a twentieth are empty: then that is a level;
-- a level that training has not seen counts as the reference, and a note says so.
+- a level that training has not seen counts as the reference in past rows, with a note. For a row to forecast
+  it is refused, except on a node, which must go on.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ import numpy as np
 from ledgerfed.data.series.arrays import Booleans, Floats, Integers
 from ledgerfed.data.tables.values.numbers import is_number
 from ledgerfed.display.notes import decisive, routine
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import some_of
 
 MOST_LEVELS: Final = 12
@@ -33,6 +35,15 @@ class Levels:
     reference: str
     indicators: Mapping[str, Floats]
     unseen: tuple[str, ...]
+    unseen_ahead: tuple[str, ...] = ()
+
+    def require_seen_ahead(self) -> None:
+        """Raise InvalidValueError if a row to forecast has a level that training has not seen."""
+        if self.unseen_ahead:
+            raise InvalidValueError(
+                f"{self.column!r} has {some_of(self.unseen_ahead)} in the rows to forecast, which no row had "
+                f"in training; write the level that is most like it, such as {self.reference!r}"
+            )
 
     def note(self) -> str:
         """Return a sentence on how the column is used."""
@@ -74,7 +85,8 @@ def levels_of(
     reference, *unseen = [level for level in ranked if level and level not in own] or ["the usual level"]
     missing = empty & ("" not in own)
     indicators = {f"{column}={level}": np.where(missing, np.nan, (names == level)[codes]) for level in own}
-    return Levels(column, reference, indicators, tuple(unseen))
+    ahead = tuple(level for level in unseen if not counts[names == level].any())
+    return Levels(column, reference, indicators, tuple(unseen), ahead)
 
 
 def _to_compare(seen: Sequence[str], empty: Booleans) -> list[str]:

@@ -5,18 +5,18 @@ from __future__ import annotations
 import json
 import warnings
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
 from ledgerfed.data.metrics import expit
 from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.data.modalities.reading.labels import counted, listed
+from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.data.modalities.reading.source import Data
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.source import Source
-from ledgerfed.display.notes import Weight, decisive, distinct, kind_of, weight_of
+from ledgerfed.display.notes import Weight, distinct, weight_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.linked.model.directions import Directions
@@ -28,6 +28,7 @@ from ledgerfed.tasks.risk.model.cases.units import design_of, modality_of_column
 from ledgerfed.tasks.risk.model.cases.withdrawn_cases import for_prediction
 from ledgerfed.tasks.risk.model.predictions.doubtful_values import checked_values
 from ledgerfed.tasks.risk.model.predictions.predict import Predictions, asked_cases, doubts
+from ledgerfed.tasks.risk.model.predictions.withholding import NO_DATA, withhold
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -117,22 +118,11 @@ class LinkedModel:
 
         scores = self.log_odds(design.X)
         columns = {"risk": expit(scores), "score": scores, **self._contributions(design.X)}
-        frame = frame.assign(
-            **{name: np.where(is_unknown, np.nan, values) for name, values in columns.items()},
-            doubts=checked_values(self.basis, encoded, len(found))["doubts"],
-        )
-        notes = [
-            note
-            for note in doubts(self.basis, tables, found, encoded)
-            if kind_of(note) != "cases without data"
-        ]
+        frame = frame.assign(**columns, doubts=checked_values(self.basis, encoded, len(found))["doubts"])
+        lacks = np.where(is_unknown, NO_DATA, "").astype(object)
+        frame, on_withheld = withhold(frame, self.basis, tables, replace(found, withheld=lacks), encoded)
+        notes = [*doubts(self.basis, tables, found, encoded), *on_withheld]
         notes += [*notes_on_absence(self.basis, design, found), *on_withdrawn]
-        if is_unknown.any():
-            text = (
-                f"there is no risk for {counted(int(is_unknown.sum()), 'case')} without any signal by their "
-                f"time, such as {found.units[is_unknown.argmax()]!r}; check their ids and times"
-            )
-            notes.append(decisive(text, "cases without data"))
         return Predictions(frame, tuple(distinct(notes)))
 
     def to_bytes(self) -> bytes:

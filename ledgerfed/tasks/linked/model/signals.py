@@ -8,6 +8,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.modalities.dated_rows import with_date_rule
 from ledgerfed.data.modalities.encode import has_codes_outside, settle
 from ledgerfed.data.modalities.encoder import Cases, Encoded, Flags, Work
 from ledgerfed.data.modalities.reading.labels import listed
@@ -60,6 +61,7 @@ def encode_signals(cases: Cases, tables: Tables, encoders: Encoders, work: Work)
         )
         for name, table in tables.items()
     ]
+    encodings = [with_date_rule(encoding, tables[encoding.name].clock, cases.clock) for encoding in encodings]
     encoded = encode_all(encodings, tables, cases, work)
     marked = [with_indicators(encoding, encoded[encoding.name], cases, None, ()) for encoding in encodings]
     encoded |= _encode_again([new for new in marked if new not in encodings], tables, cases, work)

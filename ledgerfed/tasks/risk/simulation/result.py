@@ -26,7 +26,6 @@ from ledgerfed.tasks.risk.model.cases.units import design_of
 from ledgerfed.tasks.risk.model.measures.case_table import member_table
 from ledgerfed.tasks.risk.model.predictions.needed_history import history_in_words
 from ledgerfed.tasks.risk.model.predictions.predict import doubts, with_round_and_model
-from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
 from ledgerfed.tasks.risk.risk_frame import with_risks_printed
 from ledgerfed.tasks.risk.simulation.by_modality import ByModality, SingleModalities
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
@@ -168,7 +167,7 @@ class RiskSimulation:
             frame = frame.assign(**{self._sites.member_col: members})
         found = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
         rounds = federation.rounds
-        frame = with_short_histories(frame.assign(**found), self.basis, tables, asked)
+        frame = self._sites.served(frame.assign(**found), tables, asked, encoded)
         return with_risks_printed(
             with_round_and_model(frame, rounds.decided[-1].round, to_hex(rounds.model.hash()))
         )

@@ -39,7 +39,9 @@ from ledgerfed.tasks.risk.model.cases.own_settings import OUTCOMES, OwnSettings
 from ledgerfed.tasks.risk.model.data_checks.confirmed_units import Confirmed
 from ledgerfed.tasks.risk.model.features.founding import Survey
 from ledgerfed.tasks.risk.model.predictions.predict import doubts
+from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.predictions.since_entry import TrainingEntries, with_entry
+from ledgerfed.tasks.risk.model.predictions.withholding import withhold
 from ledgerfed.tasks.risk.simulation.kept_tables import KeptTables
 
 
@@ -112,6 +114,10 @@ class Sites:
             encodings=basis.encodings,
         )
         encoded = self._features(tables, found.cases, found.members, modalities or ())
+        if empty := int(np.sum(~np.any([modality.present for modality in encoded.values()], 0))):
+            warn(
+                [f"{found.origin}: the measures include {counted(empty, 'case')} without data by their time"]
+            )
         seen = self._seen(found) if data.has_ids else ()
         warn((*found.notes, *doubts(basis, tables, found.cases, encoded, self.confirmed), *seen))
         return tables, found, encoded
@@ -166,9 +172,20 @@ class Sites:
             found, members, frame = read_cases(cases, member_col=self.member_col, **self._columns)
         log = TrainingEntries.of(self.basis, self.data, has_same_ids=modalities is None)
         columns = (self.data.id_col, self.data.time_col)
-        found, assumed = with_entry(self.basis, found, given=cases, tables=tables, log=log, columns=columns)
-        warn(assumed)
+        found = with_entry(self.basis, found, given=cases, tables=tables, log=log, columns=columns)
         return tables, found, self._features(tables, found, members, modalities or ()), members, frame
+
+    def served(
+        self, predictions: pd.DataFrame, tables: Tables, cases: Cases, encoded: Mapping[str, Encoded]
+    ) -> pd.DataFrame:
+        """Return the predictions with the doubts on short logs, and without the risks that would be wrong."""
+        left_out = {variable for cohort in self.cohorts.values() for variable in cohort.left_out}
+        frame = with_short_histories(predictions, self.basis, tables, cases)
+        frame, notes = withhold(
+            frame, self.basis, tables, cases, encoded, confirmed=self.confirmed, left_out=left_out
+        )
+        warn(notes)
+        return frame
 
     def by_member(self, members: Texts | None, cases: int) -> Iterator[tuple[str | None, Flags]]:
         """Yield each member with its cases; None has those of nobody, or of a site that is no member."""

@@ -14,7 +14,6 @@ import pandas as pd
 from ledgerfed.consensus.finish import Finish
 from ledgerfed.data.modalities.reading.source import Data
 from ledgerfed.data.tables.layout.new_study import new_study
-from ledgerfed.display.notes import alarm
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import checked_count
 from ledgerfed.membership.course_notes import draw_notes, finish_notes
@@ -46,12 +45,13 @@ from ledgerfed.tasks.risk.model.cases.cohort import Cohort
 from ledgerfed.tasks.risk.model.cases.data import RiskData, notes_of
 from ledgerfed.tasks.risk.model.cases.own_settings import OwnSettings
 from ledgerfed.tasks.risk.model.cases.units import design_of
-from ledgerfed.tasks.risk.model.data_checks.checks import leaks, without
+from ledgerfed.tasks.risk.model.data_checks.checks import without
+from ledgerfed.tasks.risk.model.data_checks.faults import require_no_fault
+from ledgerfed.tasks.risk.model.data_checks.follow_up_leakage import leak_notes
 from ledgerfed.tasks.risk.model.features.founding import basis_of, encode_as_pinned, survey
 from ledgerfed.tasks.risk.model.features.options import NONE, RiskOptions
 from ledgerfed.tasks.risk.model.predictions.doubtful_values import checked_values
 from ledgerfed.tasks.risk.model.predictions.predict import doubts, require_round, with_round_and_model
-from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
 from ledgerfed.tasks.risk.risk_frame import with_risks_printed
 from ledgerfed.tasks.risk.simulation.copies import describe_copies, find_copies
 from ledgerfed.tasks.risk.simulation.node_needs import node_needs
@@ -196,10 +196,14 @@ def simulate_risk_transformer(
         name: Examples(network, cohorts[name], selected(waveforms, members[name])) for name in members
     }
     origins = {name: table.origin for name, table in read.tables.items()}
-    doubtful = [*read.outcomes.notes, *leaks(read.outcomes, read.encoded, origins)]
+    doubtful = [*read.outcomes.notes, *leak_notes(linear, read.outcomes, read.encoded, origins)]
     doubtful += [note for cohort in cohorts.values() for note in cohort.notes]
+    require_no_fault(doubtful)
     if copies := find_copies(read):
-        doubtful.append(alarm(f"{describe_copies(copies)}. No held-out gain is valid; keep one of each"))
+        raise InvalidValueError(
+            f"{describe_copies(copies)}, and the Transformer would be measured on subjects that it has learnt; "
+            "keep one of each, or use `simulate_risk`, which holds them out together"
+        )
     warn(doubtful)
 
     def client(own: Examples, seed: int) -> RiskClient:
@@ -362,7 +366,7 @@ class RiskTransformerSimulation:
             frame = frame.assign(**{sites.member_col: members})
         joined = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
         last = self._played.decided[-1]
-        frame = with_short_histories(frame.assign(**joined), sites.basis, tables, asked)
+        frame = sites.served(frame.assign(**joined), tables, asked, encoded)
         return with_risks_printed(with_round_and_model(frame, last.round, to_hex(last.model)))
 
     @one_thread()

@@ -206,7 +206,7 @@ def test_a_case_without_signals_gets_no_risk():
     cases = pd.DataFrame(
         {"unique_id": [DATA.new.unique_id[0], "17", DATA.new.unique_id[1]], "ds": [48, 48, 1]}
     )
-    with pytest.warns(UserWarning, match="no risk for 2 cases without any signal"):
+    with pytest.warns(UserWarning, match="no risk for 2 cases, .* no data by its time"):
         assert model().predict(cases, VITALS).risk.isna().tolist() == [False, True, True]
     with pytest.raises(InvalidValueError, match="no case has a signal"):
         model().predict(cases[2:], VITALS)

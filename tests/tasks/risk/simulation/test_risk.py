@@ -235,10 +235,10 @@ def test_other_units_at_prediction_are_named(fed):
 @pytest.mark.parametrize(
     "leak", [lambda y: 30.0 - 20 * y + np.arange(len(y)) % 7, lambda y: y.where(y == 1) * 2.5]
 )
-def test_a_feature_that_gives_the_outcome_away_is_named(leak):
+def test_a_feature_that_gives_the_outcome_away_is_refused(leak):
     outcomes, tables = sites()
     tables["labs"]["stay"] = leak(outcomes.y)
-    with pytest.warns(UserWarning, match="'labs': 'stay' alone gives the outcome away .* remove it"):
+    with pytest.raises(InvalidValueError, match=r"'labs': 'stay' alone gives the outcome away .* remove it"):
         trained(outcomes, tables)
 
 

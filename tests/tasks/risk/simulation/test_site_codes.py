@@ -1,4 +1,4 @@
-"""Levels and outcomes that a site writes with codes of its own are named, and can be read as the others'."""
+"""Levels and outcomes that a site writes with codes of its own are refused until they are read as the others'."""
 
 import numpy as np
 import pandas as pd
@@ -35,11 +35,12 @@ def clean():
 
 
 @pytest.mark.slow
-def test_a_site_with_other_codes_is_named(clean):
-    male, arm = sorted(coded(fitted(OTHER)), reverse=True)
-    assert "'arm' has other codes at 'B' than" in arm
-    assert "'male' has other codes at 'B' than" in male
-    assert coded(clean) == []
+def test_a_site_with_other_codes_is_refused(clean):
+    for name in ("arm", "male"):
+        with pytest.raises(lf.InvalidValueError, match=f"'{name}' has other codes at 'B' than"):
+            fitted(TRIAL.assign(**{name: OTHER[name]}))
+    confirmed = {"outcomes": {name: {"unit_confirmed": True} for name in ("arm", "male")}}
+    assert coded(fitted(OTHER, columns=confirmed)) == coded(clean) == []
 
 
 def test_the_sites_settings_give_the_model_of_the_same_codes(clean):

@@ -107,10 +107,11 @@ def test_random_members_have_one_auroc():
     assert all(one.auroc == one.auroc_within_sites for one in fed.single_predictors)
 
 
-def test_a_note_on_leakage_gives_both_aurocs():
+def test_the_refusal_of_a_leak_gives_both_aurocs():
     table = by_site(0)
-    notes = lf.simulate_risk(table.assign(b=table.b + 20 * table.y), privacy="open").notes
-    assert any("(AUROC 1.000 pooled, 1.000 within sites)" in note for note in notes)
+    leaking = in_modalities(table.assign(b=table.b + 20 * table.y), lab=["assay", "b"])
+    with pytest.raises(lf.InvalidValueError, match=r"\(AUROC 1.000 pooled, 1.000 within sites\)"):
+        lf.simulate_risk(*leaking, privacy="open")
 
 
 @pytest.mark.slow

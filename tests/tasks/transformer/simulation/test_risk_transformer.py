@@ -70,11 +70,11 @@ def test_a_wrong_argument_is_named(wrong, words):
         lf.simulate_risk_transformer(*lf.load_liver(), "clinic", **wrong)
 
 
-def test_patients_that_two_members_list_give_an_alarm():
+def test_patients_that_two_members_list_are_refused():
     rng = np.random.default_rng(0)
     once = pd.DataFrame(rng.normal(size=(60, 5))).add_prefix("x").assign(y=np.arange(60) % 2)
     table = pd.concat([once, once], ignore_index=True).assign(member=np.arange(120) // 30)
     table["unique_id"] = table.index
     labs = table.drop(columns=["member", "y"])
-    fed = lf.simulate_risk_transformer(table[["unique_id", "member", "y"]], {"labs": labs}, rounds=1)
-    assert any(note.startswith("60 subjects seem to be listed again") for note in fed.notes)
+    with pytest.raises(InvalidValueError, match=r"60 subjects seem to be listed again.* keep one of each"):
+        lf.simulate_risk_transformer(table[["unique_id", "member", "y"]], {"labs": labs}, rounds=1)

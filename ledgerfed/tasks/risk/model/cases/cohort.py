@@ -33,17 +33,20 @@ from ledgerfed.tasks.risk.model.cases.data import (
 from ledgerfed.tasks.risk.model.cases.one_table import split_off_attributes_by_basis
 from ledgerfed.tasks.risk.model.cases.units import Design, design_of
 from ledgerfed.tasks.risk.model.cases.withdrawn_cases import for_training
-from ledgerfed.tasks.risk.model.data_checks.checks import Variable, leaks, without
+from ledgerfed.tasks.risk.model.data_checks.checks import Variable, without
 from ledgerfed.tasks.risk.model.data_checks.confirmed_units import Confirmed, confirmed_ranges
-from ledgerfed.tasks.risk.model.data_checks.follow_up_leakage import follow_up_notes
+from ledgerfed.tasks.risk.model.data_checks.faults import unanswered
+from ledgerfed.tasks.risk.model.data_checks.follow_up_leakage import leak_notes
 from ledgerfed.tasks.risk.model.data_checks.other_units import (
     AS_MISSING,
     counted_as_missing,
     is_suspected,
     measured_variables,
+    unit_fault,
     unit_notes,
 )
 from ledgerfed.tasks.risk.model.data_checks.role_checks import LOG
+from ledgerfed.tasks.risk.model.data_checks.site_differences import misread_flags
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.privacy.row_identity import name_rows_by_content
 
@@ -241,9 +244,9 @@ class EncodedCases:
         if not self.data.has_ids:
             outcomes = name_rows_by_content(outcomes, *encoded.values())
         cohort = cohort_of(basis, outcomes, encoded, origins, confirmed=self.data.confirmed, rules=rules)
-        leak_notes = (*follow_up_notes(basis, outcomes, encoded, origins), *leaks(outcomes, encoded, origins))
-        notes = (*outcomes.notes, *notes_of(encoded), *leak_notes, *cohort.notes)
-        return replace(cohort, notes=notes)
+        findings = (*notes_of(encoded), *leak_notes(basis, outcomes, encoded, origins), *cohort.notes)
+        notes = unanswered((*findings, *misread_flags(encoded, origins)), self.data.confirmed)
+        return replace(cohort, notes=(*outcomes.notes, *notes))
 
 
 def read_cohort(
@@ -294,9 +297,12 @@ def cohort_of(
     left_out = frozenset(level.variable for level in in_other_units)
     suspected = [level for level in checked if level.variable not in left_out and is_suspected(level)]
 
+    faults = {level: unit_fault(level, origins[level.modality]) for level in suspected}
+    unexplained = [level for level in suspected if faults[level] is None]
     notes = [
         *unit_notes(in_other_units, origins, AS_MISSING),
-        *unit_notes(suspected, origins, "Until then it is used as it is"),
+        *filter(None, faults.values()),
+        *unit_notes(unexplained, origins, "Until then it is used as it is"),
     ]
     if merged := merged_note(outcomes.cases.units, "subject"):
         notes.append(f"{outcomes.origin}: {merged}")

@@ -28,6 +28,8 @@ from ledgerfed.tasks.risk.model.cases.data import RiskData
 from ledgerfed.tasks.risk.model.data_checks.role_checks import LogError, RoleChecks
 
 ATTRIBUTES: Final = "attributes"
+NAMED: Final = "named"
+"""The founder's setting with the predictors that it has named, and so vouches for; no encoder gets it."""
 Names = str | Sequence[str] | None
 Encoders = Mapping[str, Mapping[str, Any]]
 
@@ -41,7 +43,7 @@ def attributes_settings(
     Raises:
         InvalidValueError: one of the modalities has the name of the attributes.
     """
-    given = {"variables": predictors, "ignore": ignore, "categories": categories}
+    given = {"variables": predictors, NAMED: predictors, "ignore": ignore, "categories": categories}
     named = {}
     for key, names in given.items():
         if names is None:
@@ -188,7 +190,7 @@ def predictors_of(
     table: ModalityTable, chosen: Mapping[str, Any]
 ) -> tuple[ModalityTable, dict[str, Any], list[str]]:
     """Return the founder's table without what is ignored or no predictor, its settings, and notes."""
-    table, settings = chosen_columns(table, chosen)
+    table, settings = chosen_columns(table, {key: chosen[key] for key in chosen if key != NAMED})
     notes = unusable(table, settings)
     return without_columns(table, [*notes]), settings, [*notes.values()]
 

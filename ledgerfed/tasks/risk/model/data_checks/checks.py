@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Final
 
@@ -13,7 +13,6 @@ from ledgerfed.data.modalities.cases.outcomes import Outcomes
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Scale
 from ledgerfed.data.modalities.reading.labels import Codes
 from ledgerfed.data.series.arrays import Floats, quantiles
-from ledgerfed.display.notes import alarm
 from ledgerfed.protocol.risk.basis import Column
 from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES, decimal, standardised
 
@@ -34,8 +33,6 @@ CLEARLY_POSITIVE: Final = 2
 """A centre that lies more than so many scales from zero is that of values which seldom come near zero."""
 NEAR_ZERO_FACTOR: Final = 10
 """A value that is so many times smaller than such a centre is far out, however few scales away it is."""
-LEAKAGE: Final = "leakage"
-"""The kind of the notes on predictors that give the outcome away."""
 
 
 def leading(modality: Encoded) -> list[tuple[int, Feature]]:
@@ -94,31 +91,23 @@ def without(encoded: Mapping[str, Encoded], variables: Collection[Variable]) -> 
     return blanked
 
 
-def leaks(outcomes: Outcomes, encoded: Mapping[str, Encoded], origins: Mapping[str, str]) -> Iterator[str]:
-    """Yield a line for each variable that, by its value or by being recorded, tells the outcome alone."""
+def leaks(outcomes: Outcomes, modality: Encoded) -> dict[str, str]:
+    """Return the variables that tell the outcome alone, by value or by being recorded, with the evidence."""
     stride = 1 + len(outcomes.y) // MOST_CHECKED
     y = outcomes.y[::stride]
     units = outcomes.cases.clusters[::stride]
     units_in_smaller_class = min(len({*units[y == 0]}), len({*units[y == 1]}))
     if units_in_smaller_class < FEWEST_UNITS:
-        return
-    for name, modality in encoded.items():
-        reported = set[str]()
-        for feature, values in zip(modality.features, modality.values[::stride].T, strict=True):
-            if feature.variable in reported:
-                continue
-            area = separation(y, values)
-            if area >= NEARLY_PERFECT:
-                reported.add(feature.variable)
-                areas = f"AUROC {area:.3f}"
-                if outcomes.members is not None:
-                    sites = np.unique(outcomes.members[::stride], return_inverse=True)[1]
-                    areas += f" pooled, {separation(y, values, sites=sites):.3f} within sites"
-                yield alarm(
-                    f"{origins[name]}: {feature.name!r} alone gives the outcome away ({areas}); if "
-                    f"{feature.variable!r} is not known at prediction time, remove it or correct its ds",
-                    LEAKAGE,
-                )
+        return {}
+    evidence: dict[str, str] = {}
+    for feature, values in zip(modality.features, modality.values[::stride].T, strict=True):
+        if feature.variable not in evidence and (area := separation(y, values)) >= NEARLY_PERFECT:
+            areas = f"AUROC {area:.3f}"
+            if outcomes.members is not None:
+                sites = np.unique(outcomes.members[::stride], return_inverse=True)[1]
+                areas += f" pooled, {separation(y, values, sites=sites):.3f} within sites"
+            evidence[feature.variable] = f"{feature.name!r} alone gives the outcome away ({areas})"
+    return evidence
 
 
 def separation(y: Floats, values: Floats, weights: Floats | None = None, sites: Codes | None = None) -> float:

@@ -1,27 +1,42 @@
-"""Names the predictors in a table of outcomes that were filled in at follow-up, and so tell the outcome.
+"""Names the predictors that were filled in at follow-up, and so tell the outcome.
 
-Some are known by their headings (`modalities.cases.later_columns`), and others by their values. Those need
-not separate all outcomes, as `risk.model.data_checks.checks.leaks` asks: "died in hospital" names only some
-of the dead. A column is suspected if it marks a group that has one outcome almost throughout, far beyond
-chance. A group has one level or value, has the column filled in or empty, or lies beyond a threshold.
+A new study refuses a variable of any table that separates all outcomes (`checks.leaks`), and a column beside
+the outcomes whose heading or layout shows it to be later (`modalities.cases.later_columns`), if it tells.
+
+A column may also mark a group that has one outcome almost throughout, far beyond chance. A group has one
+level or value, has the column filled in or empty, or lies beyond a threshold. Strong predictors do that too,
+as height does for sex, so without such a heading only the user can judge it, and it is not refused.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import Final
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
+from typing import Final, NamedTuple
 
 import numpy as np
 
+from ledgerfed.data.modalities.cases.later_columns import (
+    find_later_columns,
+    is_surely_follow_up,
+)
 from ledgerfed.data.modalities.cases.outcomes import Outcomes
-from ledgerfed.data.modalities.encoder import Encoded
+from ledgerfed.data.modalities.encoder import Clock, Encoded
+from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.data.modalities.table_encoders.categories import MOST_LEVELS
+from ledgerfed.data.modalities.table_encoders.columns import OwnColumns
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.display.notes import alarm
+from ledgerfed.data.tables.layout.headings import plain
+from ledgerfed.display.notes import alarm, decisive
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.encoding import KNOWN_BEFORE
 from ledgerfed.protocol.risk.basis import RiskBasis
-from ledgerfed.tasks.risk.model.cases.one_table import attributes_encoding
-from ledgerfed.tasks.risk.model.data_checks.checks import LEAKAGE
+from ledgerfed.tasks.risk.model.data_checks.checks import leaks, separation
+from ledgerfed.tasks.risk.model.data_checks.faults import LEAKAGE
 
+_OF_FILES: Final = ("bands", "image")
+TELLING: Final = 0.6
+"""Below this AUROC, a column with a suspicious heading hardly flatters a model; most such are innocent."""
 PURITY: Final = 0.97
 """So much of a group has the event; or a group has so many fewer events than the others would suggest."""
 CHANCE: Final = 1e-10
@@ -33,42 +48,105 @@ _LEAST_RATE: Final = 1e-12
 """A rate is kept so far from 0 and 1, so that its logarithms are finite."""
 
 
-def follow_up_notes(
+class Suspects(NamedTuple):
+    """The follow-up `times` and the `others` that a new study refuses, and those of which it is `unsure`."""
+
+    times: list[str]
+    others: list[str]
+    unsure: list[str]
+
+
+def leak_notes(
     basis: RiskBasis, outcomes: Outcomes, encoded: Mapping[str, Encoded], origins: Mapping[str, str]
 ) -> Iterator[str]:
-    """Yield an alarm on a follow-up time among the predictors, and one on all other such columns."""
-    encoding = attributes_encoding(basis.encodings)
-    if encoding is None or encoding.name not in encoded:
-        return
-    attributes = encoded[encoding.name]
-    origin = origins[encoding.name]
-    used = {column.feature for column in basis.columns if column.modality == encoding.name}
-    predictors = {feature.variable for feature in attributes.features if feature.name in used}
+    """Yield an alarm on the predictors that seem to tell the outcome, unless they are `KNOWN_BEFORE` it."""
+    for encoding in basis.encodings:
+        # A recording or an image may well show a fault for certain, and has no column to leave out.
+        if encoding.name not in encoded or encoding.encoder in _OF_FILES:
+            continue
+        modality, origin = encoded[encoding.name], origins[encoding.name]
+        used = {column.feature for column in basis.columns if column.modality == encoding.name}
+        variables = {feature.variable for feature in modality.features if feature.name in used}
+        vouched = {*map(plain, encoding.settings.get(KNOWN_BEFORE, ()))}
+        if known := sorted(name for name in variables if plain(name) in vouched):
+            yield decisive(
+                f"{origin}: the study takes {listed(known)} as known before the outcome", "known before"
+            )
+        variables -= {*known}
 
-    times = [name for name in outcomes.later.times if name in predictors]
-    by_values = [name for name in _find_leaking_columns(outcomes, attributes) if name not in times]
-    others = [name for name in dict.fromkeys([*outcomes.later.others, *by_values]) if name in predictors]
+        if encoding.encoder == OwnColumns.name:
+            yield from _describe_later(find_later(outcomes, modality), variables, origin, basis.horizon)
+            continue
+        for name, evidence in leaks(outcomes, modality).items():
+            if name in variables:
+                yield alarm(
+                    f"{origin}: {evidence}; remove it or correct its times, or, if it is known before, "
+                    f'write {KNOWN_BEFORE} = ["{name}"] in the settings of {encoding.name!r} (`encoders` in '
+                    "Python)",
+                    LEAKAGE,
+                )
+
+
+def find_later(outcomes: Outcomes, attributes: Encoded) -> Suspects:
+    """Return the attributes in a table of outcomes that seem to be known only after the outcome."""
+    features = defaultdict[str, list[Floats]](list)
+    for feature, values in zip(attributes.features, attributes.values.T, strict=True):
+        features[feature.variable].append(values)
+    headed_times = [name for name in outcomes.later.times if name in features]
+    times = [name for name in headed_times if is_surely_follow_up(name, features[name][0], outcomes.y)]
+    pure = _find_leaking_columns(outcomes, attributes)
+
+    headed = [name for name in outcomes.later.others if name in features]
+    telling = [
+        name
+        for name in headed
+        if name in pure or max(separation(outcomes.y, values) for values in features[name]) >= TELLING
+    ]
+    others = [name for name in dict.fromkeys([*telling, *leaks(outcomes, attributes)]) if name not in times]
+    unsure = [name for name in dict.fromkeys([*headed, *pure]) if name not in (*times, *others)]
+    return Suspects(times, others, unsure)
+
+
+def require_prediction_times(outcomes: Outcomes, time_col: str) -> None:
+    """Raise InvalidValueError if the times of cases without a horizon are their follow-up times."""
+    import pandas as pd
+
+    cases = outcomes.cases
+    if cases.clock is not Clock.NUMBERS or len({*cases.clusters}) < len(cases):
+        return
+    could_be = find_later_columns(pd.DataFrame({time_col: cases.times}), None).times
+    if could_be and is_surely_follow_up(time_col, cases.times, outcomes.y):
+        raise InvalidValueError(
+            f"{outcomes.origin}: {time_col!r} seems to be the time to the event or to censoring; give a "
+            "--horizon (`horizon` in Python), or, if it is the time of each prediction, call the column 'ds'"
+        )
+
+
+def _describe_later(later: Suspects, used: Collection[str], origin: str, horizon: str) -> Iterator[str]:
+    """Yield an alarm on a follow-up time among the `used` predictors, and one on all other such columns."""
+    times = [name for name in later.times if name in used]
 
     # Without a horizon, a follow-up time has a remedy of its own: to make a survival model of it.
-    if times and not basis.horizon:
-        time = times.pop(0)
+    if times and not horizon:
         yield alarm(
-            f"{origin}: the predictor {time!r} seems to be the follow-up time, which is known only after the "
-            "outcome and flatters every figure. Name it with --time and give a --horizon, or leave it out "
-            "with --ignore (`time_col`, `horizon` and `ignore` in Python)",
+            f"{origin}: the predictor {times.pop(0)!r} seems to be the follow-up time, which is known only "
+            "after the outcome. Name it with --time and give a --horizon, leave it out with --ignore, or, if "
+            "it is known before, name it in --predictors (`time_col`, `horizon`, `ignore` and `predictors` "
+            "in Python)",
             LEAKAGE,
         )
 
-    names = [*times, *others]
-    if names:
+    for columns, kind in (([*times, *later.others], LEAKAGE), (later.unsure, "possible leakage")):
+        names = [name for name in columns if name in used]
+        if not names:
+            continue
         subject = f"the predictor {names[0]!r} seems"
         if len(names) > 1:
             subject = f"the predictors {', '.join(map(repr, names))} seem"
         yield alarm(
-            f"{origin}: {subject} to be known only after the outcome, and may give it away. If so, leave "
-            "such columns out with --ignore, or name the others with --predictors (`ignore` and "
-            "`predictors` in Python)",
-            LEAKAGE,
+            f"{origin}: {subject} to be known only after the outcome. Leave such columns out with --ignore, "
+            "or name all that are known before in --predictors (`ignore` and `predictors` in Python)",
+            kind,
         )
 
 

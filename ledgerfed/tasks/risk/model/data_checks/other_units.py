@@ -3,7 +3,8 @@
 Rules:
 - a variable is suspected if its median is off by a factor, and too far away for other patients. Most stay in
   use, since the member may run at another operating point;
-- a note suggests a conversion only if it exists (`conversions`), and fits the values;
+- a note suggests a conversion only if it exists (`conversions`), and fits the values. If that is one of the
+  variable's own quantity, and the variable does not count as missing, a new study is refused (`faults`);
 - one that is off by a factor of two (`checks.off_by_a_factor`) counts as missing if a conversion of its own
   quantity fits, or if the factor is GROSS. Where a public range leaves it open whether it is off, the factor
   must be twice that;
@@ -28,7 +29,7 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Encoded, Texts
 from ledgerfed.data.modalities.reading.other_names import toml_key
 from ledgerfed.data.series.arrays import Floats, quantiles
-from ledgerfed.display.notes import decisive
+from ledgerfed.display.notes import Note, Weight, decisive
 from ledgerfed.protocol.risk.basis import Column, RiskBasis, Shape
 from ledgerfed.protocol.versions import CohortRules
 from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES, standardised
@@ -41,6 +42,7 @@ from ledgerfed.tasks.risk.model.data_checks.checks import (
     usual,
 )
 from ledgerfed.tasks.risk.model.data_checks.conversions import TEMPERATURES, Conversion, conversions_of
+from ledgerfed.tasks.risk.model.data_checks.faults import UNIT_IN_USE
 
 AS_MISSING: Final = "Until then it counts as missing here"
 GROSS: Final = 5.0
@@ -321,11 +323,7 @@ def unit_notes(
             yield decisive(f"{origins[level.modality]}: {zeros}", "only zeros")
 
     for name, (first, *others) in by_table.items():
-        sentences = [
-            f"{origins[name]}: {first.name!r} has a median of {first.median:.4g}, and the federation "
-            f"expects about {usual(first.column):.4g}; {_suggest_remedy(first)}. If it has the federation's "
-            f"unit, write {toml_key(first.name)} = {{unit_confirmed = true}} there"
-        ]
+        sentences = [_describe_suspect(first, origins[name])]
         if meanwhile:
             sentences.append(meanwhile)
         if others:
@@ -334,6 +332,21 @@ def unit_notes(
             )
             sentences.append(f"The same holds for {', '.join(medians)}")
         yield decisive(". ".join(sentences), "other units")
+
+
+def unit_fault(level: VariableValues, origin: str) -> Note | None:
+    """Return the finding on a suspect that is in use, if a conversion of its own quantity fits it."""
+    if level.conversion is None or not level.conversion.is_named:
+        return None
+    return Note(_describe_suspect(level, origin), UNIT_IN_USE, Weight.DECISIVE, about=level.name)
+
+
+def _describe_suspect(level: VariableValues, origin: str) -> str:
+    return (
+        f"{origin}: {level.name!r} has a median of {level.median:.4g}, and the federation "
+        f"expects about {usual(level.column):.4g}; {_suggest_remedy(level)}. If it has the federation's "
+        f"unit, write {toml_key(level.name)} = {{unit_confirmed = true}} there"
+    )
 
 
 def _describe_zeros(level: VariableValues, *, is_missing: bool) -> str:

@@ -1,4 +1,4 @@
-"""Names a simulation's site that may use another name or code. It may just differ, so nothing changes."""
+"""Names a site that may use another name or code. Other codes are refused (`faults`)."""
 
 from __future__ import annotations
 
@@ -10,10 +10,11 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Encoded, Flags, Scale
 from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.data.modalities.reading.other_names import renaming, similar_name, toml_key
-from ledgerfed.data.modalities.table_encoders.static import Indicator
+from ledgerfed.data.modalities.table_encoders.static import Indicator, recoded_flags
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.display.notes import decisive
+from ledgerfed.display.notes import Note, Weight, decisive
 from ledgerfed.tasks.risk.model.data_checks.checks import FEWEST_UNITS, leading
+from ledgerfed.tasks.risk.model.data_checks.faults import OTHER_CODES
 
 
 def under_other_names(
@@ -55,6 +56,7 @@ def with_other_codes(
     """Yield a line for each variable of a simulation that some members write with other codes than most.
 
     Such members share no level of a category with most; or everybody has two numbers, and they another pair.
+    Levels that no two members share, such as their wards, are no codes of the same.
     """
     for name, modality in encoded.items():
         for variable, (codes, is_category) in _collect_codes(modality).items():
@@ -71,18 +73,32 @@ def with_other_codes(
             if not is_category and max(map(len, codes_by_member.values())) > 2:
                 continue
 
-            usual, _ = Counter(codes_by_member.values()).most_common(1)[0]
+            usual, with_usual = Counter(codes_by_member.values()).most_common(1)[0]
             if is_category:
                 odd = [member for member, used in codes_by_member.items() if used.isdisjoint(usual)]
             else:
                 odd = [member for member, used in codes_by_member.items() if used != usual]
-            if odd:
-                yield decisive(
+            are_own_levels = is_category and with_usual == 1 and len(codes_by_member) > 2
+            if odd and not are_own_levels:
+                yield Note(
                     f"{origins[name]}: {variable!r} has other codes at {listed(odd)} than at most "
-                    "members, and the model takes them for other values. If they mean the same, say so "
-                    f"in the column settings: {toml_key(variable)} = {{values = {{OWN = USUAL}}}}",
-                    "other codes",
+                    f"members. If they mean the same, write {toml_key(variable)} = {{values = {{OWN = "
+                    "USUAL}} in the column settings, and otherwise {unit_confirmed = true}",
+                    OTHER_CODES,
+                    Weight.DECISIVE,
+                    about=variable,
                 )
+
+
+def misread_flags(encoded: Mapping[str, Encoded], origins: Mapping[str, str]) -> Iterator[str]:
+    """Yield a line for each of the federation's flags that a member writes otherwise, such as 1 and 2."""
+    for name, modality in encoded.items():
+        for variable in recoded_flags(modality):
+            text = (
+                f"{origins[name]}: {variable!r} has other codes than the federation's 0 and 1; write "
+                f"{toml_key(variable)} = {{values = {{OWN = USUAL}}}} in the column settings"
+            )
+            yield Note(text, OTHER_CODES, Weight.DECISIVE, about=variable)
 
 
 def _collect_codes(modality: Encoded) -> dict[str, tuple[Floats, bool]]:

@@ -10,14 +10,27 @@ import numpy as np
 
 from ledgerfed.data.modalities.cases.event_log import default_every
 from ledgerfed.data.modalities.cases.outcomes import Outcomes
+from ledgerfed.data.modalities.dated_rows import find_dated_rows, with_date_rule
 from ledgerfed.data.modalities.durations import clock_of, duration_text, parse_duration
 from ledgerfed.data.modalities.encode import encode, has_codes_outside, settle
-from ledgerfed.data.modalities.encoder import Cases, Clock, Encoded, Feature, Flags, Scale, Work
+from ledgerfed.data.modalities.encoder import (
+    Cases,
+    Clock,
+    Encoded,
+    Feature,
+    Flags,
+    ModalityTable,
+    Scale,
+    Work,
+)
 from ledgerfed.data.modalities.patients.patient_counts import count_patients, number_patients
 from ledgerfed.data.modalities.reading.described import described_table
+from ledgerfed.data.modalities.reading.source import HOURS_APART
 from ledgerfed.data.modalities.table_encoders.static import INDICATORS, indicator_of
+from ledgerfed.data.tables.layout.headings import plain
+from ledgerfed.display.notes import kind_of, subject_of
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.encoding import KNOWN_BEFORE, Encoding
 from ledgerfed.protocol.payload import MAX_WIDTH
 from ledgerfed.protocol.risk.basis import AUTO, FLAG_SCALE, MAX_GROUPS, Column, RiskBasis
 from ledgerfed.tasks.risk.model.baseline import KNOTS
@@ -27,11 +40,13 @@ from ledgerfed.tasks.risk.model.cases.data import (
     Tables,
     encode_all,
     labelled,
+    notes_of,
     read_tables,
     require_known,
 )
 from ledgerfed.tasks.risk.model.cases.event_tables import blank_lacking_lists, expected_in, timelines
 from ledgerfed.tasks.risk.model.cases.one_table import (
+    NAMED,
     attributes_modality,
     predictors_of,
     roles_of,
@@ -40,6 +55,12 @@ from ledgerfed.tasks.risk.model.cases.one_table import (
 )
 from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES, as_range, column_of, decimal
 from ledgerfed.tasks.risk.model.data_checks.checks import LEVELS, leading, off_by_a_factor
+from ledgerfed.tasks.risk.model.data_checks.faults import require_no_fault, unanswered
+from ledgerfed.tasks.risk.model.data_checks.follow_up_leakage import (
+    find_later,
+    leak_notes,
+    require_prediction_times,
+)
 from ledgerfed.tasks.risk.model.features.code_bounds import with_bounds
 from ledgerfed.tasks.risk.model.features.default_indicators import with_indicators
 from ledgerfed.tasks.risk.model.features.default_window import with_steady_statistics, with_window
@@ -100,7 +121,8 @@ def propose_basis(
 
     `basis_of` explains `coarse` and `by_descent`, and `survey` `from_entry`.
     Raises:
-        InvalidValueError: the data cannot be used; or units are missing, and the founder publishes none.
+        InvalidValueError: the data cannot be used, or have a fault (`data_checks.faults`); or units are
+            missing, and the founder publishes none.
     """
     surveyed = survey(data, options, work, from_entry=from_entry)
 
@@ -109,9 +131,11 @@ def propose_basis(
     if publish_units or coarse:
         sources.append(np.ones(len(surveyed.outcomes.y), np.bool_))
     basis, notes = basis_of(surveyed, sources, coarse=coarse, by_descent=by_descent)
+    origins = {name: table.origin for name, table in surveyed.tables.items()}
+    findings = *leak_notes(basis, surveyed.outcomes, surveyed.encoded, origins), *notes_of(surveyed.encoded)
+    require_no_fault(unanswered(findings, data.confirmed))
 
     if options.interactions:
-        origins = {name: table.origin for name, table in surveyed.tables.items()}
         # The founder has no table of its partners' modalities, so these must not be encoded again.
         of_partners = basis.encodings[len(surveyed.encodings) :]
         pinned = encode_as_pinned(replace(surveyed, encodings=(*surveyed.encodings, *of_partners)), basis)
@@ -168,6 +192,10 @@ def survey(
         data, tables, options.outcome, horizon, every, member_col, from_entry=from_entry, encodings=encodings
     )
     cases = outcomes.cases
+    if not horizon:
+        require_prediction_times(outcomes, data.time_col)
+    encodings = tuple(with_date_rule(one, tables[one.name].clock, cases.clock) for one in encodings)
+    _require_hours_read(outcomes, [tables[one.name] for one in encodings if one.dates_next_day])
     if from_entry and not horizon:
         encodings = tuple(
             with_steady_statistics(encoding, tables[encoding.name], chosen.get(encoding.name), cases)
@@ -193,6 +221,14 @@ def survey(
         encoded = {**encoded, **encode_all(changed, changed_tables, cases, work)}
     encoded = blank_lacking_lists(encodings, tables, encoded, cases.units, outcomes.members)
 
+    # 5. Naming a predictor vouches for it. The settings remember that where it looks like a leak.
+    if attributes is not None and (named := options.encoders[attributes].get(NAMED)):
+        vouched = {*map(plain, with_named_columns(roles, {"variables": named}).predictors)}
+        later = find_later(outcomes, encoded[attributes])
+        suspects = (*later.times, *later.others, *later.unsure)
+        known = [name for name in suspects if plain(name) in vouched]
+        encodings = tuple(_with_known(one, known) if one.name == attributes else one for one in encodings)
+
     return Survey(
         options=replace(options, horizon=horizon, every=every),
         tables=tables,
@@ -201,6 +237,23 @@ def survey(
         encoded=encoded,
         notes=tuple(notes),
     )
+
+
+def _require_hours_read(outcomes: Outcomes, tables: Sequence[ModalityTable]) -> None:
+    """Raise InvalidValueError if cases whose hours stand apart would know rows from later in their day."""
+    columns = [subject_of(note) for note in outcomes.notes if kind_of(note) == HOURS_APART]
+    for table in tables:
+        if columns and find_dated_rows(table).any():
+            raise InvalidValueError(
+                f"{outcomes.origin} has its hours apart, in {columns[0]!r}, so a case would know the rows of "
+                f"{table.origin} from later in its day; write the hours into the column of times, or remove "
+                f"{columns[0]!r} if it is not the hour of the prediction"
+            )
+
+
+def _with_known(encoding: Encoding, names: Sequence[str]) -> Encoding:
+    known = [*dict.fromkeys([*encoding.settings.get(KNOWN_BEFORE, ()), *names])]
+    return replace(encoding, settings={**encoding.settings, KNOWN_BEFORE: known}) if known else encoding
 
 
 def basis_of(
@@ -240,6 +293,7 @@ def basis_of(
         encoding, offered = _offer_described_modality(name, options, found.outcomes.cases.clock)
         of_partners.append(encoding)
         offers += offered
+    of_partners = [with_date_rule(encoding, found.outcomes.cases.clock) for encoding in of_partners]
 
     # 3. Take the offers that fit, and give the room that is left to a regime.
     intercepts = _count_intercepts(found)

@@ -28,9 +28,11 @@ from ledgerfed.tasks.risk.model.predictions.overlap import DISCOUNT
 from ledgerfed.tasks.risk.model.shared_model import global_theta, in_floats
 
 FORMAT: Final = "ledgerfed-risk-model"
-VERSION: Final = 4
+VERSION: Final = 5
+WITHOUT_DATES: Final = 4
+"""The version of a model whose encoders know every row from its time on."""
 WITHOUT_RULES: Final = 3
-"""The version of a model without rules, and without modalities that were never seen together."""
+"""The version of one that also has no rules, and no modalities that were never seen together."""
 WITHOUT_POINTS: Final = 2
 """The version of one that has no operating points either."""
 NOTES: Final = (
@@ -81,8 +83,10 @@ def export_model(
 
     # The earliest version that can hold the model keeps scripts working that were copied then.
     apart = [[basis.modalities[position] for position in pair] for pair in fit.apart or ()]
-    if basis.rules or apart:
+    if any(encoding.dates_next_day for encoding in basis.encodings):
         version = VERSION
+    elif basis.rules or apart:
+        version = WITHOUT_DATES
     elif basis.points:
         version = WITHOUT_RULES
     else:

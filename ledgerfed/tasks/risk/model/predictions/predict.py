@@ -12,7 +12,6 @@ from ledgerfed.data.metrics import expit
 from ledgerfed.data.modalities.cases.outcomes import latest_cases, read_cases
 from ledgerfed.data.modalities.encoder import Cases, Encoded, Work
 from ledgerfed.data.modalities.patients.patient_table import Roles
-from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.data.modalities.reading.source import Data
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.labels import Labels
@@ -35,23 +34,24 @@ from ledgerfed.tasks.risk.model.cases.data import (
     with_rows,
 )
 from ledgerfed.tasks.risk.model.cases.one_table import prediction_tables
-from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES, Design, design_of, modality_of_columns
+from ledgerfed.tasks.risk.model.cases.units import Design, design_of, modality_of_columns
 from ledgerfed.tasks.risk.model.cases.withdrawn_cases import for_prediction
 from ledgerfed.tasks.risk.model.data_checks.checks import Variable, without
 from ledgerfed.tasks.risk.model.data_checks.confirmed_units import Confirmed
-from ledgerfed.tasks.risk.model.data_checks.other_units import in_wrong_units, measured_variables, unit_notes
+from ledgerfed.tasks.risk.model.data_checks.other_units import unit_notes
 from ledgerfed.tasks.risk.model.imputation import completed, patterns
 from ledgerfed.tasks.risk.model.likelihood import intercepts, risk_of
 from ledgerfed.tasks.risk.model.personalisation.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.personalisation.model_kinds import CERTIFIED, KIND, PERSONAL
 from ledgerfed.tasks.risk.model.personalisation.own_information import FEWEST_CASES, with_estimated_precision
 from ledgerfed.tasks.risk.model.personalisation.personal import blend
-from ledgerfed.tasks.risk.model.predictions.doubtful_values import checked_values, is_mostly_doubtful
+from ledgerfed.tasks.risk.model.predictions.doubtful_values import checked_values
 from ledgerfed.tasks.risk.model.predictions.masked_values import withhold_risks
 from ledgerfed.tasks.risk.model.predictions.overlap import Overlap
 from ledgerfed.tasks.risk.model.predictions.reasons import reasons
 from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.predictions.since_entry import TrainingEntries, shown_since_entry, with_entry
+from ledgerfed.tasks.risk.model.predictions.withholding import unit_suspects, withhold
 from ledgerfed.tasks.risk.model.shared_model import SharedModel, global_theta, in_floats
 
 if TYPE_CHECKING:
@@ -193,7 +193,7 @@ class Predictor:
     ) -> Predictions:
         """Return `columns` beside the cases' ids and times; without `cases`, of each unit at its newest time.
 
-        `doubts` also says where a case's log is shorter than the model needs.
+        `doubts` also says where a case's log is shorter than the model needs, and why a case has no risk.
         Raises:
             InvalidValueError: a table cannot be used, or the level is no percentage.
         """
@@ -204,14 +204,15 @@ class Predictor:
         # Withdrawn subjects go before anything is encoded.
         tables, asked, frame, withdrawal_notes = for_prediction(tables, asked, frame, work.withdrawn())
         encoded = encode_asked(self.basis.encodings, tables, asked, work, named=modalities.keys())
-        asked, entry_notes = with_entry(
-            self.basis, asked, given=cases, tables=tables, log=log, columns=(id_col, time_col)
-        )
+        asked = with_entry(self.basis, asked, given=cases, tables=tables, log=log, columns=(id_col, time_col))
 
         columns = self.columns(encoded, len(asked), level, asked.since_entry)
         input_notes = doubts(self.basis, tables, asked, encoded, self.confirmed)
         frame = with_short_histories(frame.assign(**columns), self.basis, tables, asked)
-        return Predictions(frame, notes=(*input_notes, *entry_notes, *withdrawal_notes, *self.notes))
+        frame, on_withheld = withhold(
+            frame, self.basis, tables, asked, encoded, confirmed=self.confirmed, left_out=self.left_out
+        )
+        return Predictions(frame, notes=(*input_notes, *on_withheld, *withdrawal_notes, *self.notes))
 
     def columns(
         self, encoded: Mapping[str, Encoded], cases: int, level: float, since_entry: Floats | None = None
@@ -360,36 +361,15 @@ def doubts(
     encoded: Mapping[str, Encoded],
     confirmed: Collection[Confirmed] = (),
 ) -> tuple[str, ...]:
-    """Return notes on the input of a prediction: what was not read, other units, cases without any data."""
+    """Return notes on the input of a prediction: what was not read, and values that suggest other units."""
     origins = {name: table.origin for name, table in tables.items()}
-    unconfirmed = [
-        level
-        for level in measured_variables(basis, encoded, cases.clusters)
-        if not any(confirmed_range.has(level.column, level.median) for confirmed_range in confirmed)
-    ]
-    # One patient's visits repeat each other. So the median of a few subjects is judged as a single value is.
-    suspects = [
-        level
-        for level in in_wrong_units(unconfirmed)
-        if level.units >= FEWEST_VALUES or is_mostly_doubtful(basis, encoded, level.variable)
-    ]
-    notes = [*notes_of(encoded), *unit_notes(suspects, origins)]
-    has_data = np.any([modality.present for modality in encoded.values()], 0)
+    notes = [*notes_of(encoded), *unit_notes(unit_suspects(basis, cases, encoded, confirmed), origins)]
     notes += [
         decisive(
-            f"no id of {table.origin}, such as {table.units[0]!r}, is that of a case, so all are predicted "
-            "without it; if they have it, write the ids alike in both tables",
+            f"no id of {table.origin}, such as {table.units[0]!r}, is that of a case, so all lack it",
             "ids that differ",
         )
         for name, table in tables.items()
-        if name not in encoded and len(has_data) >= MANY_CASES
+        if name not in encoded and len(cases) >= MANY_CASES
     ]
-    without_data = int(np.sum(~has_data))
-    if without_data:
-        notes.append(
-            decisive(
-                f"there are no data of {counted(without_data, 'case')} by their time; check their ids and ds",
-                "cases without data",
-            )
-        )
     return tuple(notes)

@@ -7,11 +7,13 @@ Rules:
 - where another modality reaches back so far, a late first row may be a late first measurement. It then counts
   only if the rows are too dense for that;
 - a stated entry tells a cut log from a young unit. Without one, a log that is shorter than a window gets a
-  doubt if its times are numbers and do not begin at 0, and a note if they are dates. A model that needs all
+  doubt if its times are numbers and do not begin at 0, and no risk if they are dates. A model that needs all
   rows gives the same doubt;
 - a hazard that depends on the time since entry takes the first row for an entry that is not stated. So there
-  any log of numbers that does not begin at 0 gets a doubt, and one of dates a note if it is hardly longer
+  any log of numbers that does not begin at 0 gets a doubt, and one of dates no risk if it is hardly longer
   than the window;
+- in other tables than those of the training, a case with such a doubt gets no risk if its rows are too dense
+  to begin so late by chance;
 - a list of codes does not show where it begins, and a modality without any row is missing.
 """
 
@@ -30,10 +32,8 @@ from ledgerfed.data.modalities.durations import clock_of, parse_duration
 from ledgerfed.data.modalities.encode import encode
 from ledgerfed.data.modalities.encoder import Cases, Clock, Flags, ModalityTable
 from ledgerfed.data.modalities.reading.clocks import require_same_clock, time_text
-from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.data.modalities.table_encoders.beginnings import Beginnings
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.display.notes import decisive
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.cases.data import Tables
 from ledgerfed.tasks.risk.model.cases.event_tables import timelines
@@ -110,34 +110,31 @@ def with_short_histories(frame: pd.DataFrame, basis: RiskBasis, tables: Tables, 
     return frame.assign(doubts=doubts)
 
 
-def taken_for_young(basis: RiskBasis, tables: Tables, cases: Cases) -> Iterator[str]:
-    """Yield a note on the cases without a stated entry whose logs are shorter than a window."""
-    unstated = np.ones(len(cases), np.bool_) if cases.entry is None else np.isnan(cases.entry)
-    if not unstated.any() or not any(need.window for need in needs_of(basis)):
-        return
+def cut_histories(basis: RiskBasis, tables: Tables, cases: Cases) -> Iterator[tuple[Flags, str]]:
+    """Yield the cases [n] whose logs are cut, or may be and have no stated entry, with the reason."""
     logs = _collect_logs(basis, tables, cases)
-    if not logs:  # the cases come without the modalities that have a window
+    if not logs:  # the cases come without the modalities of which the model needs a history
         return
-    entry = np.where(unstated, UNKNOWN, np.nan)
-    for log, short in _find_short_logs(basis, logs, cases, entry):
-        if short.any():
-            yield decisive(
-                f"{counted(int(short.sum()), 'case')}, such as {cases.units[short.argmax()]!r}: the "
-                f"model needs {log.need.words} of {log.need.modality!r}, and these begin later, so the "
-                "units are taken for new ones; send the older rows, or give the cases the column "
-                f"{ENTRY!r}",
-                "short histories",
-            )
-            return
+    entry = np.full(len(cases), np.nan) if cases.entry is None else cases.entry
+    unstated = np.isnan(entry)
+    entry = np.where(unstated, UNKNOWN, entry)
 
     # Rows that were cut to the window suffice for the features, but the first of them is not the entry.
-    starts = [log.rows.until - HARDLY * (log.rows.until - log.opens) for log in logs]
-    short = unstated & _find_late_cases(logs, starts)
-    if basis.knots and short.any():
-        yield decisive(
-            f"{counted(int(short.sum()), 'case')}, such as {cases.units[short.argmax()]!r}: the rows are "
-            f"hardly more than the model needs, and the first is taken for the entry; give {ENTRY!r}",
-            "short histories",
+    if basis.knots:
+        starts = [log.rows.until - HARDLY * (log.rows.until - log.opens) for log in logs]
+        reason = (
+            f"its rows are hardly more than the model needs, and tell no entry; give the column {ENTRY!r}"
+        )
+        yield unstated & _find_late_cases(logs, starts), reason
+
+    for log, is_short in _find_short_logs(basis, logs, cases, entry):
+        # Where an entry is known, a late first row may be a late first measurement.
+        start = np.maximum(entry, log.opens)
+        is_cut = log.rows.is_cut(np.where(entry == UNKNOWN, np.maximum(start, 0), start))
+        lack = f"its rows of {log.need.modality!r} begin late"
+        yield (
+            is_short & (unstated | is_cut),
+            f"{lack}; send the older rows, or give its {ENTRY!r} if it is new",
         )
 
 

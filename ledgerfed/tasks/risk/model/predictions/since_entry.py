@@ -13,17 +13,15 @@ from ledgerfed.data.modalities.durations import DAY, clock_of, parse_duration
 from ledgerfed.data.modalities.encoder import Cases, Clock
 from ledgerfed.data.modalities.named import named_in
 from ledgerfed.data.modalities.reading.clocks import Timed
-from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.data.modalities.reading.source import Data, find_name
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.cases.data import RiskData, Tables
 from ledgerfed.tasks.risk.model.cases.event_tables import timelines
 from ledgerfed.tasks.risk.model.cases.one_table import with_ids
 from ledgerfed.tasks.risk.model.predictions.needed_history import needs_of
-from ledgerfed.tasks.risk.model.predictions.short_history import UNKNOWN, taken_for_young
+from ledgerfed.tasks.risk.model.predictions.short_history import UNKNOWN, cut_histories
 
 SINCE_ENTRY: Final = "since_entry"
 _DECIMALS: Final = 6
@@ -53,11 +51,11 @@ def with_entry(
     tables: Tables,
     log: TrainingEntries | None,
     columns: tuple[str, str],
-) -> tuple[Cases, list[str]]:
+) -> Cases:
     """Return the cases with their stated entries and, if the hazard depends on it, their time since entry.
 
-    The notes are on doubtful ones. `given` is the table that the cases were read from, and `columns` are the
-    names of its ids and times.
+    Those whose entry is unknown, or whose log is cut, are `withheld`. `given` is the table that the cases
+    were read from, and `columns` are the names of its ids and times.
     Raises:
         InvalidValueError: an entry is malformed.
     """
@@ -75,39 +73,27 @@ def with_entry(
     if entries or (may_be_cut and needs_of(basis)):
         unstated = UNKNOWN if may_be_cut else np.nan
         cases = replace(cases, entry=np.array([entries.get(unit, unstated) for unit in cases.units]))
-    notes = [] if has_same_ids else [*taken_for_young(basis, tables, cases)]
+    withheld = np.full(len(cases), "", object)
+    for is_cut, reason in () if has_same_ids else cut_histories(basis, tables, cases):
+        withheld[is_cut] = reason
     if not basis.knots:
-        return cases, notes
+        return replace(cases, withheld=withheld)
 
     # 3. Compute the time since entry, for which the times must be on the horizon's clock.
     clock = clock_of(basis.horizon)
     if timed.clock not in (clock, Clock.NONE):
-        other = decisive(
-            f"the times are {timed.clock} and those of the event log {clock}, so all risks are those at entry"
-        )
-        return replace(cases, since_entry=np.zeros(len(cases))), [other]
+        withheld[:] = f"its times are {timed.clock}, and those of the event log {clock}; write them alike"
+        return replace(cases, since_entry=np.zeros(len(cases)), withheld=withheld)
     horizon = parse_duration(basis.horizon, clock)
     since = time_since_entry(cases, timelines(basis.encodings, tables, cases.units).values(), entries)
 
-    # 4. Note the cases for which that time is doubtful.
-    doubts = {
-        "nothing tells the entry, so the risk is that at entry": np.isnan(since),
-        "the time is before the entry, so the risk is that at entry": since < 0,
-    }
+    # 4. Withhold the cases for which that time is unknown.
+    withheld[np.isnan(since)] = f"nothing tells its entry; give the column {ENTRY!r}"
+    withheld[since < 0] = f"its time is before its entry; correct it, or the column {ENTRY!r}"
     if logged and timed.clock is not Clock.NONE:
         is_unstated = np.array([unit not in entries for unit in cases.units], np.bool_)
-        doubt = "the event log states entries, but here the time counts from the first row, or from 0"
-        doubts[doubt] = is_unstated & (since >= 0)
-    notes += [
-        decisive(
-            f"{counted(int(chosen.sum()), 'case')}, such as {cases.units[chosen.argmax()]!r}: {what}; give "
-            f"the cases the column {ENTRY!r}",
-            "unknown entry",
-        )
-        for what, chosen in doubts.items()
-        if chosen.any()
-    ]
-    return replace(cases, since_entry=np.maximum(np.nan_to_num(since), 0) / horizon), notes
+        withheld[is_unstated] = f"the event log states entries, and this case none; give the column {ENTRY!r}"
+    return replace(cases, since_entry=np.maximum(np.nan_to_num(since), 0) / horizon, withheld=withheld)
 
 
 def _read_stated_entries(
