@@ -11,8 +11,8 @@ stacked <- do.call(rbind, lapply(split(rows, rows$id %% 4), function(patients) e
 stacked <- stacked[order(stacked$imp, stacked$id), ]
 copies <- unname(split(stacked, stacked$imp))
 
-fits <- lapply(copies, function(copy) glm(dead ~ age + copper, binomial, copy, epsilon = 1e-12))
-pooled <- summary(mice::pool(fits), conf.int = TRUE)
+fits <- lapply(copies, function(copy) glm(dead ~ age + copper + factor(id %% 4), binomial, copy, epsilon = 1e-12))
+pooled <- summary(mice::pool(fits), conf.int = TRUE)[2:3, ]
 answer <- list(
   mice = format(packageVersion("mice")),
   pooled = with(pooled, list(coef = estimate, se = std.error, df = df, lower = conf.low, upper = conf.high)),

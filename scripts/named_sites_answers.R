@@ -1,11 +1,12 @@
 # Fits each site's own model, combines the sites with metafor, and writes the answers for
-# tests/tasks/statistics/conformance/test_named_sites_against_r.py. R needs metafor, survival and jsonlite.
+# tests/tasks/statistics/conformance/test_named_sites_against_r.py. R needs metafor, sandwich, survival and jsonlite.
 #
 #     Rscript scripts/named_sites_answers.R
 
 library(survival)
 rows <- transform(rotterdam, risk = plogis(-2 + 0.02 * age + 0.15 * nodes))
-slope_of <- function(fit, term) c(coef(fit)[[term]], sqrt(vcov(fit)[term, term]))
+slope_of <- function(fit, term, covariance = vcov) c(coef(fit)[[term]], sqrt(covariance(fit)[term, term]))
+robust <- function(fit) sandwich::vcovHC(fit, "HC0")
 exact_glm <- function(formula, family, own) glm(formula, family, own, epsilon = 1e-14)
 
 # The logit of the AUROC, with DeLong's error by the delta method.
@@ -20,7 +21,7 @@ rows$risk <- round(rows$risk, 6)
 estimators <- list(
   gaussian = function(own) slope_of(lm(pgr ~ age + chemo, own), "age"),
   binomial = function(own) slope_of(exact_glm(death ~ chemo + age, binomial, own), "chemo"),
-  poisson = function(own) slope_of(exact_glm(nodes ~ chemo + age, poisson, own), "chemo"),
+  poisson = function(own) slope_of(exact_glm(nodes ~ chemo + age, poisson, own), "chemo", robust),
   cox = function(own) slope_of(coxph(Surv(dtime, death) ~ nodes + age, own, eps = 1e-11), "nodes"),
   auroc = logit_auroc,
   intercept = function(own) slope_of(exact_glm(death ~ offset(qlogis(risk)), binomial, own), 1),

@@ -126,7 +126,7 @@ def fit_line(study: lf.Study, case: Case, family: str, formula: str) -> Line:
             pooled_cox(case.rows, formula, case.event, case.member),
         )
     else:
-        fit, pooled = study.glm(formula, family=family), pooled_glm(case.rows, formula, family)
+        fit, pooled = study.glm(formula, family=family), pooled_glm(case.rows, formula, family, case.member)
     coefficients, errors = fit_errors(fit, pooled)
     line = (
         f"{family}, {len(fit.params)} terms, {fit.nobs} rows: coefficients {coefficients:.0e} SE, SEs "

@@ -23,6 +23,7 @@ import pandas as pd
 import statsmodels.api as sm
 from scipy.special import expit
 
+from benchmarks.statistics.statistics_reference import conditional_fit
 from benchmarks.statistics.statistics_runs import run_plan
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
@@ -45,11 +46,16 @@ class Case:
     family: str
     frame: pd.DataFrame
     widening: float = 1.0
+    site_effects: str = "fixed"
 
     @property
     def covariates(self) -> list[str]:
         """Their names."""
         return [name for name in self.frame if name.startswith("x")]
+
+    @property
+    def _has_intercept(self) -> bool:
+        return self.family != "cox" and self.site_effects == "none"
 
     def plan(self) -> AnalysisPlan:
         """Return the plan of the one fit; columns of 0 and 1 have levels."""
@@ -57,7 +63,12 @@ class Case:
         keys = (
             {"kind": "cox", "event": "event"}
             if self.family == "cox"
-            else {"kind": "glm", "family": self.family}
+            else {
+                "kind": "glm",
+                "family": self.family,
+                "cov_type": "nonrobust",
+                "site_effects": self.site_effects,
+            }
         )
         columns = {name: self._entry(self.frame[name]) for name in self.frame.columns.drop("site")}
         return make_plan([{"name": "fit", "formula": formula, **keys}], columns)
@@ -72,17 +83,25 @@ class Case:
         """Return statsmodels' coefficients and standard errors; `start` only saves a Cox fit some steps."""
         frame, x = self.frame, self.frame[self.covariates].to_numpy(float)
         with warnings.catch_warnings(action="ignore"):
+            has_small_sites = len(frame) < 25 * frame.site.nunique() ** 2
+            if self.family == "binomial" and not self._has_intercept and has_small_sites:
+                params, bse = conditional_fit(frame.y, frame[self.covariates].astype(float), frame.site)
+                return params.to_numpy(), bse.to_numpy()
             if self.family != "cox":
-                fit = sm.GLM(frame.y.to_numpy(), sm.add_constant(x), FAMILIES[self.family]()).fit(tol=1e-10)
+                intercepts = (
+                    np.ones((len(x), 1)) if self._has_intercept else pd.get_dummies(frame.site, dtype=float)
+                )
+                fit = sm.GLM(frame.y.to_numpy(), np.c_[intercepts, x], FAMILIES[self.family]()).fit(tol=1e-10)
             else:
                 model = sm.PHReg(frame.y, x - x.mean(0), frame.event, strata=frame.site, ties="efron")
                 fit = model.fit(start_params=start, maxiter=30)
-        return np.asarray(fit.params), np.asarray(fit.bse)
+        terms = len(self.covariates) + self._has_intercept
+        return np.asarray(fit.params)[-terms:], np.asarray(fit.bse)[-terms:]
 
     def errors(self, table: Mapping[str, Any]) -> tuple[float, float]:
         """Return the largest error of a coefficient in standard errors, and that of a standard error."""
         names = [name.split("[")[0] for name in table["terms"]]
-        order = [names.index(name) for name in ["Intercept"] * (self.family != "cox") + self.covariates]
+        order = [names.index(name) for name in ["Intercept"] * self._has_intercept + self.covariates]
         covariance = np.zeros((len(names), len(names)))
         covariance[np.triu_indices(len(names))] = [*map(float, table["covariance"])]
         params = np.array([*map(float, table["params"])])[order]

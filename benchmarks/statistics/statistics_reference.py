@@ -8,11 +8,11 @@ import numpy as np
 import pandas as pd
 import patsy
 import statsmodels.api as sm
-import statsmodels.formula.api as smf
 from scipy.special import expit
 from statsmodels.duration.survfunc import SurvfuncRight
 
 import ledgerfed as lf
+from ledgerfed.data.series.arrays import Floats
 
 FAMILIES = {
     "gaussian": sm.families.Gaussian,
@@ -54,10 +54,65 @@ def generated(sizes: Sequence[int], seed: int = 0, *, missing: float = 0.0) -> p
     )
 
 
-def pooled_glm(rows: pd.DataFrame, formula: str, family: str) -> tuple[pd.Series, pd.Series]:
-    """Return statsmodels' coefficients and standard errors."""
-    fit = smf.glm(formula, rows, family=FAMILIES[family]()).fit(tol=1e-12)
-    return fit.params, fit.bse
+def pooled_glm(
+    rows: pd.DataFrame, formula: str, family: str, site: str = "hospital"
+) -> tuple[pd.Series, pd.Series]:
+    """Return the slopes and standard errors of statsmodels' model with an intercept for each site.
+
+    As by default, a Poisson model has HC1 errors, and a logistic one at small sites is conditional.
+    """
+    outcome, design = patsy.dmatrices(formula, rows, return_type="dataframe")
+    y, design, sites = outcome.iloc[:, 0], design.drop(columns="Intercept"), rows.loc[design.index, site]
+    n, members = len(y), sites.nunique()
+    if family == "binomial" and n < 25 * members**2:
+        return conditional_fit(y, design, sites)
+
+    # A site whose own intercept is infinite adds nothing.
+    mean = y.groupby(sites).transform("mean")
+    informs = {"gaussian": mean.notna(), "binomial": (mean > 0) & (mean < 1), "poisson": mean > 0}[family]
+    terms = pd.concat([design[informs], pd.get_dummies(sites[informs], dtype=float)], axis=1)
+    is_robust = family == "poisson"
+    model = sm.GLM(y[informs], terms, FAMILIES[family]())
+    fit = model.fit(tol=1e-12, cov_type="HC0" if is_robust else "nonrobust")
+    factor = np.sqrt(n / (n - design.shape[1] - members)) if is_robust else 1
+    return fit.params[design.columns], factor * fit.bse[design.columns]
+
+
+def conditional_fit(y: pd.Series, design: pd.DataFrame, sites: pd.Series) -> tuple[pd.Series, pd.Series]:
+    """Return the conditional logistic fit, by the recursion of Gail, Lubin and Rubinstein (1981).
+
+    statsmodels has it without an information matrix, and takes minutes.
+    """
+    slopes = np.zeros(design.shape[1])
+    for _ in range(30):
+        gradient, information = np.zeros_like(slopes), np.zeros((len(slopes),) * 2)
+        for _, own in design.groupby(sites):
+            x, is_event = (own - own.mean()).to_numpy(), y[own.index].to_numpy() == 1
+            mean, covariance = _moments_given_events(x, slopes, int(is_event.sum()))
+            gradient += x[is_event].sum(0) - mean
+            information += covariance
+        step = np.linalg.solve(information, gradient)
+        slopes += step
+        if step @ gradient < 1e-12:
+            break
+    errors = np.sqrt(np.diag(np.linalg.inv(information)))
+    return pd.Series(slopes, design.columns), pd.Series(errors, design.columns)
+
+
+def _moments_given_events(x: Floats, slopes: Floats, events: int) -> tuple[Floats, Floats]:
+    """Return the mean and covariance of the sum of so many rows of `x`, each set weighted by its odds."""
+    total = np.r_[1.0, np.zeros(events)]  # by the number of events among the rows so far
+    first, second = np.zeros((events + 1, len(slopes))), np.zeros((events + 1, len(slopes), len(slopes)))
+    for row, odds in zip(x, np.exp(x @ slopes), strict=True):
+        cross = first[:-1, :, None] * row
+        with_row = (
+            second[:-1] + cross + cross.transpose(0, 2, 1) + total[:-1, None, None] * np.outer(row, row)
+        )
+        second[1:] += odds * with_row
+        first[1:] += odds * (first[:-1] + total[:-1, None] * row)
+        total[1:] += odds * total[:-1]
+    mean = first[-1] / total[-1]
+    return mean, second[-1] / total[-1] - np.outer(mean, mean)
 
 
 def pooled_cox(rows: pd.DataFrame, formula: str, event: str, strata: str) -> tuple[pd.Series, pd.Series]:

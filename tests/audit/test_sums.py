@@ -281,7 +281,11 @@ def test_the_budget_is_spent_from_the_first_receipts_on_and_cases_are_not_shown(
     privacy = found.document()["privacy"]
     assert (privacy["differential_privacy"]["spent_delta"], privacy["sums"][0]["cases"]) == ("1e-6", None)
     for text in (words_of(found), " ".join(found.lines())):
-        for words in ("Spent: epsilon 3", "Nobody can check that a member added its noise", "estimate no effect"):
+        for words in (
+            "Spent: epsilon 3",
+            "Nobody can check that a member added its noise",
+            "estimate no effect",
+        ):
             assert words in text
         assert not re.search(r"no differential privacy|\b0 (events|cases|of 0)|\d declared", text)
 

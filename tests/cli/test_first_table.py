@@ -226,7 +226,9 @@ def test_a_continuous_outcome_gets_a_call_that_gives_its_regression(sites):
     call = ended.err.partition("in Python: ")[2].replace(".summary()", "")
     slopes = np.linalg.lstsq(BASE.assign(intercept=1), 90 + BASE["age"] + ROW % 7)[0]
     assert ended.code == 2
-    np.testing.assert_allclose(eval(call, {"ledgerfed": lf}).params[[*BASE]], slopes[:2], atol=1e-4)
+    assert [*eval(call, {"ledgerfed": lf}).params.index] == [*BASE]
+    pooled = eval(call.strip().removesuffix(")") + ", site_effects='none')", {"ledgerfed": lf})
+    np.testing.assert_allclose(pooled.params[[*BASE]], slopes[:2], atol=1e-4)
 
 
 def test_one_endpoint_is_kept_and_a_wrong_one_is_named():

@@ -54,7 +54,7 @@ ANALYSES = {
         "outcome": Event("vital", "died"),
         "predictors": (Term("age", "rcs", knots=("35", "50", "65.5", "80")), ARM, SEX, Term("crp", "log")),
         "interactions": (("arm", "sex"),),
-        "site_effects": "fixed",
+        "site_effects": "none",
         "heterogeneity": ("arm",),
     },
     "linear": {
@@ -157,7 +157,7 @@ def test_the_choices_come_back_from_their_plan(method):
     "event", [Event("vital", "died"), Event("vital", "survived"), DEAD, Event("smoker", "no")]
 )
 def test_the_model_has_the_chosen_event_and_reference(event):
-    result = fitted(AnalysisChoices(method="logistic", outcome=event, predictors=(ARM,)))
+    result = fitted(AnalysisChoices(method="logistic", outcome=event, predictors=(ARM,), site_effects="none"))
     rows = registry()
     shares = (rows[event.column] == event.level).groupby(rows["arm"]).mean()
     logits = np.log(shares / (1 - shares))

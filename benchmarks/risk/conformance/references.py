@@ -94,7 +94,9 @@ def logistic(X: Floats, cases: pd.DataFrame, tests: Floats) -> Floats:
     return np.asarray(ridge_path(X, sites, y, tests)[np.argmin([log_loss(y, risk) for risk in held_out])])
 
 
-def ridge_path(X: Floats, sites: Floats, y: Floats, tests: Floats, test_sites: Floats | None = None) -> Floats:
+def ridge_path(
+    X: Floats, sites: Floats, y: Floats, tests: Floats, test_sites: Floats | None = None
+) -> Floats:
     """Return the risks [RIDGES, tests] of logistic regression on standardised columns, cut at four SDs.
 
     `sites` has a 0/1 column for each member. Without `test_sites`, the tests are of no particular one.

@@ -40,6 +40,7 @@ from ledgerfed.results.statistics.words import (
     Row,
     Table,
     figure,
+    min_sites_words,
 )
 
 HETEROGENEITY: Final = "heterogeneity"
@@ -224,14 +225,14 @@ def _note_uncompared_terms(fit: Regression, table: Table, plan: AnalysisPlan) ->
 def _make_heterogeneity_row(fit: Regression, entry: Table) -> Row:
     """Return a term's test of heterogeneity and its random-effects estimate, as far as they may be shown."""
     name, sites, q = fit.terms[entry["term"]].name, entry["members"], figure(entry["q"])
-    row: Row = (name, sites)
+    test: Row = (None,) * 4
     if q is not None:
         df = sites - 1
-        i_squared = max(0, 1 - df / q) if q else 0.0
-        row = (*row, q, df, chi_square_tail(q, df), i_squared, figure(entry["tau2"]))
-        if (coefficient := figure(entry["coef"])) is not None:
-            error = sqrt(max(0, float(entry["variance"])))
-            row = (*row, coefficient, error, coefficient - Z_95 * error, coefficient + Z_95 * error)
+        test = q, df, chi_square_tail(q, df), max(0, 1 - df / q) if q else 0.0
+    row: Row = (name, sites, *test, figure(entry["tau2"]))
+    if (coefficient := figure(entry["coef"])) is not None:
+        error = sqrt(max(0, float(entry["variance"])))
+        row = (*row, coefficient, error, coefficient - Z_95 * error, coefficient + Z_95 * error)
     return *row, *[None] * (len(_HETEROGENEITY_HEADER) - len(row))
 
 
@@ -243,6 +244,10 @@ def _note_heterogeneity(fit: Regression, table: Table, plan: AnalysisPlan) -> It
         if without_estimate := table["members"] - members:
             sites = f"{without_estimate} of {table['members']} sites"
             yield compose("heterogeneity of {} leaves out {}, whose own rows give no estimate", name, sites)
+        if entry["coef"] is not None and entry["q"] is None:
+            yield compose(
+                "there is no Q of {}: its score test needs {}", name, min_sites_words(plan.min_sites)
+            )
         if entry["coef"] is None:
             what = "heterogeneity" if entry["q"] is None else "the random-effects estimate"
             yield compose(

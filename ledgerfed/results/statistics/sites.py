@@ -11,7 +11,8 @@ term or measure on which the sites are compared:
   `coef`, `se`, and whether it `is_small`: it rests on a cell with fewer rows than the plan's `min_cell`.
 
 Members see all of that. Rules:
-1. where all estimates are named, they give the summary of DerSimonian and Laird from three sites on;
+1. where all estimates are named, they give the summary of DerSimonian and Laird from three sites on. They
+   give no Q where that needs a score test, since their errors are too uncertain;
 2. a release has no estimate that rests on a small cell. It names the others only if no hidden one follows by
    subtraction: all sites are named, or more than `min_sites` estimates are not;
 3. a site without an estimate is in no summary. But "all sites" in rule 2 includes it where the pooled fit
@@ -73,7 +74,11 @@ def add_summaries(table: Table) -> Table:
     """Return a certified table with the heterogeneity that follows from its named estimates (rule 1)."""
     if "heterogeneity" not in table:
         return table
-    return {**table, "heterogeneity": [_add_summary(line) for line in table["heterogeneity"]]}
+    lines = [_add_summary(line) for line in table["heterogeneity"]]
+    if table.get("is_score_test"):
+        certified = table["heterogeneity"]
+        lines = [{**line, "q": given["q"]} for line, given in zip(lines, certified, strict=True)]
+    return {**table, "heterogeneity": lines}
 
 
 def _add_summary(line: Table) -> Table:

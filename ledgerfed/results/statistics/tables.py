@@ -12,15 +12,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 
-from ledgerfed.display.wording import column_name, compose
-from ledgerfed.protocol.statistics.analysis_plan import Curves
-from ledgerfed.results.statistics.curves import LogRank
+from ledgerfed.display.wording import join
 from ledgerfed.results.statistics.kinds.table import kind_of, labels_of
 from ledgerfed.results.statistics.parts import Part
 from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.site_plots import site_forests, site_grid
 from ledgerfed.results.statistics.text import grid_of_columns, marking_of, plain_columns
-from ledgerfed.results.statistics.words import p_value
 from ledgerfed.results.value import Figure, Grid, Table
 
 
@@ -129,34 +126,4 @@ def basis_of(result: AnalysisResult) -> str:
         noun = "patients with an event" if are_repeated else "events"
         words += f", {at_least}{events:,} {noun}"
     words += "."
-
-    stratified, analysis = result.stratified_logrank, result.analysis
-    if stratified is not None and stratified.most_events is not None and isinstance(analysis, Curves):
-        words += _describe_test("Log-rank test within sites", stratified)
-        words = compose(
-            "{} More events than expected: {} = {}.",
-            words,
-            column_name(analysis.by or ""),
-            stratified.most_events,
-        )
-        if result.logrank is None or analysis.is_standardised:  # it would also compare the sites
-            return words
-        return compose("{}{}", words, _describe_test("Pooled", result.logrank))
-
-    if result.logrank is not None:
-        is_binned = result.plan is not None and not result.plan.rule_set.has_fine_time_bins
-        words += _describe_test(
-            "Log-rank test on binned times" if is_binned else "Log-rank test", result.logrank
-        )
-    if stratified is not None:
-        words += _describe_test("Stratified by member, in either direction", stratified)
-    return words
-
-
-def _describe_test(name: str, test: LogRank) -> str:
-    """Return the sentence on a log-rank test, behind a space."""
-    degrees = "degree" if test.df == 1 else "degrees"
-    p = p_value(test.pvalue)
-    if not p.startswith("<"):
-        p = f"= {p}"
-    return f" {name}: chi-square {test.statistic:.2f}, {test.df} {degrees} of freedom, p {p}."
+    return join(" ", [words, *(kind.describe_tests(result, result.analysis) if kind.describe_tests else ())])

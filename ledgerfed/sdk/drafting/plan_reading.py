@@ -18,7 +18,7 @@ from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import COX, POISSON
-from ledgerfed.protocol.statistics.fit_methods import ATE, BY_MEMBER
+from ledgerfed.protocol.statistics.fit_methods import ATE, BY_MEMBER, FIXED
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind
 from ledgerfed.sdk.drafting.analysis_writing import AnalysisWriter
 from ledgerfed.sdk.drafting.answers import Mistakes, number_text
@@ -57,7 +57,12 @@ from ledgerfed.tasks.statistics.plans.planned_validation import DEFAULT_THRESHOL
 from ledgerfed.tasks.statistics.plans.planning import filters_of
 from ledgerfed.tasks.statistics.plans.terms import DesignColumn, design_columns
 
-_DEFAULT_ARGUMENTS: Final = {"estimand": ATE, "baseline": BY_MEMBER, "thresholds": [*DEFAULT_THRESHOLDS]}
+_DEFAULT_ARGUMENTS: Final = {
+    "estimand": ATE,
+    "baseline": BY_MEMBER,
+    "site_effects": FIXED,
+    "thresholds": [*DEFAULT_THRESHOLDS],
+}
 """The defaults that `spelled_out` writes into an entry. In the form, a default is the empty answer."""
 
 

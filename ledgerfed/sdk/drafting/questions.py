@@ -14,11 +14,11 @@ from ledgerfed.protocol.statistics.fit_methods import (
     ATT,
     CLUSTER,
     COMMON,
-    FIXED,
     HC0,
     HC1,
     IDENTITY,
     KM,
+    NO_EFFECTS,
     NONROBUST,
     RANDOM,
 )
@@ -125,11 +125,15 @@ _CASE_WEIGHTS: Final = _number_column("weights_col", "Case weights")
 _BINARY_OUTCOME: Final = _required(_event("outcome", "Outcome"))
 _PREDICTORS: Final = Question("predictors", "Predictors", Ask.TERMS)
 _INTERACTIONS: Final = Question("interactions", "Interactions", Ask.INTERACTIONS, among="predictors")
+_POOLED: Final = "None: also compare patients of different sites"
 _SITE_EFFECTS: Final = Question(
     "site_effects",
     "Adjustment for site",
     Ask.OPTION,
-    options={"": "None", FIXED: "An intercept for each site", RANDOM: "A random intercept"},
+    options={"": "An intercept for each site", RANDOM: "A random intercept", NO_EFFECTS: _POOLED},
+)
+_STANDARDISING: Final = replace(
+    _SITE_EFFECTS, options={"": "Standardised where the groups' shares differ", NO_EFFECTS: _POOLED}
 )
 _STRATA: Final = Question("strata", "Strata", Ask.COLUMNS, "Each has its own baseline hazard.", CATEGORIES)
 _PROPENSITY: Final = (
@@ -173,7 +177,7 @@ _OF_GLMS: Final = (
     _number_column("var_weights", "Precision or sampling weights"),
     *_PROPENSITY,
 )
-_OF_CURVES: Final = (SUBSET, _TIMES, _CASE_WEIGHTS, *_PROPENSITY)
+_OF_CURVES: Final = (SUBSET, _TIMES, _STANDARDISING, _CASE_WEIGHTS, *_PROPENSITY)
 _OF_COX: Final = (
     _number_column("entry", "Time of delayed entry"),
     Question(

@@ -181,8 +181,11 @@ def test_a_plans_labels_stand_for_its_names_and_formulas_in_the_five_lines():
         "formula": "dead ~ np.log(sbp)",
     }
     use = data_use(drafted_plan(toml_text({"columns": columns, "analysis": [analysis]}), None, {}))
-    assert use.results[0] == "Logistic regression: binomial regression dead ~ np.log(sbp)"
-    assert plain_of(use.results[0]) == "logistic regression of Death on Blood pressure"
+    assert (
+        use.results[0]
+        == "Logistic regression: binomial regression dead ~ np.log(sbp), an intercept for each member"
+    )
+    assert plain_of(use.results[0]).startswith("logistic regression of Death on Blood pressure, an intercept")
     assert plain_of(use.reads[0].in_words()).endswith(": Blood pressure, Death")
 
 

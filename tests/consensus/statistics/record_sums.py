@@ -18,22 +18,24 @@ from ledgerfed.tasks.statistics.plans.planning import make_plan
 
 PATH = Path(__file__).with_name("recorded_sums.json")
 compact = partial(json.dumps, separators=(",", ":"))
-WIDE = {"age": {"range": [0, 1000]}, "spike": {"range": [0, 100_000]}}
-SPLINE = METHODS_9["cox with a spline"]
+SMALL_SITES, UNLIKE_SHARES = sites(12), sites().query("arm == 1 or site < 3 or index % 3 == 0")
+CURVES = {"kind": "kaplan_meier", "time": "days", "event": "dead", "by": "arm"}
 ANALYSES = {
-    "distinct values": {"kind": "describe", "columns": ["age", "spike"], "by": "arm"},
-    "narrowed spline with a test": SPLINE | {"ph_test": "identity", "weights_col": "years"},
-    "narrowed propensity": METHODS["logistic with a propensity"] | {"propensity": "arm ~ age + I(age**2)"},
-    "narrowed product with random sites": METHODS["linear with random sites"]
-    | {"formula": "level ~ age * pain"},
-    "cross counts of patients": {"kind": "glm", "family": "binomial", "formula": "ill ~ arm"},
+    "conditional fit with scores": (METHODS["logistic with fixed sites"], SMALL_SITES),
+    "cox with scores": (METHODS_9["fine and gray"] | {"heterogeneity": ["arm"]}, sites()),
+    "random sites with scores": (METHODS["linear with random sites"] | {"heterogeneity": ["arm"]}, sites()),
+    "term without information": (
+        {"kind": "glm", "formula": "level ~ age + spike", "subset": "spike < 1"},
+        sites(),
+    ),
+    "standardised curves": (CURVES, UNLIKE_SHARES),
 }
 
 
 def vector_of(name: str) -> dict:
-    cluster_col = "pain" if "patients" in name else None
-    plan = make_plan([{"name": name, **ANALYSES[name]}], COLUMNS | WIDE, cluster_col=cluster_col)
-    history = run_plan(plan, sites()).history
+    analysis, rows = ANALYSES[name]
+    plan = make_plan([{"name": name, **analysis}], COLUMNS)
+    history = run_plan(plan, rows).history
     return {
         "plan": plan.document(),
         "sizes": history[-1].sizes,

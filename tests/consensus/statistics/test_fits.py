@@ -40,6 +40,7 @@ def case_of(family, *, strong=2.7, level=0.0, widening=3):
 def table_of(case, rules=9):
     plan = case.plan()
     if rules < 9:
+        plan = replace(case, site_effects="none").plan()
         plan = replace(plan, rules=None, regressions=(replace(plan.regressions[0], categories=()),))
     return run_plan(plan, case.frame).tables[0]
 
@@ -51,8 +52,9 @@ def not_estimable(table):
 @pytest.mark.parametrize(
     ("family", "level"), [("gaussian", 0), ("binomial", -1), ("poisson", 3), ("cox", -1)]
 )
-def test_strong_effects_skewed_covariates_and_a_rare_level_give_the_pooled_fit(family, level):
-    case = case_of(family, level=level)
+@pytest.mark.parametrize("site_effects", ["fixed", "none"])
+def test_strong_effects_skewed_covariates_and_a_rare_level_give_the_pooled_fit(family, level, site_effects):
+    case = replace(case_of(family, level=level), site_effects=site_effects)
     table = table_of(case)
     assert (table["status"], table["rows"]) == ("done", 800)
     assert table["sums"] <= 10
@@ -61,7 +63,7 @@ def test_strong_effects_skewed_covariates_and_a_rare_level_give_the_pooled_fit(f
 
 @pytest.mark.parametrize(("family", "matrices"), [("gaussian", 1), ("binomial", 2), ("cox", 2)])
 def test_an_easy_fit_opens_only_a_first_and_a_last_matrix_and_then_that_within_members(family, matrices):
-    case = Case(family, case_of(family, strong=0).frame.drop(columns="x3"))
+    case = Case(family, case_of(family, strong=0).frame.drop(columns="x3"), site_effects="none")
     run, closing = run_plan(case.plan(), case.frame), ["closing"] * (family != "cox")
     steps = [opened.ask.step for opened in run.opened(0) if opened.ask.step != "gradient"]
     assert steps == ["first", "matrix"][:matrices] + closing + (["leverage"] if family == "gaussian" else [])
@@ -88,7 +90,7 @@ def test_a_small_reference_level_without_events_is_separation():
         x0=frame.x0 * (1 - frame.x3), x3=(1 - frame.x0) * (1 - frame.x3), y=frame.y * (1 - frame.x3)
     )
     assert table_of(Case("binomial", frame), rules=8)["status"] == "separation"
-    assert [*not_estimable(table_of(Case("binomial", frame)))] == ["Intercept", "x0[T.1]", "x3[T.1]"]
+    assert [*not_estimable(table_of(Case("binomial", frame)))] == ["x0[T.1]", "x3[T.1]"]
 
 
 @pytest.mark.parametrize(("family", "level"), [("binomial", -1), ("poisson", 0), ("cox", -1)])
@@ -123,8 +125,8 @@ def test_a_linear_model_without_residuals_says_so():
 
 def test_too_few_rows_or_no_events_end_a_fit_after_its_first_sum():
     frame = case_of("binomial").frame
-    few, eventless = table_of(Case("binomial", frame[:49])), table_of(Case("binomial", frame.assign(y=0)))
-    assert (few["status"], few["rows"], few["sums"]) == ("too-many-columns", 49, 1)
+    few, eventless = table_of(Case("binomial", frame[:39])), table_of(Case("binomial", frame.assign(y=0)))
+    assert (few["status"], few["rows"], few["sums"]) == ("too-many-columns", 39, 1)
     assert (eventless["status"], eventless["about"], eventless["sums"]) == ("too-few", "events", 1)
 
 
@@ -150,4 +152,5 @@ def test_a_steep_fit_with_a_maximum_is_not_called_separation(seed):
     table = table_of(case)
     assert table["status"] == "done"
     assert max(case.errors(table)) < 0.01
-    assert run_plan(replace(case.plan(), round_to=None, rules=None), frame).tables[0]["status"] != "done"
+    with_flags = replace(replace(case, site_effects="none").plan(), round_to=None, rules=None)
+    assert run_plan(with_flags, frame).tables[0]["status"] != "done"

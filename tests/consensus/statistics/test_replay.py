@@ -110,6 +110,7 @@ def test_the_golden_sums_have_every_step():
             "patients",
             "leverage",
         ),
+        *("constant", "scores", "between-scores", "overlap", "standardised-fates"),
     }
     assert any(own.count("closing") > 1 for own in steps)
 

@@ -22,7 +22,7 @@ def with_sites_that_differ(members, *, is_randomised):
 @pytest.mark.parametrize("members", [2, 5])
 def test_confounding_by_site_is_noted_with_its_remedy_and_with_a_figure_only_among_enough_sites(members):
     study = study_of(with_sites_that_differ(members, is_randomised=False))
-    pooled, adjusted = study.glm("y ~ arm"), study.glm("y ~ arm", site_effects="fixed")
+    pooled, adjusted = study.glm("y ~ arm", site_effects="none"), study.glm("y ~ arm")
     for found in (pooled, pooled.release()):
         (note,) = (note for note in found.notes if WITHIN in note)
         assert 'use site_effects="fixed"' in note
@@ -32,7 +32,7 @@ def test_confounding_by_site_is_noted_with_its_remedy_and_with_a_figure_only_amo
 
 @pytest.mark.parametrize("members", [2, 5])
 def test_a_randomised_trial_has_no_such_note_however_its_sites_differ(members):
-    fit = study_of(with_sites_that_differ(members, is_randomised=True)).glm("y ~ arm")
+    fit = study_of(with_sites_that_differ(members, is_randomised=True)).glm("y ~ arm", site_effects="none")
     assert "within sites" not in fit.summary()
 
 
@@ -47,7 +47,7 @@ def test_under_robust_errors_the_comparison_within_sites_does_not_depend_on_the_
     for unit in (1, 1000):
         study = study_of(rows.assign(w=unit * weights))
         options = {"family": "binomial", "var_weights": "w", "cov_type": "HC0"}
-        within = study.glm("high ~ arm", **options)._shown.part("within_sites")
+        within = study.glm("high ~ arm", site_effects="none", **options)._shown.part("within_sites")
         if is_randomised:
             assert within is None
         else:
@@ -63,9 +63,9 @@ def test_a_filter_that_no_row_passes_is_not_blamed_on_the_outcome():
 
 def test_overdispersion_is_named_and_no_member_is():
     rows, rng = cohort(), np.random.default_rng(2)
-    fit = study_of(rows.assign(visits=rng.negative_binomial(1, 0.01, len(rows)))).glm(
-        "visits ~ arm", "poisson"
-    )
+    study = study_of(rows.assign(visits=rng.negative_binomial(1, 0.01, len(rows))))
+    assert "too small" not in study.glm("visits ~ arm", "poisson").summary()
+    fit = study.glm("visits ~ arm", "poisson", cov_type="nonrobust")
     assert (fit.dispersion > 50, fit.pulls.max() > 2) == (True, True)
     (note,) = (note for note in fit.notes if note.startswith("overdispersion"))
     assert note.endswith(f'about {fit.dispersion**0.5:.1f} times too small; use cov_type="HC0"')

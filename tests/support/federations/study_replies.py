@@ -298,7 +298,8 @@ def show_and_release(plan: AnalysisPlan, table: Mapping, index: int = 0) -> None
 
 def honest_totals(vector: Mapping) -> list[tuple[str, Sequence]]:
     """Return each step of a golden vector's only analysis, with its decoded totals."""
-    found, sums = [], iter(vector["sums"])
+    is_screened = vector["plan"].get("rules", 0) >= 13  # in each such vector, that takes one sum
+    found, sums = [], iter(vector["sums"][is_screened:])
 
     def reply_to(ask):
         own = next(sums)["total"][: sum(quantity.integers for quantity in ask.quantities)]

@@ -1,4 +1,4 @@
-"""Regressions and curves say where sites may explain an effect, exact and released."""
+"""Regressions and curves that are asked to pool the sites say where these may explain an effect."""
 
 import numpy as np
 import pytest
@@ -33,7 +33,7 @@ def says(result, words):
 @pytest.mark.parametrize(("arm_effect", "is_explained"), [(0, True), (1, False)])
 def test_curves_that_differ_only_across_sites_say_so(arm_effect, is_explained):
     study = lf.simulate_statistics(patients(4, arm_effect), "member")
-    curves = study.kaplan_meier("time", "dead", by="arm")
+    curves = study.kaplan_meier("time", "dead", by="arm", site_effects="none")
     assert curves.logrank.pvalue < 0.001
     assert says(curves, "differences between sites may explain") == [is_explained] * 2
 
@@ -41,20 +41,27 @@ def test_curves_that_differ_only_across_sites_say_so(arm_effect, is_explained):
 def test_a_term_that_is_constant_in_each_site_is_said_to_compare_sites():
     study = lf.simulate_statistics(patients(4), "member")
     assert (
-        says(study.glm("dead ~ teaching + a", "binomial"), "no site's rows tell of teaching:") == [True] * 2
+        says(
+            study.glm("dead ~ teaching + a", "binomial", site_effects="none"),
+            "no site's rows tell of teaching:",
+        )
+        == [True] * 2
     )
     assert says(study.glm("dead ~ a", "binomial"), "site") == [False] * 2
 
 
 def test_among_too_few_sites_for_the_comparison_a_pooled_model_says_that_it_is_not_adjusted():
     study = lf.simulate_statistics(patients(2), "member")
-    assert says(study.glm("dead ~ teaching", "binomial"), "not adjusted for site") == [True] * 2
+    assert (
+        says(study.glm("dead ~ teaching", "binomial", site_effects="none"), "not adjusted for site")
+        == [True] * 2
+    )
     assert says(study.glm("dead ~ a", "binomial", site_effects="fixed"), "not adjusted") == [False] * 2
 
 
 def test_curves_warn_of_a_test_within_sites_that_is_stronger_in_the_other_direction():
     study = lf.simulate_statistics(patients(4, arm_effect=-0.55), "member")
-    curves = study.kaplan_meier("time", "dead", by="arm")
+    curves = study.kaplan_meier("time", "dead", by="arm", site_effects="none")
     assert study.cox("time ~ arm", event="dead").conf_int().iloc[0, 0] > 0  # the usual arm is worse
     assert says(curves, "may even point the other way") == [True] * 2
 
@@ -64,8 +71,8 @@ def test_analyses_without_a_comparison_within_sites_say_that_they_are_not_adjust
     study = lf.simulate_statistics(table, "member")
     for result in (
         study.cox("time ~ arm", event="dead", baseline="common"),
-        study.kaplan_meier("time", "dead", by="arm", propensity="arm ~ a"),
-        study.cumulative_incidence("time", "dead", competing="other", by="arm"),
+        study.kaplan_meier("time", "dead", by="arm", propensity="arm ~ a", site_effects="none"),
+        study.cumulative_incidence("time", "dead", competing="other", by="arm", site_effects="none"),
     ):
         assert says(result, "not adjusted for site") == [True] * 2
     assert says(study.cox("time ~ arm", event="dead"), "site") == [False] * 2

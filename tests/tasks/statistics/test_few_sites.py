@@ -5,7 +5,7 @@ from support.statistics.method_studies import LINEAR, cohort, run_of, shown_of
 
 from ledgerfed.consensus.totals.statistics.closing import PARTS
 
-COMPARED = LINEAR | {"heterogeneity": "arm"}
+COMPARED = LINEAR | {"heterogeneity": "arm", "site_effects": "none"}
 ANALYSES = [COMPARED, LINEAR | {"cov_type": "cluster"}, LINEAR | {"site_effects": "random"}]
 
 
@@ -41,7 +41,7 @@ def test_too_few_members_are_asked_for_no_moment_of_their_own_figures(rows):
 
 def test_four_members_get_all_but_the_random_effects_estimate():
     run = run_of(ANALYSES[:2], cohort(4))
-    assert asked(run, 0) == {"first", "within", "within_matrix", "moments"}
+    assert asked(run, 0) == {"first", "within", "within_matrix", "scores"}
     compared, clustered = shown_of(run).values()
     assert (has_figures(compared), clustered.problem) == ((4, True, False), None)
     assert "the random-effects estimate of arm[T.treated] is withheld" in " ".join(compared.notes)
@@ -50,7 +50,7 @@ def test_four_members_get_all_but_the_random_effects_estimate():
 def test_only_members_with_an_estimate_of_their_own_count():
     rows = cohort().assign(arm=lambda rows: rows.arm.where(rows.site < "site 3", "control"))
     run = run_of([COMPARED], rows)
-    assert (has_figures(shown_of(run)["0"]), "moments" in asked(run, 0)) == ((3, False, False), False)
+    assert (has_figures(shown_of(run)["0"]), "scores" in asked(run, 0)) == ((3, False, False), False)
 
 
 @pytest.mark.parametrize(("members", "controls"), [(5, {}), (3, {"min_sites": 2})])

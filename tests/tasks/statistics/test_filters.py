@@ -12,7 +12,8 @@ ROWS = cohort(2, 60)
 
 def test_the_flow_has_each_filter_in_turn_and_then_the_incomplete_rows():
     rows = ROWS.assign(age=ROWS.age.where(ROWS.index >= 7), y=ROWS.y.where(ROWS.index % 10 > 0))
-    fit = study_of(rows, subset="age >= 40").glm("y ~ arm", subset="stage != 'III' and age >= 40 and w < 3")
+    study = study_of(rows, subset="age >= 40")
+    fit = study.glm("y ~ arm", site_effects="none", subset="stage != 'III' and age >= 40 and w < 3")
     left = [rows, *map(rows.query, ("age >= 40", "age >= 40 and stage != 'III'"))]
     left += [left[-1].query("w < 3"), left[-1].query("w < 3").dropna()]
     sizes = [*map(len, left)]
@@ -41,7 +42,7 @@ def test_derived_columns_build_on_each_other():
 
 def test_a_level_that_a_filter_excludes_is_no_group_and_no_term_even_if_it_is_the_reference():
     study, later = study_of(ROWS), "stage != 'I'"
-    assert study.glm("y ~ stage", subset=later).params.index.tolist() == ["Intercept", "stage[T.III]"]
+    assert study.glm("y ~ stage", subset=later).params.index.tolist() == ["stage[T.III]"]
     table = study.describe("arm", by="stage", subset=later)
     curves = study.kaplan_meier("days", "dead", "stage", subset=later)
     for found in (table, table.release()):
@@ -57,7 +58,7 @@ def test_a_simulation_passes_over_a_level_without_complete_rows(other):
     rows = ROWS.assign(y=ROWS.y.where(ROWS.stage != "I"), stage=ROWS.stage.replace("III", other))
     fit = study_of(rows).glm("y ~ stage")
     assert (fit.params.dropna().index.tolist(), fit.nobs) == (
-        ["Intercept", f"stage[T.{other}]"],
+        [f"stage[T.{other}]"],
         rows.y.count(),
     )
 

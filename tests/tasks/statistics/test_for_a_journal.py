@@ -79,7 +79,7 @@ def test_a_release_counts_patients_and_not_their_rows():
     )
     fit = study.glm("y ~ age + gene")
     assert fit.params.notna().all()
-    assert fit.release().params.isna().to_dict() == {"Intercept": True, "age": False, "gene": True}
+    assert fit.release().params.isna().to_dict() == {"age": False, "gene": True}
     with pytest.raises(lf.InvalidValueError, match="800 rows are of 200; keep one row of each"):
         study.describe(["gene"])
 

@@ -27,6 +27,7 @@ from ledgerfed.protocol.totals import (
 from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
 USUAL, SMALL, SEPARATED = (30, 20, 20, 30), (30, 20, 20, 2), (30, 20, 20, 0)
+UNTREATED = (30, 20, 0, 0)
 
 
 def patients(*tables):
@@ -57,7 +58,7 @@ def test_nobody_is_named_by_default():
     assert "named" not in fit.summary()
 
 
-@pytest.mark.parametrize("others", [[USUAL], [SEPARATED], [USUAL] * 4, [*[USUAL] * 4, SEPARATED]])
+@pytest.mark.parametrize("others", [[USUAL], [SEPARATED], [USUAL] * 4, [*[USUAL] * 4, UNTREATED]])
 def test_no_slot_is_asked_for_if_the_others_would_follow_by_subtraction(others, monkeypatch):
     steps, answer = set(), SiteAnswers.answer
     monkeypatch.setattr(SiteAnswers, "answer", lambda site, ask, *_: steps.add(ask.step) or answer(site, ask))
@@ -94,7 +95,8 @@ def test_a_small_cell_is_released_neither_by_name_nor_in_a_summary_of_three(form
     fit = fit_of(USUAL, USUAL, SMALL, formula=formula)
     assert len(names_in(fit)) == 3
     assert "the small cells of site2" in fit.summary()
-    assert fit.heterogeneity[["Q", "coef"]].notna().all(axis=None)
+    assert fit.heterogeneity[["Q", "tau2", "coef"]].notna().to_numpy().tolist() == [[False, True, True]]
+    assert "there is no Q of" in fit.summary()  # from three small sites' own errors it would be too large
     assert not names_in(fit.release())
     assert fit.release().heterogeneity[["Q", "tau2", "coef"]].isna().all(axis=None)
     assert "site2" not in repr(fit.release()._shown)
@@ -108,7 +110,8 @@ def test_a_release_does_not_leave_the_cross_table_of_a_site_without_an_estimate(
     fit = fit_of(USUAL, USUAL, USUAL, SEPARATED)
     assert "there is no estimate for site3 alone" in fit.summary()
     assert not names_in(fit.release())
-    assert len(names_in(fit_of(USUAL, USUAL, USUAL, SEPARATED, formula="y ~ treated + risk").release())) == 3
+    assert not names_in(fit_of(USUAL, USUAL, USUAL, UNTREATED).release())
+    assert len(names_in(fit_of(USUAL, USUAL, USUAL, UNTREATED, formula="y ~ treated + risk").release())) == 3
 
 
 def test_several_rows_of_a_patient_do_not_fill_a_cell():

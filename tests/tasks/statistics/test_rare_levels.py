@@ -6,6 +6,7 @@ import statsmodels.formula.api as smf
 from support.statistics.method_studies import LOGISTIC, cohort, run_of, shown_of, study_of
 
 import ledgerfed as lf
+from benchmarks.statistics.statistics_reference import pooled_glm
 
 ROWS = cohort(2, 100)
 
@@ -13,21 +14,22 @@ ROWS = cohort(2, 100)
 def test_a_level_of_the_codebook_that_nobody_has_leaves_the_other_coefficients():
     fit = study_of(ROWS, columns={"stage": {"levels": ["I", "II", "III", "IV"]}}).glm("y ~ arm + stage")
     assert fit.not_estimable.to_dict() == {"stage[T.IV]": "empty"}
-    pooled = smf.ols("y ~ arm + stage", ROWS).fit()
-    assert fit.params.dropna().to_dict() == pytest.approx(pooled.params.to_dict())
-    assert fit.bse.dropna().to_dict() == pytest.approx(pooled.bse.to_dict())
+    params, bse = pooled_glm(ROWS, "y ~ arm + stage", "gaussian", "site")
+    assert fit.params.dropna().to_dict() == pytest.approx(params.to_dict())
+    assert fit.bse.dropna().to_dict() == pytest.approx(bse.to_dict())
     assert "stage[T.IV] is not estimable: no complete row has stage = IV" in fit.notes
 
 
 def test_an_empty_reference_level_is_replaced_by_the_next():
     fit = study_of(ROWS, columns={"stage": {"levels": ["0", "I", "II", "III"]}}).glm("y ~ stage")
-    assert fit.params.dropna().to_dict() == pytest.approx(smf.ols("y ~ stage", ROWS).fit().params.to_dict())
+    params, _ = pooled_glm(ROWS, "y ~ stage", "gaussian", "site")
+    assert fit.params.dropna().to_dict() == pytest.approx(params.to_dict())
     assert "no complete row has stage = 0, so the reference is I" in fit.notes
 
 
 def test_a_subgroup_keeps_the_adjustment_set_of_all():
     fit = study_of(ROWS).glm("y ~ age + arm", subset="arm == 'treated'")
-    pooled = smf.ols("y ~ age", ROWS[ROWS.arm == "treated"]).fit()
+    pooled = smf.ols("y ~ age + site", ROWS[ROWS.arm == "treated"]).fit()
     assert fit.release().params["age"] == pytest.approx(pooled.params["age"], abs=pooled.bse["age"] / 100)
     assert np.isnan(fit.params["arm[T.treated]"])
 
@@ -36,7 +38,7 @@ def test_a_level_without_events_informs_no_other_coefficient_and_a_release_does_
     rows = ROWS.assign(stage=np.where((ROWS.dead == 0) & (ROWS.index % 20 == 0), "IV", ROWS.stage))
     fit = study_of(rows).glm("dead ~ arm + age + stage", "binomial")
     assert fit.not_estimable.to_dict() == {"stage[T.IV]": "separated"}
-    pooled = smf.logit("dead ~ arm + age + stage", rows[rows.stage != "IV"]).fit(disp=False)
+    pooled = smf.logit("dead ~ arm + age + stage + site", rows[rows.stage != "IV"]).fit(disp=False)
     assert ((fit.params - pooled.params) / pooled.bse).dropna().abs().max() < 0.01
     released = fit.release()
     assert released.params["age"] == pytest.approx(fit.params["age"], abs=fit.bse["age"] / 100)

@@ -82,6 +82,8 @@ def draw_analysis(rng):
     ]
     analysis, needed, conditions = choices[rng.integers(len(choices))]
     subset = [str(rng.choice(FILTERS))] if rng.random() < 0.3 else []
+    if analysis["kind"] == "glm":  # then its first totals tell the rows
+        analysis = analysis | {"site_effects": "none"}
     return analysis | {"subset": subset}, needed, [*conditions, *subset]
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import groupby
@@ -40,6 +40,7 @@ from ledgerfed.results.statistics.words import (
     Table,
     by_group_words,
     group_names,
+    p_value,
     too_few_words,
 )
 from ledgerfed.results.value import NO_FIGURE, Curve, Grid, LineChart
@@ -277,6 +278,31 @@ def _repeat_each(values: Sequence[float]) -> list[float]:
     return [value for value in values for _ in range(2)]
 
 
+def _describe_tests(result: AnalysisResult, analysis: Curves) -> Iterator[str]:
+    pooled, stratified = result.logrank, result.stratified_logrank
+    if stratified is not None and stratified.most_events is not None:
+        yield _describe_test("Log-rank test within sites", stratified)
+        group = column_name(analysis.by or "")
+        yield compose("More events than expected: {} = {}.", group, stratified.most_events)
+        if pooled is not None and not analysis.is_standardised:  # else it would also compare the sites
+            yield _describe_test("Pooled", pooled)
+        return
+
+    if pooled is not None and not analysis.is_standardised:
+        is_binned = result.plan is not None and not result.plan.rule_set.has_fine_time_bins
+        yield _describe_test("Log-rank test on binned times" if is_binned else "Log-rank test", pooled)
+    if stratified is not None:
+        yield _describe_test("Stratified by member, in either direction", stratified)
+
+
+def _describe_test(name: str, test: study_curves.LogRank) -> str:
+    degrees = "degree" if test.df == 1 else "degrees"
+    p = p_value(test.pvalue)
+    if not p.startswith("<"):
+        p = f"= {p}"
+    return f"{name}: chi-square {test.statistic:.2f}, {test.df} {degrees} of freedom, p {p}."
+
+
 KIND: Final[Kind[Curves]] = Kind(
     title=_title,
     header=lambda analysis, _plan: study_curves.header_of(analysis),
@@ -293,5 +319,6 @@ KIND: Final[Kind[Curves]] = Kind(
     grid=_format_life_table,
     figures=lambda result, analysis: [_make_survival_chart(result, analysis)],
     part_grid=_format_part,
+    describe_tests=_describe_tests,
     summary=numbers_at_risk,
 )

@@ -42,6 +42,7 @@ class Kind(Generic[_Analysis]):
         grid: returns the rows as people read them.
         part_grid: returns the same for a further table, or None to have it plain.
         figures: yields its plots.
+        describe_tests: yields the sentences on its tests, which stand below its table.
         headline: returns its findings in sentences.
         summary: returns a short table that stands below its first figure.
         excerpts: yields tables that repeat some of its rows.
@@ -67,6 +68,7 @@ class Kind(Generic[_Analysis]):
     grid: Callable[[AnalysisResult, _Analysis], value.Grid]
     figures: Callable[[AnalysisResult, _Analysis], Iterable[value.Figure]]
     part_grid: Callable[[AnalysisResult, _Analysis, Part], value.Grid | None] | None = None
+    describe_tests: Callable[[AnalysisResult, _Analysis], Iterable[str]] | None = None
     headline: Callable[[AnalysisResult], Sequence[str]] | None = None
     summary: Callable[[AnalysisResult], value.Grid] | None = None
     excerpts: Callable[[AnalysisResult], Iterable[value.Table]] | None = None

@@ -282,9 +282,8 @@ def _choose_defaults(entry: Entry, model: Model, *, by_patient: bool) -> dict[st
     # A Cox model has a baseline for each member, and `y ~ 1` asks for the intercept itself.
     if model.family != COX and len(model.columns) > 1:
         defaults["site_effects"] = FIXED
-    if (
-        entry.get("site_effects") == RANDOM or by_patient
-    ):  # the one takes no robust errors, the other has them
+    # A random intercept takes no robust errors, and those by patient are robust already.
+    if entry.get("site_effects") == RANDOM or by_patient:
         return defaults
     if model.family == POISSON:
         # Counts seldom vary as little as Poisson's. HC0 is too small beside the intercepts of small sites.

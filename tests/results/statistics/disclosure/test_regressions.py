@@ -98,7 +98,10 @@ def test_the_balance_of_a_term_with_a_small_cell_is_not_released():
 
 
 def test_the_pooled_values_count_though_each_site_has_only_one():
-    fits = (fit(patients(few).assign(site=lambda own: own.grade), "bmi ~ grade") for few in (4, 5))
+    fits = (
+        fit(patients(few).assign(site=lambda own: own.grade), "bmi ~ grade", {"site_effects": "none"})
+        for few in (4, 5)
+    )
     assert [release_analysis(one).status for one in fits] == ["withheld", "done"]
 
 
@@ -123,7 +126,7 @@ def test_a_released_failure_names_no_level_and_does_not_tell_an_empty_cell_from_
     rows = patients(1)
     frames = rows, patients(0), rows.assign(hiv=0), rows.assign(male=rows.hiv)
     public = [release_analysis(fit(frame, "dead ~ C(hiv) + male", LOGISTIC)) for frame in frames[:3]]
-    assert {tuple(row[1] is None for row in one.rows) for one in public} == {(True, True, False)}
+    assert {tuple(row[1] is None for row in one.rows) for one in public} == {(True, False)}
     assert len({one.notes for one in public}) == 1
     fits = [fit(frame, "dead ~ C(hiv) + male", LOGISTIC, rules=None) for frame in frames]
     assert [one.status for one in fits] == ["done", "separation", "too-few", "collinear"]

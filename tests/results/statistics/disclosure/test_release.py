@@ -300,7 +300,7 @@ def test_a_released_figure_has_the_released_numbers_at_risk():
 def test_a_released_model_has_no_covariance_matrix_and_no_pull():
     fit = lf.simulate_statistics(ROWS, "hospital").glm("pressure ~ C(arm) * age + C(sex)")
     public = fit.release()
-    assert (fit.cov_params().shape, len(fit.pulls), len(public.pulls)) == ((5, 5), 3, 0)
+    assert (fit.cov_params().shape, len(fit.pulls), len(public.pulls)) == ((4, 4), 3, 0)
     assert public.table.equals(fit.table)
     with pytest.raises(lf.NotFoundError, match="no covariance matrix"):
         public.cov_params()

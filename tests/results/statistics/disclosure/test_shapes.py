@@ -38,7 +38,7 @@ def test_a_curve_with_a_term_for_each_value_is_redacted_as_their_category_is(cur
     small, large = (fit(f"bmi ~ {curve} + age", np.roll([few, 30, 30, 30], rare)) for few in (4, 5))
     assert (released_terms(small), release_analysis(small).part("spline_curves")) == (["age"], None)
     assert "fewer rows with score" in small.notes[-1]
-    assert len(released_terms(large)) == 5
+    assert len(released_terms(large)) == 4
 
 
 @pytest.mark.parametrize(

@@ -228,9 +228,16 @@ def test_a_random_intercept_equals_the_pooled_one(seed):
 
 
 def pooled_in_two_stages(rows, formula, term):
-    """Return DerSimonian and Laird's analysis of the sites' own linear models."""
-    fits = [smf.ols(formula, own).fit() for _, own in rows.groupby("site") if len(own) > 3]
-    b, w = np.array([(fit.params[term], fit.bse[term] ** -2) for fit in fits]).T
+    """Return DerSimonian and Laird's analysis of the sites' own linear models, with one residual variance."""
+    residuals = smf.ols(f"{formula} + site", rows).fit().resid
+    figures = []
+    for _, own in rows.groupby("site"):
+        if len(own) > 2:
+            fit = smf.ols(formula, own).fit()
+            information = 1 / fit.normalized_cov_params.loc[term, term]
+            figures.append((fit.params[term], information, residuals[own.index].var()))
+    b, information, variances = np.array(figures).T
+    w = information / np.average(variances, weights=information)
     Q, df = w @ (b - np.average(b, weights=w)) ** 2, len(b) - 1
     tau2 = max(0, (Q - df) / (w.sum() - w @ w / w.sum()))
     w = 1 / (1 / w + tau2)

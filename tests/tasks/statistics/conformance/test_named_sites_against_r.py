@@ -26,6 +26,10 @@ def compare(result, term, case, transform=np.array):
     assert tuple(sites["site"]) == result.members
     assert [*sites["coef"]] == pytest.approx(answer["coef"], abs=1e-6 * min(answer["se"]))
     assert [*sites["se"]] == pytest.approx(answer["se"], rel=1e-6)
+    if case == "poisson" and len(result.members) > 4:  # its summary is of the one-step estimates
+        summary = result.site_summary.set_index("term").loc[term]
+        assert summary["lower"] < np.exp(answer["summary"][0]) < summary["upper"]
+        return
     assert [*result.site_summary.set_index("term").loc[term, SUMMARY]] == pytest.approx(
         transform(answer["summary"]), rel=1e-5
     )

@@ -110,7 +110,7 @@ def test_names_and_levels_that_look_like_code_stay_text(tmp_path, monkeypatch):
         plan = read_plan(make_plan([{"kind": "glm", "formula": text}], columns).to_bytes())
         rows = rows_of({"y": [1, 2, 4], code: [code, level, level]}, plan, place="site")
         ask = Ask(0, "guards", (Quantity("count", 2),))
-        return plan.regressions[0].terms[1].name, SiteAnswers(plan, rows, bytes(32)).answer(ask)[1]
+        return plan.regressions[0].terms[0].name, SiteAnswers(plan, rows, bytes(32)).answer(ask)[1]
 
     answered()  # imports and type hints use eval and exec themselves
     with monkeypatch.context() as patch:

@@ -25,7 +25,7 @@ CODEBOOK = COLUMNS | {
 GRADES = {"kind": "describe", "columns": ["grade"]}
 RANDOM = {"site_effects": "random"}
 METHODS = [
-    (LOGISTIC | {"site_effects": "fixed"}, "an intercept for each member"),
+    (LOGISTIC, "an intercept for each member"),
     (LOGISTIC | RANDOM, "a random intercept"),
     (LOGISTIC | {"cov_type": "HC0"}, "(HC0)"),
     (LOGISTIC | {"cov_type": "HC1"}, "(HC1)"),
@@ -36,7 +36,7 @@ METHODS = [
     (LINEAR | {"var_weights": "w"}, "the weights w"),
     (LINEAR | {"offset": "log years"}, 'the offset Q("log years")'),
     (POISSON | {"exposure": "years"}, "the offset np.log(years)"),
-    (LINEAR | WEIGHTED, "among all from arm ~ age, robust errors by row (HC0)"),
+    (LINEAR | WEIGHTED, "among all from arm ~ age, an intercept for each member, robust errors by row (HC0)"),
     (LINEAR | WEIGHTED | {"estimand": "ATT", "cov_type": "nonrobust"}, "among the treated"),
     (COX | {"strata": ["stage", "band"]}, "stratified by member and stage and band"),
     (COX | {"baseline": "common", "strata": "stage"}, "a common baseline in each stratum of stage"),
@@ -122,7 +122,10 @@ def with_last_term_renamed(fit):
 ALTERED = {
     "frequencies without weights": (LOGISTIC, with_methods(frequencies=True)),
     "an estimand without a propensity": (LOGISTIC, with_methods(estimand="ATT")),
-    "site effects beside an intercept": (LOGISTIC, with_methods(site_effects="fixed")),
+    "site effects beside an intercept": (
+        LOGISTIC | {"site_effects": "none"},
+        with_methods(site_effects="fixed"),
+    ),
     "strata of numbers": (COX, with_methods(strata=("age",))),
     "the offset's range": (
         POISSON | {"exposure": "years"},

@@ -74,8 +74,9 @@ def test_mode_frame_and_order_of_rows_change_no_result(results, rows, privacy):
         pd.testing.assert_frame_equal(found.table, usual.table, rtol=1e-9)
 
 
-def test_a_fit_has_the_attributes_of_statsmodels(results):
-    fit, pooled = results[2], smf.glm(MODEL, ROWS, family=sm.families.Binomial()).fit()
+def test_a_fit_has_the_attributes_of_statsmodels():
+    fit = study_of(ROWS).glm(MODEL, "binomial", site_effects="none")
+    pooled = smf.glm(MODEL, ROWS, family=sm.families.Binomial()).fit()
     for name in ("params", "bse", "tvalues", "pvalues"):
         pd.testing.assert_series_equal(getattr(fit, name), getattr(pooled, name), rtol=0.02)
     pd.testing.assert_frame_equal(fit.conf_int(0.1), pooled.conf_int(0.1), rtol=0.01)

@@ -80,8 +80,8 @@ NO_RESULT = [
         "the remedy in the exact result",
     ),
     (
-        lambda: logistic(study_of(rows_per_column=200)),
-        "need 400 complete rows, and there are 383",
+        lambda: logistic(study_of(rows_per_column=400)),
+        "needs 400 complete rows, and there are 383",
         "drop terms",
     ),
 ]

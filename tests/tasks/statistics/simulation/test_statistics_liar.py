@@ -23,9 +23,9 @@ def fit_with(monkeypatch, *, push=0.0, wavers=False, inflates=False):
         def answer(self, ask, progress=None, /):
             sums = super().answer(ask, progress)
             if ask.step in ("gradient", "matrix") and push:
-                sums[0] = next(signs) * push * SIZE * ask.quantities[0].bound * np.array([-0.4, 0.9, 0.0])
+                sums[0] = next(signs) * push * SIZE * ask.quantities[0].bound * np.array([1.0, 0.0])
             if ask.step == "matrix" and inflates:
-                sums[1] = np.array([0, 0, 0, 0.99, 0, 0]) * SIZE * ask.quantities[1].bound
+                sums[1] = np.array([0.99, 0, 0]) * SIZE * ask.quantities[1].bound
             return sums
 
     def answers(plan, rows, secret):
@@ -33,7 +33,7 @@ def fit_with(monkeypatch, *, push=0.0, wavers=False, inflates=False):
 
     monkeypatch.setattr(study, "SiteAnswers", answers)
     fit = lf.simulate_statistics(ROWS, "hospital").glm("relapse ~ C(arm) + age", family="binomial")
-    assert fit.params.index[1] == EFFECT
+    assert fit.params.index[0] == EFFECT
     return fit
 
 
@@ -48,14 +48,14 @@ def test_honest_members_have_small_pulls_and_nobody_is_named(monkeypatch):
     assert "hospital 0" not in honest.summary()
 
 
-def test_a_liar_that_moves_an_effect_by_seven_standard_errors_shows_in_the_largest_sites_own_pull(
+def test_a_liar_that_moves_an_effect_by_fourteen_standard_errors_shows_in_the_largest_sites_own_pull(
     monkeypatch,
 ):
     honest, fit = fit_with(monkeypatch), fit_with(monkeypatch, push=0.6)
-    assert moved(fit, honest) > 7
-    assert fit.pulls.tolist() == [6, 3, 1, 1]
-    assert "hospital 01 up to 6" in fit.summary()
-    assert fit.unexplained > 7
+    assert moved(fit, honest) > 14
+    assert fit.pulls.tolist() == [11, 5, 1, 1]
+    assert "hospital 01 up to 11" in fit.summary()
+    assert fit.unexplained > 14
     assert "hospital 0" not in fit.release().summary()
 
 

@@ -57,6 +57,8 @@ def generated(n=150, seed=0):
 
 def site(frame, analysis, columns=COLUMNS, **controls):
     """Return the analysis of the plan, and a function that answers its steps."""
+    if analysis["kind"] == "glm":  # the steps of a model with one intercept
+        analysis = {"site_effects": "none"} | analysis
     plan = make_plan([analysis], columns, **controls)
     answers = SiteAnswers(plan, rows_of(frame, plan, place="site"), bytes(32))
 
@@ -185,7 +187,17 @@ def test_full_sites_with_all_rows_in_one_corner_finish_every_analysis():
         {"kind": "describe", "columns": [*ends]},
         {"kind": "kaplan_meier", "time": "days", "event": "dead"},
         {"kind": "cox", "formula": f"days ~ {right}", "event": "dead"},
-        *({"kind": "glm", "name": f, "family": f, "formula": f"{y} ~ {right}"} for f, y in outcomes.items()),
+        *(
+            {
+                "kind": "glm",
+                "name": f"{f} {effects}",
+                "family": f,
+                "formula": f"{y} ~ {right}",
+                "site_effects": effects,
+            }
+            for effects in ("none", "fixed")
+            for f, y in outcomes.items()
+        ),
     ]
     plan = make_plan(analyses, COLUMNS)
     config = sum_configuration(
@@ -199,8 +211,8 @@ def test_full_sites_with_all_rows_in_one_corner_finish_every_analysis():
     run = SumRun(config, [*map(AnsweringTask, sites)])
     played = play_task(run, Until(spent=True, aborted=True), lambda *_: None)
     tables = progress_of(played.model).tables
-    assert [table["status"] for table in tables] == ["done"] * 6, played.sat_out
-    for table, (family, y) in zip(tables[3:], outcomes.items(), strict=True):
+    assert [table["status"] for table in tables] == ["done"] * 9, played.sat_out
+    for table, (family, y) in zip(tables[3:6], outcomes.items(), strict=True):
         pooled = smf.glm(f"{y} ~ {right}", pd.concat(frames, ignore_index=True), family=FAMILIES[family]())
         fit = pooled.fit()
         assert (np.abs([*map(float, table["params"])] - fit.params) < 0.01 * fit.bse).all()
