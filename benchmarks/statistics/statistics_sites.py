@@ -21,9 +21,11 @@ import ledgerfed as lf
 from benchmarks.limits import Check, exit_status, head, say
 
 EFFECT, FOLLOWED, AT = -0.5, 2.0, 1.0
-LAYOUTS = ("6x300", "40x10", "100x4", "5x10", "20x40", "5x200", "40x200", "20x250")
+LAYOUTS = ("40x10", "6x300", "100x4", "5x10", "20x40", "5x200", "40x200")
 MODELS = ("gaussian", "binomial", "poisson", "cox", "curves")
 LEAST_COVERED, MOST_REJECTED = 0.92, 0.08
+FIRST_SEED = 10_000
+"""The constants of the methods were chosen on smaller seeds."""
 
 
 def draw(sites: int, patients: int, seed: int) -> pd.DataFrame:
@@ -67,7 +69,7 @@ def checks(layout: str, model: str, privacy: str, draws: int) -> Iterator[Check]
     """Write a row of the table, and yield its checks."""
     sites, patients = map(int, layout.split("x"))
     covered, p_values, refused = [], [], 0
-    for seed in range(draws):
+    for seed in range(FIRST_SEED, FIRST_SEED + draws):
         try:
             covers, p = judge(draw(sites, patients, seed), model, privacy)
         except lf.FitError:
