@@ -44,8 +44,8 @@ def federated(rows: pd.DataFrame) -> pd.Series:
 
 
 def pooled(rows: pd.DataFrame) -> pd.Series:
-    """Return statsmodels' coefficients."""
-    return smf.logit(_formula(rows), rows).fit(disp=0).params
+    """Return statsmodels' coefficients, with an intercept for each site."""
+    return smf.logit(f"{_formula(rows)} + site", rows).fit(disp=0).params
 
 
 def timed(fit: Callable[[pd.DataFrame], pd.Series], rows: pd.DataFrame) -> tuple[float, pd.Series]:

@@ -58,7 +58,7 @@ def generated(seed: int) -> pd.DataFrame:
 def _run_two_models(frame: pd.DataFrame, *, keep_patients: bool) -> Run:
     formulas = {"crude": "dead ~ age", "adjusted": "dead ~ age + weight"}
     analyses = [
-        {"name": name, "kind": "glm", "family": "binomial", "formula": formula}
+        {"name": name, "kind": "glm", "family": "binomial", "formula": formula, "site_effects": "none"}
         for name, formula in formulas.items()
     ]
     return run_plan(make_plan(analyses, CODEBOOK, keep_patients=keep_patients), frame)

@@ -29,6 +29,8 @@ COLUMNS = ["Age", "HR", "NIMAP", "Temp", *LABS, "GCS", "Urine"]
 CUT = 4
 STAYS, HALF, STRANGERS = 100, 4000, 2000
 TABLE_ONE, FIT = 0, 1
+LOGISTIC = {"kind": "glm", "family": "binomial", "site_effects": "none"}
+"""With one intercept, a reader can compute a known patient's part of each total exactly."""
 UPPER = np.triu_indices(len(COLUMNS) + 1)
 
 Numbers = tuple[Floats, Floats]
@@ -52,7 +54,7 @@ def study_plan(further: Sequence[dict[str, str]] = ()) -> AnalysisPlan:
     """Return Table 1 of the 16 columns by outcome, and a logistic regression on them."""
     analyses = [
         {"name": "table", "kind": "describe", "columns": COLUMNS, "by": "y"},
-        {"name": "fit", "kind": "glm", "family": "binomial", "formula": "y ~ " + " + ".join(COLUMNS)},
+        {"name": "fit", "formula": "y ~ " + " + ".join(COLUMNS), **LOGISTIC},
         *further,
     ]
     return make_plan(

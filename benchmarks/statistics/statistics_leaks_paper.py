@@ -16,6 +16,7 @@ from benchmarks.statistics.statistics_leaks_members import (
     CUT,
     FIT,
     HALF,
+    LOGISTIC,
     STAYS,
     TABLE_ONE,
     Numbers,
@@ -36,7 +37,7 @@ class PaperTrial(Trial):
     @staticmethod
     def further() -> list[dict[str, str]]:
         """Return the models of the subgroups."""
-        model = {"kind": "glm", "family": "binomial", "formula": f"y ~ {' + '.join(ADJUSTED)}"}
+        model = LOGISTIC | {"formula": f"y ~ {' + '.join(ADJUSTED)}"}
         return [model | {"name": f"subgroup-{at}", "subset": one} for at, one in enumerate(SUBGROUPS)]
 
     def tests(self) -> dict[str, Floats]:

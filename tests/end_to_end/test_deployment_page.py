@@ -17,12 +17,12 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
-import statsmodels.formula.api as smf
 from support.harness.command_line import MAIN
 from support.harness.processes import started
 from support.harness.waiting import until
 
 import ledgerfed as lf
+from benchmarks.statistics.statistics_reference import pooled_glm
 
 PAGE = Path(__file__).parents[2] / "docs" / "how-to" / "deployment.md"
 UNIT = PAGE.parents[1] / "deployment" / "ledgerfed.service"
@@ -218,10 +218,11 @@ def test_the_commands_of_the_page_finish_a_study_in_a_consortium_that_outlives_i
     assert "VERIFIED: " in machines.run("south", re.search(r"ledgerfed audit verify .*", reports[0])[0])
     assert "Ask them to start" not in reports[1]
     assert "south" in reports[2].partition("Single points of failure")[2]
-    approved = pd.concat(_patients(name, 63) for name in ("north", "south", "east"))
-    pooled = smf.logit("died ~ age + arm", approved.assign(died=(approved["dead"] == "yes") * 1)).fit(disp=0)
+    tables = (_patients(name, 63).assign(site=name) for name in ("north", "south", "east"))
+    approved = pd.concat(tables, ignore_index=True).eval("died = dead == 'yes'").astype({"died": int})
+    pooled, _ = pooled_glm(approved, "died ~ age + arm", "binomial", "site")
     ours = lf.open(machines.place / "east" / "ledgerfed-node", study="outcome").results["odds"].params
-    assert ours.to_numpy() == pytest.approx(pooled.params.to_numpy(), abs=1e-4)
+    assert ours.to_numpy() == pytest.approx(pooled.to_numpy(), abs=1e-4)
 
 
 def test_every_variable_of_the_env_file_reaches_the_container():

@@ -7,8 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pandas as pd
-import statsmodels.formula.api as smf
 
+from benchmarks.statistics.statistics_reference import pooled_glm
 from support.faults.sites import POLL_SECONDS, Consortium, Site
 from support.harness.waiting import until
 from support.lines import client
@@ -82,8 +82,8 @@ class Studies:
 
     def pooled_coefficients(self, name: str) -> dict[str, float]:
         """Return what statsmodels fits to the rows of all members of a regression."""
-        rows = pd.concat(map(pd.read_csv, self._tables[name]), ignore_index=True)
-        return smf.logit(FORMULA, rows).fit(disp=False).params.to_dict()
+        tables = (pd.read_csv(path).assign(site=str(path)) for path in self._tables[name])
+        return pooled_glm(pd.concat(tables, ignore_index=True), FORMULA, "binomial", "site")[0].to_dict()
 
     def _table(self, site: Site, name: str) -> Path:
         return self._folder / f"{name}-{site.name}.csv"

@@ -10,13 +10,13 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
-import statsmodels.formula.api as smf
 from support.federations.typed_federation import three_ports
 from support.harness.command_line import PROGRAM
 from support.harness.node_processes import Running, called
 from support.harness.waiting import until
 
 import ledgerfed as lf
+from benchmarks.statistics.statistics_reference import pooled_glm
 
 pytestmark = [pytest.mark.integration, pytest.mark.ci, pytest.mark.timeout(1500)]
 FOUNDERS, SECONDS = ("north", "south", "east", "west"), 600
@@ -95,7 +95,7 @@ def test_a_study_outlasts_a_lost_disk_and_gives_a_later_member_its_results(tmp_p
         )
         ok("audit", "export", "-o", "bundle.zip", "--dir", "north")
 
-    reference = smf.logit("y ~ x", pooled).fit(disp=False).params.tolist()
+    reference = pooled_glm(pooled, "y ~ x", "binomial", "site")[0].tolist()
     pulls = lf.simulate_statistics(pooled, "site").glm("y ~ x", family="binomial").pulls
     for name in nodes:
         fit = lf.open(name).results["line"]

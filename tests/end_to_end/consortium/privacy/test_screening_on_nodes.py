@@ -72,8 +72,8 @@ def test_small_groups_and_levels_end_and_lone_patients_leave(tmp_path):
     # One patient is 97, and one lacks `bmi`. The one without `crp` stays, since that model has ended.
     counts = {study: [table["rows"] for table in own.values()] for study, own in tables.items()}
     assert counts == {"usual": [None, 158, None, 158, 158, 158], "keeps": [None, 160, None, 160, 159, 159]}
-    reference = smf.ols("egfr ~ age", rows.query("age < 90").dropna(subset="bmi")).fit().params
-    assert [*map(float, tables["usual"]["all"]["params"])] == pytest.approx([*reference])
+    reference = smf.ols("egfr ~ age + site", rows.query("age < 90").dropna(subset="bmi")).fit().params
+    assert [*map(float, tables["usual"]["all"]["params"])] == pytest.approx([reference["age"]])
 
     printed = " ".join(called("results", "--exact", "--study", "usual", "--dir", str(home)).out.split())
     assert printed.count("merge the level with another") == 2

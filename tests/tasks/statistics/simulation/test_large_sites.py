@@ -22,7 +22,7 @@ def table(rows, columns=1, sites=4):
 def test_a_site_of_three_million_rows_gives_the_pooled_fit_and_both_verifiers_agree(tmp_path):
     rows = table(3_000_300).assign(site=np.append(np.zeros(3_000_000, int), np.arange(300) % 3 + 1))
     fit = lf.simulate_statistics(rows, member_col="site", workspace=tmp_path).glm("y ~ x0")
-    assert fit.params["x0"] == pytest.approx(smf.ols("y ~ x0", rows).fit().params["x0"], rel=1e-6)
+    assert fit.params["x0"] == pytest.approx(smf.ols("y ~ x0 + C(site)", rows).fit().params["x0"], rel=1e-6)
     assert called("audit", "export", "--dir", str(fit.workspace), "-o", str(tmp_path / "all.zip")).code == 0
     assert called("audit", "verify", str(tmp_path / "all.zip")).code == 0
     assert refusal(tmp_path / "all.zip") is None
@@ -38,7 +38,9 @@ def test_a_model_of_100_terms_gives_the_pooled_fit():
     rows = table(4000, 99)
     formula = "y ~ " + " + ".join(rows.columns[:99])
     fit = lf.simulate_statistics(rows, member_col="site").glm(formula, family="binomial")
-    assert np.allclose(fit.params, smf.logit(formula, rows).fit(disp=0).params, atol=1e-7)
+    assert np.allclose(
+        fit.params, smf.logit(f"{formula} + C(site)", rows).fit(disp=0).params[-99:], atol=1e-7
+    )
 
 
 def test_too_many_members_for_a_workspace_are_told_so(tmp_path):
