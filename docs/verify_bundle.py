@@ -808,7 +808,7 @@ def below_edge(gram, edge):
     return kept
 
 
-def spectral_shares(steps, weights, penalty, harmless, margin):
+def spectral_shares(steps, weights, penalty, harmless, margin, eliminated):
     kept, voters = [1.0] * len(steps), [i for i, weight in enumerate(weights) if weight > 0]
     for _ in range(4):
         precision, moment = summed(steps, [*map(mul, weights, kept)], penalty)
@@ -827,7 +827,8 @@ def spectral_shares(steps, weights, penalty, harmless, margin):
         square = product(hat, hat)
         dimensions = sum(diagonal_of(square)) ** 2 / sum(map(dot, square, turned(square)))
         edge = margin * median(gram[i][i] for i in voters) * (1 + sqrt(len(voters) / dimensions)) ** 2
-        before, kept = kept, below_edge(gram, max(edge, harmless**2 * information[-1][-1]))
+        of_intercept = information[-1][-1] + dot([*map(mul, weights, kept)], eliminated)
+        before, kept = kept, below_edge(gram, max(edge, harmless**2 * of_intercept))
         if all(abs(a - b) <= 0.01 + 1e-5 * b for a, b in zip(before, kept, strict=True)):
             break
     return kept
@@ -889,7 +890,7 @@ def calibrated_shares(steps, weights, penalty, intervals, effect, excused, caps,
     return refused, [(limit / max(abs(a), abs(b) * factor, limit)) ** 3 for a, b in pairs]
 
 
-def shares_beyond(steps, usual, beyond, penalty, effect, tiny):
+def shares_beyond(steps, usual, beyond, penalty, effect, tiny, eliminated):
     """Return the shares of the weights beyond the usual ones that leave the model near enough."""
     kept, (precision, moment) = [1.0] * len(steps), summed(steps, usual, penalty)
     if not any(beyond):
@@ -897,7 +898,10 @@ def shares_beyond(steps, usual, beyond, penalty, effect, tiny):
     solution, errors = cholesky(precision), 1.5**2
     if sum(weight > 0 and i not in tiny for i, weight in enumerate(usual)) < 8:
         errors = max(errors, sum(diagonal_of([*map(solution, summed(steps, usual, [0] * len(penalty))[0])])))
-    centre, limit = solution(moment), max(errors * effect, 0.1**2 * precision[-1][-1])
+    centre, limit = (
+        solution(moment),
+        max(errors * effect, 0.1**2 * (precision[-1][-1] + dot(usual, eliminated))),
+    )
     for _ in range(64):
         more = [*map(mul, kept, beyond)]
         matrix, right = summed([(precision, moment), *steps], [1, *more], [0] * len(penalty))
@@ -912,10 +916,23 @@ def shares_beyond(steps, usual, beyond, penalty, effect, tiny):
 
 
 def step_scores(
-    steps, prior, basis, base, penalty, effect, trusted, full=(), caps=(), tiny=(), spared=(), rules=10
+    steps,
+    prior,
+    basis,
+    base,
+    penalty,
+    effect,
+    trusted,
+    full=(),
+    caps=(),
+    tiny=(),
+    spared=(),
+    rules=10,
+    eliminated=(),
 ):
     """Return the Q16 score of each step; `prior` are the usual weights. Rules 7 add `full` and `caps`."""
     clipped, is_penalised = [1.0] * len(steps), has_ridge(basis)
+    eliminated = eliminated or [0] * len(steps)
     claimed = [sqrt(sum(dot(row, row) for row in information)) for information, _ in steps]
     pulls = [sqrt(dot(g, g)) for g in (gradient_of(one, base) for one in steps)]
     for sizes, factor in ((claimed, 3), (pulls, 6)):
@@ -925,7 +942,9 @@ def step_scores(
 
     def filtered(shares):
         weights, margin = [*map(mul, prior, shares)], 1.5 if rules >= 11 else 1
-        return [*map(mul, shares, spectral_shares(steps, weights, penalty, 0.1 * bool(full), margin))]
+        return [
+            *map(mul, shares, spectral_shares(steps, weights, penalty, 0.1 * bool(full), margin, eliminated))
+        ]
 
     first, excused = filtered(clipped), [is_trusted and not is_penalised for is_trusted in trusted]
     refused, agreed = calibrated_shares(
@@ -939,7 +958,7 @@ def step_scores(
             [*map(mul, kept, prior)],
             [k * (f - p) for k, f, p in zip(kept, full, prior, strict=True)],
         )
-        more = map(mul, beyond, shares_beyond(steps, usual, beyond, penalty, effect, tiny))
+        more = map(mul, beyond, shares_beyond(steps, usual, beyond, penalty, effect, tiny, eliminated))
         kept = [(u + m) / f if f else k for u, m, f, k in zip(usual, more, full, kept, strict=True)]
     return [-ONE if i in refused else round(ONE * share) for i, share in enumerate(kept)]
 
@@ -1017,6 +1036,10 @@ def scores_among(authors, config, turn, openings, blobs):
     pairs = combinations(range(len(basis["encodings"])) if config["rules"] >= 9 else (), 2)
     holders = ([i for i, own in enumerate(held) if {*pair} <= own] for pair in pairs)
     spared = {found[0] for found in holders if len(found) == 1}
+    eliminated = []
+    if config["rules"] >= 13 and basis["site_intercepts"]:
+        counts = zip(summaries, cases, strict=True)
+        eliminated = [ONE * summary["events"] * summary["non_events"] // n / ONE for summary, n in counts]
 
     @cache
     def scores(seed=0, size=0.0):
@@ -1037,6 +1060,7 @@ def scores_among(authors, config, turn, openings, blobs):
             tiny=tiny,
             spared=spared,
             rules=config["rules"],
+            eliminated=eliminated,
         )
 
     return scores

@@ -56,7 +56,9 @@ INTERNAL_METHODS = {
     "Panel": "",
     "Ports": "",
     "RegressionResult": "",
-    "RiskMember": "basis_of certified cohort has_model manifests model_notes predictions progress",
+    "RiskMember": (
+        "basis_of certified cohort has_model manifests model_notes predictions predictor progress unlearned"
+    ),
     "RiskSimulation": "held_out",
     "RiskTransformerSimulation": "",
     "RoundInput": "",

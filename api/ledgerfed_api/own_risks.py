@@ -52,7 +52,7 @@ _BETWEEN_REASONS: Final = re.compile(r"(?<=\.\d\d\)); ")
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Ranking:
-    """All of a member's units, highest risk first; `version` changes with the model and with the files."""
+    """Own units, highest risk first and those without one last; `version` changes with model and files."""
 
     version: str
     source: Mapping[str, Any]
@@ -229,17 +229,19 @@ def _rows(frame: pd.DataFrame, basis: RiskBasis, level: float) -> Iterator[dict[
     """Yield the fields of a `Risk` for each prediction."""
     for row in frame.set_axis(_keys(frame), axis=1).to_dict("records"):
         ds, lower, upper = row.get("ds"), row[f"risk-lo-{level:g}"], row[f"risk-hi-{level:g}"]
+        has_risk = not isnan(row["risk"])  # JSON has no NaN
         yield {
             "unique_id": str(row["unique_id"]),
             "ds": ds.isoformat() if hasattr(ds, "isoformat") else ds,
-            "risk": None if isnan(row["risk"]) else row["risk"],
+            "risk": row["risk"] if has_risk else None,
+            "baseline": row["baseline"] if has_risk else None,
             "lower": 0.0 if isnan(lower) else lower,
             "upper": 1.0 if isnan(upper) else upper,
             "has_interval": not isnan(lower),
             "reason_list": _BETWEEN_REASONS.split(row["reasons"]) if row["reasons"] else [],
-            "since_entry": row.get("since_entry"),
-            "contributions": {name: row[f"contribution-{name}"] for name in basis.modalities},
-            **{name: row[name] for name in ("baseline", "doubts", "clipped", "model_kind")},
+            "since_entry": row.get("since_entry") if has_risk else None,
+            "contributions": {name: row[f"contribution-{name}"] for name in basis.modalities if has_risk},
+            **{name: row[name] for name in ("doubts", "clipped", "model_kind")},
         }
 
 

@@ -45,7 +45,8 @@ class WithheldTerm(Schema):
     feature: str
     coefficient: Real = Field(description="The model predicts with it; it is no estimate of an effect")
     reasons: list[str] = Field(
-        description="One or more of masked, cut, separation, collinear, constant, interactions and regime; "
+        description="One or more of masked, cut, separation, collinear, constant, unconverged, "
+        "interactions and regime; "
         "`noise`, `one pass` or `small sites` for a fit that gives no odds ratio at all; or "
         "`no interval` after a fit by descent, which publishes no precision"
     )
@@ -189,20 +190,20 @@ class Risk(Schema):
 
     unique_id: str
     ds: str | int | float | None = Field(description="The time of the prediction; dates in ISO 8601")
-    risk: Real | None = Field(
-        description="Null for a case with a rare value that open updates have masked; `doubts` names it"
-    )
+    risk: Real | None = Field(description="Null where a risk would be wrong; `doubts` then says why")
     lower: Real
     upper: Real
     has_interval: bool = Field(
         True,
-        description="False after a fit by descent if the member has too few cases; the bounds are 0 and 1",
+        description="False without a risk, or after a fit by descent if the member has too few cases; "
+        "the bounds are then 0 and 1",
     )
-    baseline: Real
-    contributions: dict[str, Real] = Field(description="By modality; 0 for one that the case lacks")
+    baseline: Real | None = Field(description="Null without a risk")
+    contributions: dict[str, Real] = Field(
+        description="By modality; 0 for one that the case lacks. Empty without a risk"
+    )
     reason_list: list[str] = Field(
-        description="The variables that raise the risk most, with values and log odds, the largest first; "
-        "only `no data` for a case that has none"
+        description="The variables that raise the risk most, with values and log odds, the largest first"
     )
     doubts: str = Field(
         "",
@@ -221,7 +222,7 @@ class Risk(Schema):
 class RankedRisk(Risk):
     """One of the member's subjects, at its newest data."""
 
-    rank: int = Field(description="1 is the highest risk of all")
+    rank: int = Field(description="1 is the highest risk of all; subjects without a risk come last")
     outcome_known: bool = Field(description="The member's outcomes already say what followed these data")
 
 

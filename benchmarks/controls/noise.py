@@ -1,7 +1,7 @@
 """A risk model claims nothing for predictors that are inert within sites, in either privacy mode.
 
-No way to a measure shows an AUROC above chance, joining does not pay, and an odds ratio whose interval
-excludes 1 has a note, but for chance.
+No way to a measure shows an AUROC above chance, joining does not pay, and no odds ratio's interval excludes 1,
+but for chance.
 
 Where cases recur, chance is the AUROC of elapsed time alone, which the result must then show.
 """
@@ -26,7 +26,6 @@ from benchmarks.controls.draws import Mapper, mean_at_most, share_at_most
 from benchmarks.controls.layouts import LAYOUTS, Study, draw_studies
 from benchmarks.limits import Check, head, say
 from ledgerfed.cli.app import run
-from ledgerfed.display.notes import kind_of
 from ledgerfed.tasks.risk.model.personalisation.personal import own_comparison
 from ledgerfed.tasks.risk.model.predictions.export import export_model
 
@@ -36,12 +35,10 @@ MOST_CLAIMED: Final = 0.05
 MOST_REFUSED: Final = 0.05
 COMMAND, PYTHON, NODE, EXPORT = "command", "Python, new patients", "node", "export, validated"
 PAYS: Final = "Joining pays"
-RATIOS, CLAIMED, UNQUALIFIED = "odds ratios", "exclude 1", "without a note"
+RATIOS, CLAIMED = "odds ratios", "exclude 1"
 SINGLE: Final = "a strong single predictor"
 _FEWEST_VALIDATED: Final = 8
 """A site with fewer patients of either outcome validates nothing."""
-QUALIFYING: Final = ("confounding by site", "copies")
-"""The kinds of notes that qualify an odds ratio."""
 
 
 def above_chance(compared: pd.DataFrame) -> float:
@@ -97,13 +94,11 @@ def _validate_at_each_site(model: Path, new: Study) -> Iterator[pd.DataFrame]:
 
 
 def count_claims(fed: lf.RiskSimulation) -> dict[str, float]:
-    """Return how many odds ratios have intervals, how many exclude 1, and how many without a note."""
+    """Return how many odds ratios have intervals, and how many of these exclude 1."""
     ratios = fed.coefficients().dropna(subset="lower")
     ratios = ratios[ratios.modality != ""]
-    claimed = ratios[(ratios.lower > 1) | (ratios.upper < 1)].feature
-    notes = [note for note in fed.notes if kind_of(note) in QUALIFYING]
-    unqualified = [feature for feature in claimed if not any(_covers(note, feature) for note in notes)]
-    return {RATIOS: len(ratios), CLAIMED: len(claimed), UNQUALIFIED: len(unqualified)}
+    claimed = ratios[(ratios.lower > 1) | (ratios.upper < 1)]
+    return {RATIOS: len(ratios), CLAIMED: len(claimed)}
 
 
 def is_named_strong(fed: lf.RiskSimulation, outcomes: pd.DataFrame) -> bool:
@@ -113,12 +108,6 @@ def is_named_strong(fed: lf.RiskSimulation, outcomes: pd.DataFrame) -> bool:
     error = np.sqrt(pairs @ (counts.sum(axis=1) + 1) / 12) / pairs.sum()  # of Mann and Whitney's statistic
     listed = [asdict(predictor) for predictor in fed.single_predictors if predictor.feature == "a"]
     return any(one.get("auroc_within_sites", one["auroc"]) > 0.5 + 1.96 * error for one in listed)
-
-
-def _covers(note: str, feature: str) -> bool:
-    """Return whether a note is on this odds ratio, or on all."""
-    names_some = note.startswith("within sites") and " more: " not in note
-    return repr(feature) in note or not names_some
 
 
 def draw(privacy: str, layout: str, seed: int) -> dict[str, float]:
@@ -137,16 +126,16 @@ def draw(privacy: str, layout: str, seed: int) -> dict[str, float]:
 def checks(privacy: str, draws: int, mapper: Mapper) -> Iterator[Check]:
     """Print each layout's mean AUROC above chance by way, and its claims; yield the checks."""
     ways = COMMAND, PYTHON, NODE, EXPORT
-    head(f"layout, {privacy}", *ways, f'"{PAYS}", of {draws}', RATIOS, CLAIMED, UNQUALIFIED, "refused")
+    head(f"layout, {privacy}", *ways, f'"{PAYS}", of {draws}', RATIOS, CLAIMED, "refused")
     by_layout, is_refused = {}, []
     for layout in LAYOUTS:
         drawn = [*mapper(partial(draw, privacy, layout), range(draws))]
         is_refused += [not of_table for of_table in drawn]
         figures = pd.DataFrame(filter(None, drawn))
         if layout == "drifting sensors":  # such a sensor does tell the time, so its odds ratio is not 1
-            figures[[RATIOS, CLAIMED, UNQUALIFIED]] = 0
+            figures[[RATIOS, CLAIMED]] = 0
         means = (f"{figures[way].mean():+z.3f}" if way in figures else "" for way in ways)
-        counts = figures[[PAYS, RATIOS, CLAIMED, UNQUALIFIED]].astype(int).sum()
+        counts = figures[[PAYS, RATIOS, CLAIMED]].astype(int).sum()
         say(layout, *means, *counts, draws - len(figures))
         for way in figures.columns.intersection(ways):
             if (layout, way) == ("patients at two sites", NODE):  # a node cannot see them, and always says so
@@ -161,5 +150,5 @@ def checks(privacy: str, draws: int, mapper: Mapper) -> Iterator[Check]:
         if SINGLE in figures:
             yield share_at_most(f"{name} with {SINGLE}", [*figures[SINGLE].dropna()], MOST_CLAIMED)
         if ratios := int(figures[RATIOS].sum()):
-            is_unqualified = np.arange(ratios) < figures[UNQUALIFIED].sum()
-            yield share_at_most(f"{name} of unqualified odds ratios", [*is_unqualified], MOST_CLAIMED)
+            is_claimed = np.arange(ratios) < figures[CLAIMED].sum()
+            yield share_at_most(f"{name} of odds ratios that exclude 1", [*is_claimed], MOST_CLAIMED)

@@ -90,6 +90,7 @@ def in_pure_python(second: dict[str, Any], given: ScoreInputs) -> tuple[int, ...
         tiny={k for k, is_tiny in enumerate(given.tiny) if is_tiny},
         spared={k for k, is_bridging in enumerate(given.bridging) if is_bridging},
         rules=11 if given.allows_for_chance else 10,
+        eliminated=[information / ONE for information in given.eliminated],
     )
     by_author = dict(zip(given.authors, found, strict=True))
     return tuple(by_author.get(index, other) for index, other in enumerate(given.unscored))

@@ -35,6 +35,8 @@ LAYOUTS: Final = {
 }
 EFFECTS: Final = {"assay": 0.0, "marker": 0.6}
 LEAST_COVERED: Final = 0.92
+FIRST_SEED: Final = 70_000
+"""The method was designed on seeds below it."""
 
 
 def unlike_sites(seed: int, sites: int, patients: int) -> pd.DataFrame:
@@ -72,7 +74,7 @@ def checks(layouts: list[str], draws: int, mapper: Mapper) -> Iterator[Check]:
     head("sites x patients", "updates", "predictor", "shown", "covered", "bias")
     for layout in layouts:
         for privacy in ("secure-sum", "open"):
-            studies = [*mapper(partial(draw, layout, privacy), range(draws))]
+            studies = [*mapper(partial(draw, layout, privacy), range(FIRST_SEED, FIRST_SEED + draws))]
             for feature in EFFECTS:
                 shown = [study[feature] for study in studies if feature in study]
                 if not shown:

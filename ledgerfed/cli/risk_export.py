@@ -18,14 +18,13 @@ def export_risk_model(directory: Path, path: Path, number: int | None, *, as_jso
     """
     from ledgerfed.tasks.risk.member import open_risk
     from ledgerfed.tasks.risk.model.predictions.export import export_bytes, export_model
-    from ledgerfed.tasks.risk.model.predictions.masked_values import with_unlearned
 
     if path.suffix.lower() != ".json":
         raise InvalidValueError(f"a risk model is written as JSON, and {path} must end in .json")
     member = open_risk(directory)
     certified = member.certified(number)
-    found = export_model(member.basis_of(certified), certified.model, certified.fit, certified.round)
-    found = with_unlearned(found, member.unlearned(certified))
+    basis, unlearned = member.basis_of(certified), member.unlearned(certified)
+    found = export_model(basis, certified.model, certified.fit, certified.round, unlearned=unlearned)
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         write_whole(path, export_bytes(found))

@@ -30,7 +30,7 @@ FOR_INFERENCE: Final = (
 
 
 def ranked(risks: pd.DataFrame) -> pd.DataFrame:
-    """Return the cases by descending risk; times that are whole numbers are shown as such."""
+    """Return the cases by descending risk, those without one last; whole times are shown as integers."""
     keys = risks.iloc[:, : list(risks).index("risk")].select_dtypes("float")
     risks = risks.astype({name: int for name in keys if (keys[name] % 1 == 0).all()})
     return risks.sort_values("risk", ascending=False, kind="stable")
@@ -91,12 +91,19 @@ def kind_lines(risks: pd.DataFrame) -> Iterator[str]:
 
 
 def doubt_lines(risks: pd.DataFrame) -> Iterator[str]:
-    """Yield how many of all cases have a doubtful or a clipped value, which the highest may not show."""
-    ids = risks.loc[risks["doubts"] != ""].iloc[:, 0]
-    if len(ids):
+    """Yield the cases without a risk, or with a doubtful or clipped value, which the highest may not show."""
+
+    def name_cases(chosen: pd.Series[bool]) -> str:
+        ids = risks.loc[chosen].iloc[:, 0]
         named = ", ".join(map(str, ids.unique()[:_NAMED])) + (", ..." if ids.nunique() > _NAMED else "")
+        return f"{len(ids)} of {len(risks)} cases ({named})"
+
+    has_risk = risks["risk"].notna()
+    if not has_risk.all():
+        yield f"no risk for {name_cases(~has_risk)}; they stand last, and may still be at high risk"
+    if (is_doubtful := has_risk & (risks["doubts"] != "")).any():
         yield (
-            f"doubtful values in {len(ids)} of {len(risks)} cases ({named}), such as missing ones, another "
+            f"doubtful values in {name_cases(is_doubtful)}, such as missing ones, another "
             "unit or too short a history; the column `doubts` of --output names them"
         )
     if "clipped" in risks and (clipped := int((risks["clipped"] != "").sum())):

@@ -175,7 +175,7 @@ def test_json_and_text_have_the_figures(report):
     assert [line["log_loss"] is None for line in risk["convergence"]][:2] == [True, False]
     assert [use["lacking"] for use in risk["modalities"]] == [[], [], [1]]
     lines = "\n".join(report.lines())
-    assert f"AUROC {risk['validation']['auroc']:.3f}" in lines
+    assert f"AUROC {risk['validation']['auroc_within_sites']:.3f} within sites" in lines
     assert "no certified medical device" in lines
 
 

@@ -165,7 +165,8 @@ def test_unclear_roles_are_asked_for_with_the_likely_answers(table, command, lis
 
 
 def test_a_follow_up_time_among_the_predictors_is_refused():
-    ended = simulated(BASE.assign(hospital=ROW % 2, time=TIMES, died=Y), f"{RISK} died --member-col hospital")
+    table = BASE.assign(hospital=ROW % 2, time=TIMES // (1 + Y) + 1, died=Y)
+    ended = simulated(table, f"{RISK} died --member-col hospital")
     assert not ended.out
     assert "t.csv: the predictor 'time' seems to be the follow-up time" in ended.err
     assert all(flag in ended.err for flag in ("--time", "--ignore", "--predictors"))

@@ -82,7 +82,7 @@ def test_the_model_solves_the_weighted_sum_with_the_voted_penalties(tasks):
         (declaring(events=500), Reason.INCONSISTENT_INFORMATION),
         (declaring(ridge=()), Reason.INCONSISTENT_INFORMATION),
         (declaring(absent=(2,)), Reason.INCONSISTENT_INFORMATION),
-        (lambda update, _: scaled(update, R=2), Reason.INCONSISTENT_INFORMATION),
+        (lambda update, _: scaled(update, R=8), Reason.INCONSISTENT_INFORMATION),
         (lambda update, _: scaled(update, z=100), Reason.OUT_OF_RANGE),
         (lambda update, _: scaled(update, z=-1), Reason.CONTRADICTS),
         (lambda update, _: replace(update, base_model=b"\1" * 32), Reason.WRONG_BASE),

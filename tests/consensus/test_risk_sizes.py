@@ -117,8 +117,8 @@ def test_n19_a_large_site_that_flips_its_outcomes_is_refused_and_loses_its_reput
 @pytest.mark.slow_after_first
 @pytest.mark.ci
 @pytest.mark.threat("N19")
-@pytest.mark.parametrize("members", [6, 12])
-def test_both_verifiers_bound_the_move_alike_and_cut_the_member_that_pulls(members):
+@pytest.mark.parametrize(("members", "share_eliminated"), [(6, 0), (12, 0), (12, 0.05)])
+def test_both_verifiers_bound_the_move_alike_and_cut_the_member_that_pulls(members, share_eliminated):
     """Member 0 is large and pulls, member 1 is large and honest, and member 2 has another event rate."""
     basis, random = hospitals([60] * 4)[0].basis, np.random.default_rng(2)
     truth, cases, steps = np.array([*TRUTH, -1.0]), np.array([6000, 1000, *[200] * (members - 2)]), []
@@ -128,10 +128,13 @@ def test_both_verifiers_bound_the_move_alike_and_cut_the_member_that_pulls(membe
         steps.append(Step(X.T @ X, X.T @ (X @ own + random.normal(size=size))))
     caps, penalty = np.minimum(1, 400 / cases), penalty_matrix(basis, np.ones(basis.groups))
     full = np.minimum(1, 5000 / cases)
-    ours = rules.shares(steps, caps, basis, truth, penalty, 1.0, sizes=rules.Sizes(full, caps))
+    sizes = rules.Sizes(full, caps, eliminated=share_eliminated * cases)
+    ours = rules.shares(steps, caps, basis, truth, penalty, 1.0, sizes=sizes)
     plain = [(step.information.tolist(), step.moment.tolist()) for step in steps]
     told = caps.tolist(), {"ridge": "auto", "intervals": 1}, truth.tolist(), np.diag(penalty).tolist(), 1.0
-    theirs = second_verifier().step_scores(plain, *told, [False] * members, full.tolist(), caps.tolist())
+    theirs = second_verifier().step_scores(
+        plain, *told, [False] * members, full.tolist(), caps.tolist(), eliminated=sizes.eliminated.tolist()
+    )
     assert theirs == pytest.approx(ONE * ours, abs=1)
     assert caps[0] < ours[0] < 0.6
     assert ours[1] > 0.9

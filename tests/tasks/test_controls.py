@@ -78,9 +78,9 @@ def test_the_printed_command_finds_a_sensor_that_rises_before_the_alarms():
 def test_the_strongest_single_predictors_begin_with_a_planted_leak():
     rng = np.random.default_rng(0)
     table = early_deaths(rng).outcomes
-    table = table.assign(c=rng.normal(size=240), stay=(np.log(table.ds) + rng.normal(0, 3, 240)).round(1))
+    table = table.assign(c=rng.normal(size=240), d=(np.log(table.ds) + rng.normal(0, 3, 240)).round(1))
     strongest = lf.simulate_risk(table, horizon=190, privacy="open").single_predictors
-    assert (len(strongest), strongest[0].feature) == (3, "stay")
+    assert (len(strongest), strongest[0].feature) == (3, "d")
     assert strongest[0].auroc > 0.75 > 0.62 > strongest[1].auroc
 
 
@@ -135,12 +135,12 @@ def test_among_unlike_sites_inert_predictors_are_at_chance_on_new_cases(privacy,
     assert figures[noise.PYTHON] < 0.1
 
 
-def test_among_unlike_sites_an_inert_predictors_odds_ratio_has_a_note():
+def test_among_unlike_sites_an_inert_predictors_odds_ratio_covers_1():
     fits = (
         lf.simulate_risk(draw_studies("one row", seed)[0].outcomes, privacy="open") for seed in range(2, 7)
     )
     counts = pd.DataFrame(map(noise.count_claims, fits)).sum()
-    assert counts[noise.UNQUALIFIED] == 0 < counts[noise.CLAIMED]
+    assert counts[noise.CLAIMED] == 0 < counts[noise.RATIOS]
 
 
 def test_among_unlike_sites_statistics_qualify_what_they_claim_for_an_inert_predictor():

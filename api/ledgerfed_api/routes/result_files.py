@@ -114,7 +114,6 @@ def get_model_figure(
 def get_model_export(desk: DeskOf, federation: FederationId, round_id: RoundId, request: Request) -> Response:
     """The JSON file of `ledgerfed models --export`; its precision only for those who get whole models."""
     from ledgerfed.tasks.risk.model.predictions.export import export_bytes, export_model
-    from ledgerfed.tasks.risk.model.predictions.masked_values import with_unlearned
 
     with desk.look(federation) as view:
         founding = risk_figures.require_risk(view)
@@ -125,9 +124,8 @@ def get_model_export(desk: DeskOf, federation: FederationId, round_id: RoundId, 
         is_whole = gets_whole_models(request, view.store.directory)
     if is_whole:
         mark_shown(request.scope, Content.UPDATES)
-    document = export_model(basis, model, fit, record.number, with_precision=is_whole)
-    exported = export_bytes(with_unlearned(document, unlearned))
-    return _attach(exported, f"model-round-{record.number}", "json")
+    document = export_model(basis, model, fit, record.number, with_precision=is_whole, unlearned=unlearned)
+    return _attach(export_bytes(document), f"model-round-{record.number}", "json")
 
 
 def _render_model(view: View, record: RoundRecord, reader: PageReader) -> Markup:

@@ -11,7 +11,7 @@ from ledgerfed.consensus.newton.sizes import is_tiny, sizes
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.protocol.risk.basis import read_risk_basis
 from ledgerfed.protocol.risk.score_inputs import ScoreInputs
-from ledgerfed.protocol.score import GATED, NOT_HELD
+from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 
 
 def score_inputs(given: RoundInput, candidates: Sequence[Candidate]) -> ScoreInputs:
@@ -28,6 +28,12 @@ def score_inputs(given: RoundInput, candidates: Sequence[Candidate]) -> ScoreInp
     ridge, design_effect = votes(given, survivors)
     summaries = [step_of(c)[1] for c in survivors]
     large = found if given.rules.counts_large_sites else ()
+    eliminated = []
+    if basis.site_intercepts and given.rules.frees_site_intercepts:
+        for summary in summaries:
+            eliminated.append(
+                ONE * summary.events * summary.non_events // (summary.events + summary.non_events)
+            )
     return ScoreInputs(
         basis,
         given.base.theta,
@@ -43,4 +49,5 @@ def score_inputs(given: RoundInput, candidates: Sequence[Candidate]) -> ScoreInp
         tiny=tuple(is_tiny(step_of(c)[0].update.n_samples, config.gates.stated_cases) for c in survivors),
         bridging=bridging(summaries, len(basis.encodings)) if given.rules.fits_unlike_members else (),
         allows_for_chance=given.rules.allows_for_chance,
+        eliminated=tuple(eliminated),
     )

@@ -19,7 +19,8 @@ class ScoreInputs:
     (`trusted`) are in the order of `authors`. `ridge` and `design_effect` are their median votes, Q16.
     From rules 7 on, there are also the `full` weights, and the `caps` on the cases in the earned ones
     (`consensus.newton.sizes`). From rules 9 on, some authors may be `tiny`, or `bridging`
-    (`consensus.newton.calibration`). `allows_for_chance` is that of the rules.
+    (`consensus.newton.calibration`). `allows_for_chance` is that of the rules. From rules 13 on, site
+    intercepts take the information about the common one out of an update; `eliminated` estimates it, Q16.
     """
 
     basis: RiskBasis
@@ -36,3 +37,4 @@ class ScoreInputs:
     tiny: tuple[bool, ...] = ()
     bridging: tuple[bool, ...] = ()
     allows_for_chance: bool = False
+    eliminated: tuple[int, ...] = ()

@@ -32,10 +32,11 @@ from ledgerfed.protocol.risk.column_mark import EVENTS, NON_EVENTS
 from ledgerfed.protocol.risk.newton import OWN_INTERCEPT
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
+from ledgerfed.protocol.versions import rules_of
 from ledgerfed.results.conduct import is_refusal
 from ledgerfed.results.risk import counted_cases
 from ledgerfed.results.risk.counted_cases import MemberCases
-from ledgerfed.results.risk.defences import NOISE, ONE_PASS, SMALL_SITE, SMALL_SITES, Defences
+from ledgerfed.results.risk.defences import COPIES, NOISE, ONE_PASS, SMALL_SITE, SMALL_SITES, Defences
 from ledgerfed.results.risk.estimable import (
     CONSTANT,
     CUT,
@@ -79,6 +80,7 @@ _HIDDEN_BIASES: Final = {
 }
 _WITHOUT_RATIOS: Final = {
     NOISE: "differential privacy shrinks the coefficients, and allows no base rate for each site",
+    COPIES: "many subjects are listed twice",
     ONE_PASS: "a fit in one pass does not converge",
     SMALL_SITES: f"the sites have fewer than {SMALL_SITE} cases on average",
 }
@@ -213,8 +215,8 @@ def _note_silent_members(defences: Defences, name: Name) -> Iterator[str]:
         else:
             yield decisive(
                 compose(
-                    "{}. The model is fitted to the others' cases; an update needs {} events and as many "
-                    "non-events{}",
+                    "{}. A member with fewer than {} events or non-events{} must not, so the model has the "
+                    "event rate of the others",
                     line,
                     min_events,
                     _MIN_EVENTS,
@@ -432,10 +434,10 @@ def _note_masking(defences: Defences) -> Iterator[str]:
         if unlearned := [_name_column(defences, position) for position in defences.unlearned]:
             template = "{}, and no risk for a case with a rare value of {}; secure aggregation masks nothing"
             line = compose(template, line, _list_some(unlearned, most=2))
+        elif not rules_of(defences.config).frees_site_intercepts:  # such a study predicts as it always has
+            line = compose("{}. Cases with such values may get a wrong risk", line)
         yield decisive(line)
-        method = (
-            "{}: {}. The other odds ratios are those of a model that takes such a value for the usual one"
-        )
+        method = "{}: {}. Where such a value is recoded, related features take over part of its effect"
         yield routine(compose(method, lead, _list_some(columns)))
         lead = "further rare values are masked"
     is_slightly_masked = (facts.hidden > 0) & defences.findings.used & ~is_withheld

@@ -52,7 +52,9 @@ from ledgerfed.results.risk.odds_ratios import OddsRatio, OwnCovariance, odds_ra
 Blobs = Callable[[bytes], bytes]
 """Returns a document or a payload by its hash."""
 # Why a fit gives no odds ratio at all, as results show it.
-NOISE, ONE_PASS, SMALL_SITES = "noise", "one pass", "small sites"
+NOISE, ONE_PASS, SMALL_SITES, COPIES = "noise", "one pass", "small sites", "copies"
+MOST_COPIES: Final = 0.1
+"""With this share of copies among the subjects, a 95 % interval still covers in 92 %."""
 SMALL_SITE: Final = 20
 """With fewer cases on average, no member can estimate the intervals of a descent. With open updates few such
 sites can send, and the ridge then shrinks an effect out of its interval."""
@@ -73,6 +75,7 @@ class Defences:
         unread: whether the round's updates are not at hand, so that their marks of the columns are missing.
         own: a member's estimate of the covariance, from its own cases. It stands in for the precision of a
             model that was fitted by gradient descent under secure aggregation, which publishes none.
+        copies: the share of the subjects that repeat another member's; only a simulation can see them.
     """
 
     config: FederationConfig
@@ -84,6 +87,7 @@ class Defences:
     columns: ColumnFacts
     unread: bool = False
     own: OwnCovariance | None = None
+    copies: float = 0.0
 
     @classmethod
     def published(
@@ -205,6 +209,8 @@ class Defences:
             return NOISE
         if self.is_hidden and not self.config.has_descent:
             return ONE_PASS
+        if self.copies > MOST_COPIES:
+            return COPIES
         is_exact = not self.is_hidden and not self.basis.is_penalised
         has_small_sites = self.fit.cases < SMALL_SITE * self.model.contributors
         return SMALL_SITES if self.basis.site_intercepts and has_small_sites and not is_exact else ""

@@ -102,12 +102,15 @@ class Sizes:
             They do not count towards MANY in stage 5. Set from version 9 of the protocol's rules.
         bridging: which members [m] are the only one with some two modalities (kinds of data). Stage 4 spares
             them, as the others' model counts twice what the two have in common. Also from version 9.
+        eliminated: the information [m] about the common intercept that site intercepts have taken out of the
+            steps. With it, stages 2 and 5 turn HARMLESS log odds into a distance. From version 13.
     """
 
     full: Floats
     caps: Floats
     tiny: Flags | bool = False
     bridging: Flags | bool = False
+    eliminated: Floats | float = 0.0
 
 
 def step_scores(given: ScoreInputs, steps: Sequence[Step] | None = None) -> tuple[int, ...]:
@@ -128,6 +131,7 @@ def step_scores(given: ScoreInputs, steps: Sequence[Step] | None = None) -> tupl
             caps=np.array(given.caps) / ONE,
             tiny=np.array(given.tiny or False),
             bridging=np.array(given.bridging or False),
+            eliminated=np.array(given.eliminated or 0) / ONE,
         )
     # Without a ridge no member has an intercept of its own, so an honest one with a far-off event rate can
     # seem to contradict. It is excused if it is trusted: its reputation has risen since the founding.
@@ -185,8 +189,7 @@ def shares(
     )
 
     # 2. Filter.
-    harmless = HARMLESS if sizes else 0.0
-    filtered = clipped * _filter_steps(H, moments, prior * clipped, penalty, harmless, limits)
+    filtered = clipped * _filter_steps(H, moments, prior * clipped, penalty, sizes, limits)
 
     # 3. Reject, and 4. calibrate.
     rejected, calibrated = _judge_calibrations(
@@ -200,14 +203,14 @@ def shares(
     if np.array_equal(kept, clipped):
         kept = filtered
     else:
-        kept = kept * _filter_steps(H, moments, prior * kept, penalty, harmless, limits)
+        kept = kept * _filter_steps(H, moments, prior * kept, penalty, sizes, limits)
 
     # 5. Size.
     if sizes:
         extra = sizes.full - prior
         members = int(np.count_nonzero(np.where(sizes.tiny, 0, kept * prior)))
         kept_extra = _limit_extra_weights(
-            H, moments, kept * prior, kept * extra, penalty, design_effect, members
+            H, moments, kept * prior, kept * extra, penalty, design_effect, members, sizes.eliminated
         )
         lost_weights = extra * (1 - kept_extra)
         kept = kept * (1 - lost_weights / np.maximum(sizes.full, 1 / ONE))  # a full weight may be 0
@@ -221,12 +224,12 @@ def _clip_to_median(norms: Floats, weights: Floats, factor: float) -> Floats:
 
 
 def _filter_steps(
-    H: Floats, moments: Floats, weights: Floats, penalty: Floats, harmless: float, limits: Limits
+    H: Floats, moments: Floats, weights: Floats, penalty: Floats, sizes: Sizes | None, limits: Limits
 ) -> Floats:
     """Return the shares [m] that the spectral filter leaves (stage 2).
 
     Pulls are measured from the pooled model, which they have already moved. So the model is fitted again
-    under the new shares, until these settle. A pull that moves the log odds by less than `harmless` stays.
+    under the new shares, until these settle. With `sizes`, a pull on the log odds below HARMLESS stays.
     """
     kept, has_weight = np.ones(len(H)), weights > 0
     for _ in range(REFITS):
@@ -245,8 +248,11 @@ def _filter_steps(
         dimensions = np.trace(squared) ** 2 / np.sum(squared * squared.T)
         edge = np.median(np.diag(gram)[has_weight]) * (1 + np.sqrt(has_weight.sum() / dimensions)) ** 2
 
+        harmless = 0.0
+        if sizes:
+            harmless = HARMLESS**2 * (information[-1, -1] + np.sum(weights * kept * sizes.eliminated))
         previous = kept
-        kept = _limit_top_eigenvalue(gram, max(limits.edge * edge, harmless**2 * information[-1, -1]))
+        kept = _limit_top_eigenvalue(gram, max(limits.edge * edge, harmless))
         if np.allclose(previous, kept, atol=0.01):
             break
     return kept
@@ -361,6 +367,7 @@ def _limit_extra_weights(
     penalty: Floats,
     design_effect: float,
     members: int,
+    eliminated: Floats | float,
 ) -> Floats:
     """Return the shares [m] of the `extra` weights that keep the model near that of the `usual` (stage 5).
 
@@ -375,7 +382,8 @@ def _limit_extra_weights(
     # Among few members one may hold most cases, so the move may be as large as the error of the estimate.
     # As a squared Mahalanobis distance, that is the effective number of coefficients.
     squared_error = np.trace(np.linalg.solve(precision, precision - penalty)) if members < MANY else 0
-    limit = max(max(FARTHEST**2, squared_error) * design_effect, HARMLESS**2 * precision[-1, -1])
+    harmless = HARMLESS**2 * (precision[-1, -1] + np.sum(usual * eliminated))
+    limit = max(max(FARTHEST**2, squared_error) * design_effect, harmless)
 
     for _ in range(CUTS):
         added = kept * extra

@@ -181,5 +181,5 @@ def test_a_federation_that_pinned_the_headings_as_variables_keeps_them():
 
 def test_a_long_table_under_unknown_headings_is_told_what_it_needs():
     rows = laboratory("Untersuchung", "Befund")
-    assert "a long table needs the columns 'variable' and 'value'" in features(rows)[1]
-    assert "long table" not in features(rows.assign(ds=range(len(rows))))[1]
+    assert "call it 'variable' and the measurements 'value'" in features(rows)[1]
+    assert "call it" not in features(rows.assign(ds=range(len(rows))))[1]

@@ -62,7 +62,9 @@ def test_statistics_equal_the_pooled_ones(members):
 @few
 def test_a_risk_model_without_a_ridge_is_the_pooled_one(members):
     outcomes, modalities = unequal_sites(members)
-    federation = lf.simulate_risk(outcomes, modalities, "site", ridge=0, privacy="open")
+    federation = lf.simulate_risk(
+        outcomes, modalities, "site", ridge=0, privacy="open", site_intercepts=False
+    )
     cohorts = federation.trained.cohorts.values()
     X = np.concatenate([cohort.design.X for cohort in cohorts])
     X = np.column_stack([X, np.ones(len(X))])

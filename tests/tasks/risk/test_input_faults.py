@@ -113,6 +113,19 @@ def test_a_follow_up_time_is_refused_with_its_three_remedies():
     )
 
 
+def test_the_longer_follow_up_of_survivors_is_refused_too():
+    with pytest.raises(InvalidValueError, match="'time' seems to be the follow-up"):
+        founded(TRIAL.assign(time=FOLLOWED, y=1 - Y))
+
+
+def test_a_surveys_weights_may_differ_between_sites_as_pounds_do_from_kilograms(tmp_path):
+    table = TRIAL.assign(weight=np.random.default_rng(2).normal(70, 12, N).round(1))
+    with pytest.raises(InvalidValueError, match="in pounds for kg"):
+        lf.simulate_risk(table.assign(member=MEMBER, weight=table.weight * np.where(MEMBER == 2, 1.9, 1)))
+    table = table.assign(weight=100 * table.weight)
+    approve(founded(table), table.assign(weight=1.9 * table.weight), tmp_path)
+
+
 def test_a_named_predictor_is_remembered_for_the_partners(tmp_path):
     table = TRIAL.assign(time=FOLLOWED)
     basis = founded(table, predictors="age,time")
@@ -145,7 +158,7 @@ def test_a_reading_that_gives_the_outcome_away_is_refused_unless_it_is_known_bef
         ({"time": FOLLOWED}, "follow-up time.* takes a new proposal"),
         ({"male": TRIAL.male + 1}, "'male' has other codes than the federation's 0 and 1"),
         ({"hb": TRIAL.hb / 1.611}, r"'hb' has a median of 8.* hb = \{factor = 1.611\}"),
-        ({"hb": TRIAL.hb.mask(TRIAL.index < 9, 99)}, r"hb = \{missing = \[99\]\}"),
+        ({"hb": TRIAL.hb.mask(TRIAL.index < 9, 999)}, r"hb = \{missing = \[999\]\}"),
     ],
     ids=["follow-up", "flag", "unit", "code"],
 )

@@ -66,6 +66,8 @@ _PERHAPS_AFTERWARDS: Final = (
     r"adverse|withdra\w+|dropout|excluded|cost"
 )
 _PERHAPS_ALONE: Final = r"(.*vital )?status|event|cause|time in hospital|(hospital|icu) days"
+TELLING: Final = 0.6
+"""Below this AUROC, a column with a suspicious heading hardly flatters a model; most such are innocent."""
 _FEWEST_TIMES: Final = 7
 """With fewer different values, a column counts visits or is a category."""
 _AT_TERM: Final = (36, 41)
@@ -139,7 +141,11 @@ def is_surely_follow_up(name: str, times: Floats, y: Floats) -> bool:
     """Return whether one of the `LaterColumns.times` is no mere guess from a heading such as `time`."""
     if is_called(name, "weeks") and _AT_TERM[0] <= np.nanmedian(times) <= _AT_TERM[1]:
         return False
-    return not is_called(name, _MAY_BE_ANYTHING) or has_shorter_times(times, y)
+    if not is_called(name, _MAY_BE_ANYTHING) or has_shorter_times(times, y):
+        return True
+    # Where 1 stands for survival its times are longer. So are the terms of bad loans, but by less.
+    known = ~np.isnan(times) & ~np.isnan(y)
+    return has_shorter_times(times, 1 - y) and auroc(y[known], times[known]) >= TELLING
 
 
 def _is_follow_up_time(frame: pd.DataFrame, name: str, y: Floats) -> bool:

@@ -76,7 +76,14 @@ def defences_of(federation: RiskFederation, alike: Collection[str] = ()) -> Defe
         members=members,
         columns=replace(facts, unadjusted=_find_unadjusted(federation, [cohort for cohort, _ in counts])),
         own=federation.covariance(),
+        copies=_share_of_copies([*federation.cohorts.values()]),
     )
+
+
+def _share_of_copies(cohorts: Sequence[Cohort]) -> float:
+    """Return the share of the cohorts' subjects that repeat another."""
+    subjects = [subject for cohort in cohorts for subject in {*cohort.cases.clusters}]
+    return sum(subject in cohorts[0].copies for subject in subjects) / len(subjects)
 
 
 def _find_unadjusted(federation: RiskFederation, cohorts: Sequence[Cohort]) -> tuple[int, ...]:

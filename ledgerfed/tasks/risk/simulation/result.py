@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass
 from functools import cached_property
 
 import numpy as np
@@ -146,8 +146,8 @@ class RiskSimulation:
             A row for each case, in their order: `risk`, its interval, and the reasons. `baseline` and each
             modality's contribution are log odds, and sum to those of the risk; with a horizon, to those of
             the hazard in its first interval. `doubts` names predictors that could not be read, and values far
-            from the model's range. With open updates, `risk` is NaN where a case has a rare value that
-            masking has kept from the model.
+            from the model's range. Where a risk would be wrong, as for a case without data, its figures are
+            NaN, and `doubts` says why.
         """
         federation = self._federation if round is None else self._federation.after_round(round)
         normal_quantile(level)
@@ -156,7 +156,7 @@ class RiskSimulation:
         parts = []
         notes: set[str] = set()
         for member, chosen in self._sites.by_member(members, len(frame)):
-            predictor = replace(federation.predictor(member), unlearned=self._defences.unlearned)
+            predictor = federation.predictor(member)
             notes.update(predictor.notes)
             columns = predictor.columns(
                 encoded_of(encoded, chosen), int(chosen.sum()), level, asked[chosen].since_entry
@@ -167,7 +167,7 @@ class RiskSimulation:
             frame = frame.assign(**{self._sites.member_col: members})
         found = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
         rounds = federation.rounds
-        frame = self._sites.served(frame.assign(**found), tables, asked, encoded)
+        frame = self._sites.served(frame.assign(**found), tables, asked, encoded, self._defences.unlearned)
         return with_risks_printed(
             with_round_and_model(frame, rounds.decided[-1].round, to_hex(rounds.model.hash()))
         )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -176,13 +176,25 @@ class Sites:
         return tables, found, self._features(tables, found, members, modalities or ()), members, frame
 
     def served(
-        self, predictions: pd.DataFrame, tables: Tables, cases: Cases, encoded: Mapping[str, Encoded]
+        self,
+        predictions: pd.DataFrame,
+        tables: Tables,
+        cases: Cases,
+        encoded: Mapping[str, Encoded],
+        unlearned: Sequence[int] = (),
     ) -> pd.DataFrame:
         """Return the predictions with the doubts on short logs, and without the risks that would be wrong."""
         left_out = {variable for cohort in self.cohorts.values() for variable in cohort.left_out}
         frame = with_short_histories(predictions, self.basis, tables, cases)
         frame, notes = withhold(
-            frame, self.basis, tables, cases, encoded, confirmed=self.confirmed, left_out=left_out
+            frame,
+            self.basis,
+            tables,
+            cases,
+            encoded,
+            confirmed=self.confirmed,
+            left_out=left_out,
+            unlearned=unlearned,
         )
         warn(notes)
         return frame

@@ -201,8 +201,8 @@ def simulate_risk_transformer(
     require_no_fault(doubtful)
     if copies := find_copies(read):
         raise InvalidValueError(
-            f"{describe_copies(copies)}, and the Transformer would be measured on subjects that it has learnt; "
-            "keep one of each, or use `simulate_risk`, which holds them out together"
+            f"{describe_copies(copies)}, and the Transformer would be measured on subjects that it has "
+            "learnt; keep one of each, or use `simulate_risk`, which holds them out together"
         )
     warn(doubtful)
 

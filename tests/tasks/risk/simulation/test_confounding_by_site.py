@@ -45,9 +45,19 @@ def test_an_assay_that_only_differs_between_sites_has_no_effect_unless_they_shar
     assert found.lower["assay"] < 1 < found.upper["assay"]
     for name in ("assay", "marker", "age"):
         assert found.coefficient[name] == pytest.approx(reference.params[name], abs=reference.bse[name])
-        assert found.std_error[name] == pytest.approx(reference.bse[name], rel=0.25)
+        # Hidden updates are clipped, and one member's cases estimate the intervals, which are then wider.
+        assert 0.9 < found.std_error[name] / reference.bse[name] < (1.25 if privacy == "open" else 2)
     assert not [note for note in fed.notes if "event rate" in note or "site_intercepts" in note]
-    assert ratios(lf.simulate_risk(TABLE, privacy=privacy, site_intercepts=False)).lower["assay"] > 1
+    pooled = ratios(lf.simulate_risk(TABLE, privacy=privacy, site_intercepts=False))
+    assert pooled.coefficient["assay"] > 3 * reference.bse["assay"]
+
+
+def test_a_large_site_that_differs_a_little_keeps_its_weight_beside_site_intercepts():
+    rng, site = np.random.default_rng(0), np.repeat(range(9), [9000] + [1500] * 8)
+    x = rng.normal(size=len(site))
+    table = pd.DataFrame({"member": site, "x": x, "y": rng.binomial(1, expit(np.where(site, 0.8, 0.95) * x))})
+    cases = lf.simulate_risk(table, privacy="open", nonlinear=False).cases()
+    assert (cases.counted / cases.cases).min() > 0.9
 
 
 def test_a_new_site_gets_the_overall_event_rate_and_intervals_that_say_something():
@@ -90,13 +100,14 @@ def test_a_study_of_earlier_rules_keeps_its_prior(rules, variance):
         (TABLE, {"epsilon": 3}, "noise"),
         (TABLE, {"fit": "one-pass"}, "one pass"),
         (unlike_sites(0, 8, 10), {}, "small sites"),
+        (pd.concat([TABLE[:450], TABLE[:300].replace({"site-0": "a", "site-1": "b"})]), {}, "copies"),
     ],
-    ids=["noise", "one pass", "small sites"],
+    ids=["noise", "one pass", "small sites", "copies"],
 )
 def test_a_fit_that_cannot_estimate_effects_predicts_and_shows_no_odds_ratio(table, options, why):
     fed = lf.simulate_risk(table, **options)
     found = fed.coefficients()
-    assert fed.basis.site_intercepts == (why == "small sites")
+    assert fed.basis.site_intercepts == (not options)
     assert set(found.withheld) == {why}
     assert found[["odds_ratio", "lower", "upper", "std_error"]].isna().all(axis=None)
     assert fed.predict(table.drop(columns="y")).risk.notna().all()
@@ -148,7 +159,7 @@ def test_a_case_gets_no_risk_if_open_updates_have_masked_its_rare_value(common_a
         assert in_shock.risk.mean() == pytest.approx(0.69, abs=0.1)
     else:
         assert in_shock[["risk", "risk-lo-95", "risk-hi-95"]].isna().all(axis=None)
-        assert in_shock.doubts.str.startswith("shock: too rare").all()
+        assert in_shock.doubts.str.startswith("no risk: its value of shock is too rare").all()
     on_nodes = Ledger(fed, 13).published()
     assert [fed.basis.columns[position].feature for position in on_nodes.unlearned] == ["shock"][is_learned:]
     assert not replace(on_nodes, config=replace(on_nodes.config, rules=12)).unlearned

@@ -1,4 +1,4 @@
-"""Levels and outcomes that a site writes with codes of its own are refused until they are read as the others'."""
+"""Levels and outcomes that a site writes with its own codes are refused until read as the others'."""
 
 import numpy as np
 import pandas as pd

@@ -16,10 +16,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from ledgerfed.data.modalities.cases.later_columns import (
-    find_later_columns,
-    is_surely_follow_up,
-)
+from ledgerfed.data.modalities.cases.later_columns import TELLING, find_later_columns, is_surely_follow_up
 from ledgerfed.data.modalities.cases.outcomes import Outcomes
 from ledgerfed.data.modalities.encoder import Clock, Encoded
 from ledgerfed.data.modalities.reading.labels import listed
@@ -35,8 +32,6 @@ from ledgerfed.tasks.risk.model.data_checks.checks import leaks, separation
 from ledgerfed.tasks.risk.model.data_checks.faults import LEAKAGE
 
 _OF_FILES: Final = ("bands", "image")
-TELLING: Final = 0.6
-"""Below this AUROC, a column with a suspicious heading hardly flatters a model; most such are innocent."""
 PURITY: Final = 0.97
 """So much of a group has the event; or a group has so many fewer events than the others would suggest."""
 CHANCE: Final = 1e-10

@@ -55,6 +55,8 @@ CLOSER: Final = 10.0
 """A median is that of another temperature scale if the conversion brings it so many times nearer."""
 HOTTEST: Final = 1000.0
 """Beyond it the offsets hardly count, and any factor near 1.8 would look like a temperature."""
+LARGEST_NAMED: Final = 1000.0
+"""Beyond it in both units, a name hardly means the quantity of its conversion: a `weight` is a survey's."""
 LEAST_FACTOR: Final = 1.2
 """A smaller factor raises no suspicion."""
 APART: Final = 1.5
@@ -337,6 +339,8 @@ def unit_notes(
 def unit_fault(level: VariableValues, origin: str) -> Note | None:
     """Return the finding on a suspect that is in use, if a conversion of its own quantity fits it."""
     if level.conversion is None or not level.conversion.is_named:
+        return None
+    if min(level.median, usual(level.column)) > LARGEST_NAMED:
         return None
     return Note(_describe_suspect(level, origin), UNIT_IN_USE, Weight.DECISIVE, about=level.name)
 

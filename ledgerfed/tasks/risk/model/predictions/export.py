@@ -10,6 +10,7 @@ Rules:
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from typing import Any, Final
 
 import numpy as np
@@ -30,7 +31,7 @@ from ledgerfed.tasks.risk.model.shared_model import global_theta, in_floats
 FORMAT: Final = "ledgerfed-risk-model"
 VERSION: Final = 5
 WITHOUT_DATES: Final = 4
-"""The version of a model whose encoders know every row from its time on."""
+"""The version of a model whose encoders know every row from its time on, and that gives every case a risk."""
 WITHOUT_RULES: Final = 3
 """The version of one that also has no rules, and no modalities that were never seen together."""
 WITHOUT_POINTS: Final = 2
@@ -53,11 +54,18 @@ _UNFINISHED: Final = "The fit had not converged in this round."
 
 
 def export_model(
-    basis: RiskBasis, model: GlobalModel, fit: Fit, number: int, *, with_precision: bool = True
+    basis: RiskBasis,
+    model: GlobalModel,
+    fit: Fit,
+    number: int,
+    *,
+    with_precision: bool = True,
+    unlearned: Sequence[int] = (),
 ) -> dict[str, Any]:
     """Return the document of the model of the round `number`; `basis` has the units of that round.
 
     The precision holds cross-products of patients' rows, so only `with_precision` is it included.
+    `unlearned` are the positions of the columns whose rare values get no risk (`withholding`).
     """
     shared = in_floats(model)
     features = len(basis.columns)
@@ -83,7 +91,7 @@ def export_model(
 
     # The earliest version that can hold the model keeps scripts working that were copied then.
     apart = [[basis.modalities[position] for position in pair] for pair in fit.apart or ()]
-    if any(encoding.dates_next_day for encoding in basis.encodings):
+    if unlearned or any(encoding.dates_next_day for encoding in basis.encodings):
         version = VERSION
     elif basis.rules or apart:
         version = WITHOUT_DATES
@@ -117,6 +125,8 @@ def export_model(
     }
     if apart:
         document.update(apart=apart, discount=DISCOUNT)
+    if unlearned:
+        document.update(unlearned=[*unlearned])
     return document
 
 

@@ -46,7 +46,6 @@ from ledgerfed.tasks.risk.model.personalisation.model_kinds import CERTIFIED, KI
 from ledgerfed.tasks.risk.model.personalisation.own_information import FEWEST_CASES, with_estimated_precision
 from ledgerfed.tasks.risk.model.personalisation.personal import blend
 from ledgerfed.tasks.risk.model.predictions.doubtful_values import checked_values
-from ledgerfed.tasks.risk.model.predictions.masked_values import withhold_risks
 from ledgerfed.tasks.risk.model.predictions.overlap import Overlap
 from ledgerfed.tasks.risk.model.predictions.reasons import reasons
 from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
@@ -93,7 +92,7 @@ class Predictor:
         own_covariance: that of `own_part` [d, d].
         overlap: the modalities that the model has not seen together.
         labels: if given, even empty, reasons and doubts name features as a page does.
-        unlearned: the positions of the columns whose rare values get no risk (`masked_values`).
+        unlearned: the positions of the columns whose rare values get no risk (`withholding`).
     """
 
     basis: RiskBasis
@@ -210,7 +209,15 @@ class Predictor:
         input_notes = doubts(self.basis, tables, asked, encoded, self.confirmed)
         frame = with_short_histories(frame.assign(**columns), self.basis, tables, asked)
         frame, on_withheld = withhold(
-            frame, self.basis, tables, asked, encoded, confirmed=self.confirmed, left_out=self.left_out
+            frame,
+            self.basis,
+            tables,
+            asked,
+            encoded,
+            confirmed=self.confirmed,
+            left_out=self.left_out,
+            unlearned=self.unlearned,
+            labels=self.labels,
         )
         return Predictions(frame, notes=(*input_notes, *on_withheld, *withdrawal_notes, *self.notes))
 
@@ -253,7 +260,7 @@ class Predictor:
             f"contribution-{name}": terms[:, column_modalities == position].sum(1)
             for position, name in enumerate(basis.modalities)
         }
-        columns = {
+        return {
             "risk": risk_of(log_odds),
             f"risk-lo-{level:g}": lower,
             f"risk-hi-{level:g}": upper,
@@ -265,7 +272,6 @@ class Predictor:
             **shown_since_entry(basis, since_entry, cases),
             KIND: [self.kind] * cases,
         }
-        return withhold_risks(columns, basis, design, self.unlearned, self.labels)
 
     def risk(self, design: Design, since_entry: Floats | None = None) -> Floats:
         """Return the risks [n] alone."""
@@ -366,7 +372,8 @@ def doubts(
     notes = [*notes_of(encoded), *unit_notes(unit_suspects(basis, cases, encoded, confirmed), origins)]
     notes += [
         decisive(
-            f"no id of {table.origin}, such as {table.units[0]!r}, is that of a case, so all lack it",
+            f"no id of {table.origin}, such as {table.units[0]!r}, is that of a case, so all are predicted "
+            "without it; if they have it, write the ids alike in both tables",
             "ids that differ",
         )
         for name, table in tables.items()

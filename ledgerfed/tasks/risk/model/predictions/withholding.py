@@ -3,12 +3,14 @@
 A case gets no risk if
 - it has no data by its time, or its rows stand under another spelling of its id;
 - it has a value of a variable that a conversion shows to be in another unit;
-- its log was cut, or nothing tells its entry (`short_history`, `since_entry`).
+- its log was cut, or nothing tells its entry (`short_history`, `since_entry`);
+- it has a rare value of an *unlearned* column (`results.risk.estimable`). With open updates, a member sends a
+  value that few of its subjects have as the usual one. If most do, a grave finding looks harmless.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -16,10 +18,13 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Cases, Encoded, Flags
 from ledgerfed.data.modalities.patients.same_ids import compact
 from ledgerfed.data.modalities.reading.labels import counted
+from ledgerfed.display.labels import Labels
 from ledgerfed.display.notes import decisive
+from ledgerfed.display.wording import plain_of
 from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.results.risk.feature_words import column_words
 from ledgerfed.tasks.risk.model.cases.data import Tables
-from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES
+from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES, design_of
 from ledgerfed.tasks.risk.model.data_checks.checks import Variable, leading, without
 from ledgerfed.tasks.risk.model.data_checks.confirmed_units import Confirmed
 from ledgerfed.tasks.risk.model.data_checks.other_units import (
@@ -34,6 +39,8 @@ if TYPE_CHECKING:
 
 NO_RISK: Final = "no risk"
 NO_DATA: Final = "it has no data by its time; check its id and its time"
+UNUSUAL: Final = 1.0
+"""Beyond so many scales from the centre, a value is not the usual one; of a flag, it is the rarer one."""
 _FIGURES: Final = ("risk", "baseline", "contribution-", "score", "since_entry")
 """How the columns begin that are empty for such a case."""
 
@@ -47,10 +54,19 @@ def withhold(
     *,
     confirmed: Collection[Confirmed] = (),
     left_out: Collection[Variable] = (),
+    unlearned: Sequence[int] = (),
+    labels: Labels | None = None,
 ) -> tuple[pd.DataFrame, list[str]]:
-    """Return the predictions without such cases' figures, and a note on them; `left_out` is not used."""
+    """Return the predictions without such cases' figures, and a note on them.
+
+    The variables `left_out` count as missing. With `labels`, a reason names a feature as a page does.
+    """
+    encoded = without(encoded, left_out)
     reasons = np.full(len(cases), "", object) if cases.withheld is None else cases.withheld.copy()
-    for affected, reason in _find_faults(basis, tables, cases, encoded, confirmed, left_out):
+    for affected, reason in (
+        *_find_unlearned(basis, encoded, len(cases), unlearned, labels),
+        *_find_faults(basis, tables, cases, encoded, confirmed),
+    ):
         reasons[affected] = reason
     is_withheld = reasons != ""
     if not is_withheld.any():
@@ -90,13 +106,32 @@ def unit_suspects(
     ]
 
 
+def _find_unlearned(
+    basis: RiskBasis,
+    encoded: Mapping[str, Encoded],
+    cases: int,
+    unlearned: Sequence[int],
+    labels: Labels | None,
+) -> Iterator[tuple[Flags, str]]:
+    """Yield the cases [n] with a rare value of each column at the positions `unlearned`, with the reason."""
+    if not unlearned:
+        return
+    design = design_of(basis, encoded, cases)
+    for position in unlearned:
+        words = column_words(basis, basis.columns[position])
+        name = str(words) if labels is None else plain_of(words, labels)
+        yield (
+            np.abs(design.X[:, position]) > UNUSUAL,
+            f"its value of {name} is too rare at the sites for open updates, so the model has not learned it",
+        )
+
+
 def _find_faults(
     basis: RiskBasis,
     tables: Tables,
     cases: Cases,
     encoded: Mapping[str, Encoded],
     confirmed: Collection[Confirmed],
-    left_out: Collection[Variable],
 ) -> Iterator[tuple[Flags, str]]:
     """Yield some cases [n] with a reason; a later reason explains more than an earlier one."""
     has_data = np.any([modality.present for modality in encoded.values()], 0)
@@ -108,7 +143,7 @@ def _find_faults(
             is_misspelt = np.array([compact(unit) in spellings for unit in cases.units], np.bool_)
             yield is_misspelt, f"{name!r} spells its id otherwise; write the ids alike in both tables"
 
-    for level in unit_suspects(basis, cases, without(encoded, left_out), confirmed):
+    for level in unit_suspects(basis, cases, encoded, confirmed):
         # Some factor fits any one subject's values, and a failing machine's are far out too.
         conversion = level.conversion
         if conversion is not None and (conversion.is_named or level.units >= FEWEST_VALUES):
