@@ -1,7 +1,7 @@
 """A risk model claims nothing for predictors that are inert within sites, in either privacy mode.
 
-No way to a measure shows an AUROC above chance, joining does not pay, and no odds ratio's interval excludes 1,
-but for chance.
+No way to a measure shows an AUROC above chance, joining does not pay, and no odds ratio's interval excludes
+1, but for chance.
 
 Where cases recur, chance is the AUROC of elapsed time alone, which the result must then show.
 """

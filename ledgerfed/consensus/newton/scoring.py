@@ -30,10 +30,8 @@ def score_inputs(given: RoundInput, candidates: Sequence[Candidate]) -> ScoreInp
     large = found if given.rules.counts_large_sites else ()
     eliminated = []
     if basis.site_intercepts and given.rules.frees_site_intercepts:
-        for summary in summaries:
-            eliminated.append(
-                ONE * summary.events * summary.non_events // (summary.events + summary.non_events)
-            )
+        counts = [(summary.events, summary.non_events) for summary in summaries]
+        eliminated = [ONE * events * others // (events + others) for events, others in counts]
     return ScoreInputs(
         basis,
         given.base.theta,

@@ -50,7 +50,7 @@ UNADJUSTED, UNCONVERGED = "unadjusted", "unconverged"
 
 MOST_HIDDEN: Final = 0.1
 """Hiding this share of a column's cases moves its estimate by about a third of a standard error."""
-MOSTLY_HIDDEN: Final = 0.75
+MOSTLY_HIDDEN: Final = 0.5
 """With more than this share hidden, the ridge leaves too little of a rare value's effect for a risk."""
 INFLATED: Final = 500.0
 """A column is collinear above this variance inflation factor."""

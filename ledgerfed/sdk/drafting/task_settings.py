@@ -207,14 +207,13 @@ def _write_predictors(
         raise FieldError("Tick at least one predictor.", *place)
     categories = []
     for name in chosen.predictors:
+        title = columns[name].title if name in columns else name
         if name in (chosen.target.column, chosen.series, chosen.time):
-            title = columns[name].title if name in columns else name
             raise FieldError(f"“{title}” has another role already. Untick it.", *place)
         is_looked_up = codebook is not None and name not in inherited
         levels = find_column(columns, name, *place).levels if is_looked_up else ()
         # A tick vouches for a predictor, as --predictors does, but whoever ticks all has not meant that.
-        if name not in inherited and not levels and names_follow_up(name):
-            title = columns[name].title if name in columns else name
+        if name not in inherited and not levels and (names_follow_up(name) or names_follow_up(title)):
             raise FieldError(
                 f"“{title}” seems to be the follow-up time. Untick it, or make it the time.", *place
             )

@@ -249,6 +249,7 @@ def test_the_form_has_words_for_every_setting():
         ({"predictors": []}, "predictors"),
         ({"predictors": ["secret"]}, "predictors"),
         ({"predictors": ["vital"]}, "predictors"),
+        ({"predictors": ["age", "days"]}, "predictors"),  # the follow-up time
         ({"target": {"column": "vital"}}, "target/level"),
         ({"horizon": "30"}, "time"),
         ({"time": "days"}, "horizon"),

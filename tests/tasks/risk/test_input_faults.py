@@ -121,7 +121,7 @@ def test_the_longer_follow_up_of_survivors_is_refused_too():
 def test_a_surveys_weights_may_differ_between_sites_as_pounds_do_from_kilograms(tmp_path):
     table = TRIAL.assign(weight=np.random.default_rng(2).normal(70, 12, N).round(1))
     with pytest.raises(InvalidValueError, match="in pounds for kg"):
-        lf.simulate_risk(table.assign(member=MEMBER, weight=table.weight * np.where(MEMBER == 2, 1.9, 1)))
+        approve(founded(table), table.assign(weight=1.9 * table.weight), tmp_path)
     table = table.assign(weight=100 * table.weight)
     approve(founded(table), table.assign(weight=1.9 * table.weight), tmp_path)
 

@@ -54,10 +54,19 @@ def test_an_assay_that_only_differs_between_sites_has_no_effect_unless_they_shar
 
 def test_a_large_site_that_differs_a_little_keeps_its_weight_beside_site_intercepts():
     rng, site = np.random.default_rng(0), np.repeat(range(9), [9000] + [1500] * 8)
-    x = rng.normal(size=len(site))
+    x, noise = rng.normal(size=(2, len(site)))
     table = pd.DataFrame({"member": site, "x": x, "y": rng.binomial(1, expit(np.where(site, 0.8, 0.95) * x))})
-    cases = lf.simulate_risk(table, privacy="open", nonlinear=False).cases()
+    cases = lf.simulate_risk(table.assign(noise=noise), privacy="open", nonlinear=False).cases()
     assert (cases.counted / cases.cases).min() > 0.9
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_alike_sites_with_one_predictor_are_not_taken_for_copies(seed):
+    rng, site = np.random.default_rng(seed), np.repeat(range(8), 400)
+    x = rng.normal(size=len(site))
+    table = pd.DataFrame({"member": site, "x": x, "y": rng.binomial(1, expit(0.8 * x))})
+    rounds = lf.simulate_risk(table, privacy="open", nonlinear=False).trained.rounds.decided
+    assert all(verdict.admitted for manifest in rounds for verdict in manifest.verdicts)
 
 
 def test_a_new_site_gets_the_overall_event_rate_and_intervals_that_say_something():
