@@ -161,7 +161,9 @@ def federated(
         }
 
     found = recorded(record.federations, data, (mode, [*views], settings), fit)
-    risks = dict(zip(views, map(np.array, found["risks"]), strict=True))
+    # A case without a risk counts with the event rate, so that withholding costs what it leaves unsaid.
+    filled = (np.nan_to_num(risk, nan=data.train.y.mean()) for risk in found["risks"])
+    risks = dict(zip(views, filled, strict=True))
     return Federated(risks, found["course"], found["counted"])
 
 

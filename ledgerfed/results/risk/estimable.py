@@ -50,7 +50,7 @@ UNADJUSTED, UNCONVERGED = "unadjusted", "unconverged"
 
 MOST_HIDDEN: Final = 0.1
 """Hiding this share of a column's cases moves its estimate by about a third of a standard error."""
-MOSTLY_HIDDEN: Final = 0.5
+MOSTLY_HIDDEN: Final = 0.6
 """With more than this share hidden, the ridge leaves too little of a rare value's effect for a risk."""
 INFLATED: Final = 500.0
 """A column is collinear above this variance inflation factor."""
@@ -248,19 +248,24 @@ def find_unlearned(
     So many cases [p] are `informing` it. They can be far fewer than are shown: a member that alone shows a
     strong effect disagrees with the others, and loses weight.
     """
+    encoders = {encoding.name: encoding.encoder for encoding in basis.encodings}
+    first_of_variable: dict[tuple[str, str], int] = {}
     positions = []
-    for position in np.flatnonzero(is_masked).tolist():
-        column, hidden, shown = basis.columns[position], facts.hidden[position], facts.shown[position]
-        # A log has many rare codes, and a model that pools the rows learns little of each either.
-        is_attribute = basis.encodings[basis.modalities.index(column.modality)].encoder in (
-            "columns",
-            "static",
-        )
-        # Fewer than `min_events` are only what remains of a column that differs between sites, and in none.
-        is_mostly_hidden = shown >= basis.min_events and hidden > MOSTLY_HIDDEN * (
-            hidden + informing[position]
-        )
-        if column.shape is Shape.LINEAR and (not shown or (is_attribute and is_mostly_hidden)):
+    for position, column in enumerate(basis.columns):
+        variable = column.feature if column.flag else column.feature.rpartition(".")[0]
+        first = first_of_variable.setdefault((column.modality, variable), position)
+        if column.shape is not Shape.LINEAR or not is_masked[position]:
+            continue
+        hidden, shown = facts.hidden[position], facts.shown[position]
+        if encoders[column.modality] in ("columns", "static"):
+            is_mostly_hidden = hidden > MOSTLY_HIDDEN * (hidden + informing[position])
+            # Fewer than `min_events` are what remains of a column that differs between sites, and in none.
+            is_unlearned = not shown or (shown >= basis.min_events and is_mostly_hidden)
+        else:
+            # A log has many rare codes, and a model that pools the rows learns little of each either. The
+            # rare change of a measurement does not count, if the model has learned its level.
+            is_unlearned = not shown and bool(is_masked[first])
+        if is_unlearned:
             positions.append(position)
     return tuple(positions)
 
