@@ -1,12 +1,13 @@
-"""In statistics, a predictor that is inert within sites gets no unqualified claim, exact or released.
+"""In statistics, a predictor that is inert within sites gets a claim only by chance, exact or released.
 
-A claim is a 95 % interval that excludes no effect, or a p-value below .05. It is qualified if the result says
-that sites may explain it.
+A claim is a 95 % interval that excludes no effect, or a p-value below .05, in the figure that leads a result
+under the defaults. No note excuses one.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import re
+from collections.abc import Iterator
 from typing import Any, Final
 
 import numpy as np
@@ -22,11 +23,8 @@ from benchmarks.limits import Check, head, say
 LEVEL: Final = 0.05
 DRAWS_EACH: Final = 15
 """A share of claims needs this many times the draws of a mean."""
-CLAIMED, EXACT, RELEASED = "claimed", "unqualified, exact", "unqualified, released"
-_QUALIFIERS: Final = ("within sites", "not adjusted for site")
-
-Claim = tuple[bool, bool]
-"""Whether a result claims an effect, and whether it qualifies that."""
+EXACT, RELEASED = "exact", "released"
+_FIRST_INTERVAL: Final = re.compile(r"The AUROC is [^(]*\(95 % CI ([\d.]+) to ([\d.]+)\)")
 
 
 def draw_table(rng: Generator) -> pd.DataFrame:
@@ -46,45 +44,33 @@ def draw_table(rng: Generator) -> pd.DataFrame:
     ).reset_index(drop=True)
 
 
-def is_qualified(texts: Sequence[str]) -> bool:
-    """Return whether any of the texts says that sites may explain a figure."""
-    return any(words in text.lower() for text in texts for words in _QUALIFIERS)
-
-
-def _of_regression(fit: Any) -> Claim:
+def _of_regression(fit: Any) -> bool:
     lower, upper = fit.conf_int().loc["a"]
-    on_others = [note for note in fit.notes if "differs materially for b" in note]
-    return bool(lower > 0 or upper < 0), is_qualified([note for note in fit.notes if note not in on_others])
+    return bool(lower > 0 or upper < 0)
 
 
-def _of_curves(curves: Any) -> Claim:
-    return curves.logrank is not None and curves.logrank.pvalue < LEVEL, is_qualified(curves.notes)
+def _of_curves(curves: Any) -> bool:
+    return curves.logrank is not None and bool(curves.logrank.pvalue < LEVEL)
 
 
-def _of_table_one(table: Any) -> Claim:
-    tests = getattr(table, "tests", None)  # the controls also run on releases without tests
-    return tests is not None and bool(tests.p.iloc[0] < LEVEL), is_qualified([table.summary()])
+def _of_table_one(table: Any) -> bool:
+    return table.tests is not None and bool((table.tests.p < LEVEL).any())
 
 
-def _of_validation(validation: Any) -> Claim:
-    """An AUROC within sites qualifies the pooled one only if it is itself at chance."""
-    row = validation.table.iloc[0]
-    is_within_shown = is_qualified([line for line in validation.headline if line.startswith("The AUROC is")])
-    return bool(row["auroc_lower"] > 0.5), is_within_shown and not row["auroc_within_lower"] > 0.5
+def _of_validation(validation: Any) -> bool:
+    """The first AUROC of the headline counts, whichever it is."""
+    interval = _FIRST_INTERVAL.search(" ".join(validation.headline))
+    return interval is not None and not float(interval[1]) <= 0.5 <= float(interval[2])
 
 
-def draw(seed: int) -> dict[str, tuple[Claim, Claim]]:
-    """Return each analysis' claim on one generated table, exact and released."""
+def draw(seed: int) -> dict[str, tuple[bool, bool]]:
+    """Return whether each analysis claims an effect on one generated table, exact and released."""
     study = lf.simulate_statistics(draw_table(np.random.default_rng([seed, 12])), "member")
     results = {
         "linear model": (_of_regression, study.glm("value ~ a + b")),
         "logistic model": (_of_regression, study.glm("ill ~ a + b", family="binomial")),
         "Poisson model": (_of_regression, study.glm("visits ~ a + b", family="poisson")),
         "Cox model": (_of_regression, study.cox("time ~ a + b", event="dead")),
-        "Cox model, common baseline": (
-            _of_regression,
-            study.cox("time ~ a + b", event="dead", baseline="common"),
-        ),
         "log-rank test": (_of_curves, study.kaplan_meier("time", "dead", by="arm")),
         "Table 1's t test": (_of_table_one, study.describe("value", by="arm")),
         "validation's AUROC": (_of_validation, study.validate("ill", "score")),
@@ -95,13 +81,9 @@ def draw(seed: int) -> dict[str, tuple[Claim, Claim]]:
 def checks(draws: int, mapper: Mapper) -> Iterator[Check]:
     """Print how often each analysis claims an effect, and yield the checks."""
     studies = [*mapper(draw, range(DRAWS_EACH * draws))]
-    head("analysis", CLAIMED, EXACT, RELEASED)
+    head("analysis", EXACT, RELEASED)
     for name in studies[0]:
-        claimed = [study[name][0][0] for study in studies]
-        unqualified = {
-            kind: [study[name][place] == (True, False) for study in studies]
-            for place, kind in enumerate((EXACT, RELEASED))
-        }
-        say(name, *(f"{np.mean(hits):.1%}" for hits in (claimed, *unqualified.values())))
-        for kind, hits in unqualified.items():
+        claims = {kind: [study[name][at] for study in studies] for at, kind in enumerate((EXACT, RELEASED))}
+        say(name, *(f"{np.mean(hits):.1%}" for hits in claims.values()))
+        for kind, hits in claims.items():
             yield share_at_most(f"{name}: the share of claims, {kind}", hits, LEVEL)

@@ -32,7 +32,7 @@ Covered = dict[str, bool]
 
 
 def regressions(rng: Generator, sites: Sites) -> dict[str, Covered]:
-    """Models with an intercept or a baseline for each site, on the complete rows."""
+    """Fits with the defaults, on the complete rows."""
     table = sites.patients(rng, (100,) * 4)
     linear = EFFECT * table.a.to_numpy() + sites.risk[table.index]
     death, end = rng.exponential(np.exp(-linear)), rng.uniform(0, 3, len(table))
@@ -45,9 +45,9 @@ def regressions(rng: Generator, sites: Sites) -> dict[str, Covered]:
         dead=1 * (death < end),
     )
     exact = {
-        "linear slope": study.glm("value ~ a + b", site_effects="fixed"),
-        "log odds ratio": study.glm("ill ~ a + b", family="binomial", site_effects="fixed"),
-        "log rate ratio": study.glm("visits ~ a + b", family="poisson", site_effects="fixed"),
+        "linear slope": study.glm("value ~ a + b"),
+        "log odds ratio": study.glm("ill ~ a + b", family="binomial"),
+        "log rate ratio": study.glm("visits ~ a + b", family="poisson"),
         "log hazard ratio": study.cox("time ~ a + b", event="dead"),
     }
     released = {name: fit.release() for name, fit in exact.items()}

@@ -13,6 +13,7 @@ from typing import Any, Unpack
 from ledgerfed.data.tables.consistent_read import consistent_read, require_unchanged
 from ledgerfed.data.tables.source import Source
 from ledgerfed.display.notes import decisive
+from ledgerfed.display.wording import error_wording
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.data_use import KnownBy
 from ledgerfed.membership.modality_tables import Places
@@ -78,7 +79,7 @@ def review_approval(
             view = study_view(home, name, tell, brought=brought, task=given["task"])
             require_unchanged()
     except LedgerFedError as error:
-        return Review(problem=str(error), columns=columns)
+        return Review(problem=error_wording(error, str(error)), columns=columns)
     assert view.site is not None
     assert view.disclosure is not None
     notes = [*view.unlisted, *_about_event(record), *(view.table.notes if view.table else ())]
@@ -127,7 +128,7 @@ def review_proposal(
                 brief = disclosure.brief(exposures_in_words(record))
             require_unchanged()
     except LedgerFedError as error:
-        return Review(problem=str(error))
+        return Review(problem=error_wording(error, str(error)))
     problem = _refusal(view)
     return Review(
         problem=problem,

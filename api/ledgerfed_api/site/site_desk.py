@@ -114,7 +114,7 @@ class SiteDesk:
                 if review.problem and not review.columns:
                     review = replace(review, columns=draft.counts(self.data(draft.data), mapped))
         except LedgerFedError as error:
-            review = Review(problem=str(error))
+            review = Review(problem=error.plain or str(error))
         return self._checked(review)
 
     def propose(self, given: schemas.SignedDraft) -> schemas.Outcome:
@@ -221,7 +221,7 @@ class SiteDesk:
         brief = in_page_order(review.brief, is_weakened=bool(review.weakened))
         return schemas.Checked(
             fits=review.problem is None,
-            problem=review.problem and self._with_names(review.problem),
+            problem=review.problem and self._with_names(plain_of(review.problem)),
             columns=[
                 schemas.ColumnCounts(**asdict(count) | {"levels": dict(count.levels)})
                 for count in review.columns

@@ -1,37 +1,52 @@
 """Reads a column as its proposal does (`modalities.reading.column_proposal`), before rows are joined.
 
 Rules:
-- codes such as 999 and marks such as ? are missing, and spellings that differ in letter case are one level;
-- the codebook says otherwise by naming a value: as a level, or as an end of the range;
-- a limit such as >999 is no code.
+1. Codes such as 999 and marks such as ? are missing, and spellings that differ in letter case are one level.
+   A limit such as >999 is no code.
+2. A code is also missing if it lies that far from the plan's range or levels, since a small site may have no
+   other values to tell it by.
+3. It is a value if the plan names it, as a level or as an end of the range.
+4. Inside the range it may be a rare value. There a site's confirmed codebook decides. Without one, it is
+   missing if it repeats beside many values, and refused otherwise.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ledgerfed.data.modalities.reading.column_proposal import FEWEST_BESIDE_CODE, propose_column
 from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.data.modalities.table_encoders.cells import read_cells
-from ledgerfed.data.tables.values.missing_codes import codes_among, is_code
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.missing_codes import CODES, codes_among, is_code
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.statistics.columns import note_readings
 from ledgerfed.tasks.statistics.levels import level_of, number_of
 
 if TYPE_CHECKING:
     import pandas as pd
 
+_MANY_VALUES: Final = 30
+"""Fewer values can all lie far from a real 999 or -1 by chance."""
 
-def as_proposed(cells: pd.Series, entry: object, place: str) -> tuple[pd.Series, list[str]]:
-    """Return a column, the same object if nothing changes, and notes; `entry` is its part of `[columns]`."""
-    levels, ends = _list_named(entry, "levels"), _list_named(entry, "range")
+
+def as_proposed(
+    cells: pd.Series, entry: object, place: str, *, is_confirmed: bool = False
+) -> tuple[pd.Series, list[str]]:
+    """Return a column, the same object if nothing changes, and notes; InvalidValueError: by rule 4.
+
+    `entry` is its part of `[columns]`. It `is_confirmed` if a codebook has taken out its missing codes.
+    """
+    levels, ends = _list_named(entry, "levels"), np.array([*map(number_of, _list_named(entry, "range"))])
     read = read_cells(cells)
+    far = [] if read.labelled else _find_far_codes(read.numbers, np.array([*ends, *map(number_of, levels)]))
 
-    # 1. Find how each different text is to be read; "" is missing. Of numbers, only the codes need a text.
+    # 1. Find which of the different texts seem missing. Of numbers, only the codes need a text.
     if read.codes is None or read.texts is None or read.limits is None:
-        found = codes_among(read.numbers, FEWEST_BESIDE_CODE)
+        found = sorted({*codes_among(read.numbers, FEWEST_BESIDE_CODE), *far})
         if not found:
             return cells, []
         texts, missing = [*map(label, found), "a number"], {*map(label, found)}
@@ -40,23 +55,36 @@ def as_proposed(cells: pd.Series, entry: object, place: str) -> tuple[pd.Series,
     else:
         proposal = propose_column(read, is_category=bool(levels) or cells.dtype == "category")
         texts, codes, spellings = read.texts.tolist(), read.codes, proposal.levels.values()
-        missing = {*proposal.missing} - {*read.texts[read.limits]}
-    readings = {text: "" for text in missing if level_of(text, levels, number_of(text)) is None}
-    at_ends = [text for text in readings if number_of(text) in map(number_of, ends)]
-    readings |= {text: text for text in at_ends}
+        missing = {*proposal.missing, *read.texts[codes[np.isin(read.numbers, far)]]}
+        missing -= {*read.texts[read.limits]}
+
+    # 2. Decide how each is read, by rules 3 and 4; "" is missing.
+    readings: dict[str, str] = {}
+    as_values = np.zeros(len(texts), np.bool_)
+    for at in np.flatnonzero(np.isin(texts, [*missing])):
+        text, numbers = texts[at], read.numbers[codes == at]
+        if not len(numbers) or level_of(text, levels, numbers[0]) is not None:
+            continue
+        is_inside = len(ends) > 0 and ends.min() < numbers[0] < ends.max()
+        others = np.count_nonzero(~np.isnan(read.numbers)) - len(numbers)
+        if is_code(ends, numbers[0]).any() or (is_inside and is_confirmed):
+            as_values[at] = True
+        elif is_inside and (len(numbers) == 1 or others < _MANY_VALUES):
+            raise _ambiguous(text, str(cells.name), place)
+        else:
+            readings[text] = ""
     for alike in (alike for alike in spellings if len(alike) > 1):
         first_by_level: dict[int | None, str] = {}
         readings |= {text: first_by_level.setdefault(level_of(text, levels), text) for text in alike}
     read_as = np.array([readings.get(text, text) for text in texts], object)
 
-    # 2. Say so.
+    # 3. Say so.
     is_changed = read_as != np.array(texts, object)
     shown = [repr(text) if text else "missing" for text in read_as]
     notes = [*note_readings(codes, texts, shown, is_changed)]
-    as_values = ["a value"] * len(texts)
-    notes += note_readings(codes, texts, as_values, np.isin(texts, at_ends), ", since the range ends there")
+    notes += note_readings(codes, texts, ["a value"] * len(texts), as_values, ", as the codebook has it")
 
-    # 3. Change the cells. A spelling is taken from a row that has it, so that the column keeps its type.
+    # 4. Change the cells. A spelling is taken from a row that has it, so that the column keeps its type.
     is_emptied = is_changed & (read_as == "")
     if (is_changed & ~is_emptied).any():
         rows = np.arange(len(cells))
@@ -67,6 +95,25 @@ def as_proposed(cells: pd.Series, entry: object, place: str) -> tuple[pd.Series,
         whole = cells.astype("Int64") if cells.dtype.kind in "iu" else cells  # a level stays 1, and not 1.0
         cells = whole.mask(is_emptied[codes])
     return cells, [f"{place}: {note}" for note in notes]
+
+
+def _find_far_codes(numbers: Floats, allowed: Floats) -> list[float]:
+    """Return the codes of rule 2; `allowed` has the ends of the range, or the levels' numbers."""
+    if not len(allowed) or not np.isfinite(allowed).all():
+        return []
+    outside = numbers[(numbers < allowed.min()) | (numbers > allowed.max())]
+    possible = np.linspace(allowed.min(), allowed.max(), _MANY_VALUES)
+    present = (float(code) for code in CODES if is_code(outside, code).any())
+    return [code for code in present if codes_among(np.append(possible, code), FEWEST_BESIDE_CODE)]
+
+
+def _ambiguous(code: str, column: str, place: str) -> InvalidValueError:
+    doubt = f"{code} lies far from the other values, but within the plan's range"
+    return InvalidValueError(
+        f"{place}: {doubt}; write the column setting missing = [{code}] if it means missing, or missing = [] "
+        "if it is a value; or let the range end before it, or at it",
+        plain=f"in {column!r}, {doubt}; a custodian must say in the codebook whether it means missing",
+    )
 
 
 def _list_named(entry: object, key: str) -> list[str]:

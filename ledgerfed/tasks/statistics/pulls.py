@@ -10,6 +10,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.display.notes import decisive
 from ledgerfed.node.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.protocol.statistics.analysis_plan import read_plan
 from ledgerfed.results.statistics.fits import large_pulls
@@ -58,7 +59,7 @@ def with_own_checks(
             if plan.rule_set.checks_units:
                 whose = f"at {name}, the" if are_all else "your"
                 comparisons = answers.compare_means(shown.table)
-                notes += [note + reassurance for note in unit_notes(comparisons, plan, whose)]
+                notes += [decisive(note + reassurance) for note in unit_notes(comparisons, plan, whose)]
             doubts += answers.find_doubts(shown, name)
     shown = replace(shown, notes=(*notes, *shown.notes), own_doubts=tuple(doubts))
     return with_pulls(shown, sites, are_all=are_all)

@@ -20,7 +20,7 @@ def patients(rows=1500, *, base=-1.0, shifts=(0,) * 5, slope=1.0, seed=1):
             "sex": random.choice(["f", "m"], rows),
             "seen": (site < 3).astype(int),
             "days": random.uniform(1, 400, rows).round(),
-            "person": np.arange(rows) % (rows // 15 * 5),
+            "household": np.arange(rows) % (rows // 15 * 5),
         }
     )
 

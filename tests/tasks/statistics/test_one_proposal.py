@@ -26,6 +26,7 @@ from ledgerfed.sdk.codebook.entries import Codebook
 from ledgerfed.sdk.codebook.suggestion import suggest_codebook
 from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.plans.planning import make_plan
+from ledgerfed.tasks.statistics.proposed_cells import as_proposed
 from ledgerfed.tasks.statistics.site_file import read_rows
 from ledgerfed.tasks.statistics.wanted_columns import column_counts
 
@@ -167,8 +168,10 @@ def test_codes_are_missing_and_spellings_are_one_level_also_by_the_written_plan_
     assert (np.nanmax(values["x"]), np.nansum(values["sex"])) == (89, 80)
 
 
-def at_a_site(tmp_path, entry, settings="", rules=13):
-    ages().to_csv(tmp_path / "t.csv", index=False)
+def at_a_site(tmp_path, entry, settings="", rules=13, values=None):
+    (ages() if values is None else pd.DataFrame({"x": values, "other": 1})).to_csv(
+        tmp_path / "t.csv", index=False
+    )
     (tmp_path / "t.columns.toml").write_text(f"[statistics]\n{settings}\n")
     plan = make_plan([{"kind": "describe", "columns": ["x"]}], {"x": entry}, rules=rules)
     return read_rows(Source(str(tmp_path / "t.csv")), plan)
@@ -183,10 +186,57 @@ def at_a_site(tmp_path, entry, settings="", rules=13):
         ({"levels": [*range(40, 90), 999]}, {}, 0),
         ({"range": [0, 1000]}, {"settings": "x = {missing = []}"}, 0),
         ({"range": [0, 1000]}, {"rules": 12}, 0),
+        ({"range": [0, 1000]}, {"settings": "x = {listed = true}"}, 0),
+        ({"range": [18, 110]}, {"settings": "x = {listed = true}"}, 16),
+        ({"range": [18, 110]}, {"values": [999, 999, 999, 65]}, 3),
+        ({"levels": [0, 1]}, {"values": [999, 0, 0]}, 1),
+        ({"range": [0, 3000]}, {"values": [999, 999, 30, 700, 2100]}, 0),
+        ({"range": [0, 100]}, {"values": [99, 99, 1, 2, 3, 4, 5]}, 0),
+        ({"range": [-9, 9]}, {"values": [-1, -1, 0, 1, 2, 3, 4]}, 0),
     ],
 )
 def test_a_code_is_a_value_only_if_the_codebook_says_so_or_the_plan_is_older(tmp_path, entry, keys, missing):
     assert np.isnan(at_a_site(tmp_path, entry, **keys).values["x"]).sum() == missing
+
+
+@pytest.mark.parametrize(
+    ("values", "ends"), [([999, 30, 120, 200], [0, 3000]), ([-1, 12, 13, 15, 20], [-30, 30])]
+)
+def test_a_small_site_loses_no_value_that_only_looks_like_a_code(tmp_path, values, ends):
+    with pytest.raises(lf.InvalidValueError, match=rf"missing = \[{values[0]}\] if .* missing = \[\] if"):
+        at_a_site(tmp_path, {"range": ends}, values=values)
+    for codes, first in (([], values[0]), (values[:1], np.nan)):
+        rows = at_a_site(tmp_path, {"range": ends}, f"x = {{missing = {codes}}}", values=values)
+        np.testing.assert_array_equal(rows.values["x"], [first, *values[1:]])
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_a_site_never_reads_other_numbers_than_the_pooled_table_has(seed):
+    rng = np.random.default_rng(seed)
+    real = [rng.integers(18, 99, 400), rng.integers(-3, 40, 400), rng.integers(1, 1100, 400)][seed % 3]
+    given = pd.Series(np.where(rng.random(400) < 0.1, rng.choice([999, -1, -99], 400), real))
+    pooled, _ = as_proposed(given, None, "")
+    entry, refused = {"range": [pooled.min() - 1, pooled.max() + 1]}, 0
+    for _ in range(100):
+        own = rng.choice(400, rng.integers(1, 30), replace=False)
+        try:
+            read, _ = as_proposed(given[own], entry, "")
+        except lf.InvalidValueError:
+            refused += 1
+            continue
+        is_used = read.between(*entry["range"]).fillna(False)
+        assert read[is_used].tolist() == pooled[own].dropna().tolist()
+    assert refused < 25
+
+
+@pytest.mark.parametrize(("level", "is_missing"), [("NA", True), ("ND", True), ("None", False)])
+def test_a_level_that_looks_missing_is_told_and_kept_if_it_is_listed(level, is_missing):
+    table = patients(np.resize(["EU", "AS", level, "EU"], ROWS))
+    guessed = lf.simulate_statistics(table, "site").describe("x")
+    assert guessed.table["missing"][0] == 50 * is_missing
+    assert (f"the table, 'x': read {level!r} as missing in 50 rows" in guessed.notes) == is_missing
+    listed = lf.simulate_statistics(table, "site", columns={"x": {"levels": ["EU", "AS", level]}})
+    assert listed.describe("x").table["missing"][0] == 0
 
 
 def test_levels_that_the_codebook_lists_stay_apart():

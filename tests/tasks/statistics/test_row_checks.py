@@ -1,6 +1,7 @@
 """Repeated rows never count as patients, in a simulation and at a site. All tables are generated."""
 
 import tomllib
+from dataclasses import replace
 
 import numpy as np
 import pandas as pd
@@ -9,6 +10,7 @@ import pytest
 import ledgerfed as lf
 from ledgerfed.data.modalities.patients.patient_column import Evidence, PatientColumn, find_patients
 from ledgerfed.data.modalities.patients.repeated_patients import find_repeated_patients
+from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
 from ledgerfed.data.tables.read import read_table
 from ledgerfed.data.tables.source import Source
 from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook
@@ -69,7 +71,9 @@ def at_site(tmp_path):
         (visits("Pig").assign(week=np.arange(480) % 4).sort_values("week"), "Pig", Evidence.LIKENESS),
         (visits("Engine No"), "Engine No", Evidence.LIKENESS),
         (visits("PT").assign(PT=np.random.default_rng(0).integers(60, 99, 480)), "PT", Evidence.HINT),
-        (visits("Pig").assign(Patient=range(480)), None, None),
+        (visits("Pig").assign(Patient=range(480)), "Patient", Evidence.HEADING),
+        (visits("PATIENT")[:12].assign(site=0), "PATIENT", Evidence.HEADING),
+        (visits("x", 1)[:40].assign(subject=["math", "art"] * 20, patient=[0, 1] * 20), None, None),
         (visits("school"), None, None),
         (visits("year"), None, None),
         (visits("x", 1).drop(columns="x").sort_values("bp").eval("high = bp > 140"), None, None),
@@ -83,11 +87,33 @@ def test_patients_are_found_by_heading_and_by_nesting(table, name, evidence):
 def test_risk_models_and_the_codebook_find_the_same_patients(tmp_path):
     found = find_repeated_patients(visits("Pig").assign(y=np.arange(480) % 3 // 2), "y", "site")
     assert (found.column, found.patient.max() + 1) == ("Pig", PATIENTS)
-    visits("PATIENT").to_csv(path := str(tmp_path / "t.csv"), index=False)
-    assert (
-        suggest_codebook({OUTCOMES: read_table(path, timed=False)}, {OUTCOMES: {}}, Codebook()).id_column
-        == "PATIENT"
+    for name, table in {"PATIENT": visits("PATIENT").assign(id=range(480)), "Pig": visits("Pig")}.items():
+        table.to_csv(path := str(tmp_path / "t.csv"), index=False)
+        tables = {OUTCOMES: read_table(path, timed=False)}
+        assert suggest_codebook(tables, {OUTCOMES: {}}, Codebook()).id_column == name
+
+
+@pytest.mark.parametrize("table", [visits("PATIENT").assign(id=range(480)), visits("PATIENT", 1)])
+def test_withdrawals_and_budgets_go_by_the_ids_that_join_the_rows(at_site, tmp_path, table):
+    rows, source = (
+        at_site(table.assign(PATIENT=table.PATIENT + 1000), TABLE_ONE),
+        Source(str(tmp_path / "s.csv")),
     )
+    nobody = Withdrawn(b"salt")
+    assert len(rows.without(replace(nobody, marks=frozenset([nobody.mark("1007")])))) == PATIENTS - 1
+    headings = id_headings(source, make_plan([TABLE_ONE], {"age": COLUMNS["age"]}))
+    for known in (table_patients(source), table_patients(source, headings, by_heading=True)):
+        assert known.names == {*map(str, range(1000, 1000 + PATIENTS))}
+
+
+def test_a_simulation_counts_patients_as_its_sites_do_whatever_their_size_and_heading(at_site):
+    tables = {
+        "north": visits("patient_id", 1),
+        "south": visits("PATIENT"),
+        "small": visits("Subject")[8:20],
+    }
+    assert [len(at_site(table, TABLE_ONE)) for table in tables.values()] == [PATIENTS, PATIENTS, 3]
+    assert lf.simulate_statistics(tables).describe("age").table["count"][0] == 2 * PATIENTS + 3
 
 
 def test_table_one_counts_patients_and_the_written_plan_names_their_column(tmp_path):

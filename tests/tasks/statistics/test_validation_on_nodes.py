@@ -28,7 +28,7 @@ def run(*arguments):
 
 def test_python_text_csv_rest_page_and_report_have_the_simulations_result(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    pooled = patients(803, shifts=(0, 0, 0, -1.2), base=0).drop(columns="person")
+    pooled = patients(803, shifts=(0, 0, 0, -1.2), base=0).drop(columns="household")
     pooled = pooled.rename(columns={"old": SCORE})
     study = lf.simulate_statistics(pooled)
     exact = study.validate("dead", "risk", against=SCORE, by="sex", trained="seen", name="check")

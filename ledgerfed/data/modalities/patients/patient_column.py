@@ -10,7 +10,7 @@ It is found by the first of these rules that applies:
    - another column is constant in each, and they have a visit or are blocks of one size;
 5. a heading of rule 3 anywhere else. That is only a hint, since `PT` is also a laboratory value.
 
-If the column of rule 2 has no value twice, each row is a patient. Rules 3 to 5 look only for repeats.
+Rules 3 to 5 look only for repeats.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from ledgerfed.data.modalities.patients.id_columns import (
     patient_codes,
     value_codes,
 )
-from ledgerfed.data.modalities.reading.labels import Codes
+from ledgerfed.data.modalities.reading.labels import Codes, labels
 from ledgerfed.data.tables.dates.time_names import role_of
 from ledgerfed.data.tables.layout.headings import has_word
 
@@ -48,6 +48,8 @@ _FEWEST_GROUPS: Final = 15
 """A column with fewer values is rather a treatment or a place."""
 _FEWEST_ROWS, _MOST_ROWS = 1.2, 100
 """The rows that a patient has on average."""
+_SMALL_SITE: Final = 50
+"""A table of up to so many rows may be of fewer than five patients."""
 _CHANCE_REPEATS: Final = 14
 """Where chance would give so many repeats, it gives none once in a million tables."""
 _ONE_SIZE: Final = 0.8
@@ -87,7 +89,7 @@ def find_patients(
     member: str | None = None,
     visit: str | None = None,
 ) -> PatientColumn | None:
-    """Return the table's key, or another column by which rows repeat; None if each row seems a patient.
+    """Return the column of the patients' ids; None if there is none, and each row seems a patient.
 
     The `fields` are known to be something else. Ids may repeat between the values of the column `member`.
     """
@@ -99,23 +101,24 @@ def find_patients(
     key = find_ids(frame, fields, member=member, visit=visit)
     names = [name for name in frame.columns if name not in (*fields, member, visit, key)]
     named = [name for name in names if names_patients(name, frame[name])]
-    of_patients = [name for name in named if is_of_patients(name)]
+    of_patients = [
+        name for name in names if is_of_patients(name) and (name in named or _are_few_ids(frame[name]))
+    ]
     repeating = next(filter(repeats, of_patients), None)
     if key is not None and (repeating is None or is_of_patients(key) or repeats(key)):
         return PatientColumn(key, Evidence.KEY)
-    if repeating is not None:
-        return PatientColumn(repeating, Evidence.HEADING)
+    if of_patients:
+        return PatientColumn(repeating or of_patients[0], Evidence.HEADING)
 
     # Rules 3 and 4.
     hints = [name for name in named if repeats(name)]
-    if not of_patients:
-        for name in hints:
-            stands_out = name in frame.columns[:LEADING] or _is_in_blocks(patient_codes(frame, name, member))
-            if stands_out and may_be_ids(frame[name]) and not has_word(name, _NO_PATIENT):
-                return PatientColumn(name, Evidence.LIKENESS)
-        nesting = next((name for name in _find_nesting(frame, member) if name in names), None)
-        if nesting is not None:
-            return PatientColumn(nesting, Evidence.LIKENESS)
+    for name in hints:
+        stands_out = name in frame.columns[:LEADING] or _is_in_blocks(patient_codes(frame, name, member))
+        if stands_out and may_be_ids(frame[name]) and not has_word(name, _NO_PATIENT):
+            return PatientColumn(name, Evidence.LIKENESS)
+    nesting = next((name for name in _find_nesting(frame, member) if name in names), None)
+    if nesting is not None:
+        return PatientColumn(nesting, Evidence.LIKENESS)
 
     # Rule 5.
     return PatientColumn(hints[0], Evidence.HINT) if hints else None
@@ -129,12 +132,20 @@ def searched_columns(names: Collection[str]) -> list[str]:
     ]
 
 
+def _are_few_ids(cells: pd.Series) -> bool:
+    """Return whether too few values for `names_patients` are a small site's ids, and no flag or word."""
+    ids = {*labels(cells.head(_SMALL_SITE))} - {""}
+    are_numbered = bool(ids) and all(any(map(str.isdigit, text)) for text in ids)
+    return len(cells) <= _SMALL_SITE and are_numbered and may_be_ids(cells) and not ids <= {"0", "1"}
+
+
 def _find_nesting(frame: pd.DataFrame, member: str | None) -> Iterator[str]:
     """Yield the columns of rule 4."""
-    from pandas.api.types import infer_dtype
+    import pandas as pd
 
     names = [name for name in frame.columns[:_SEARCHED] if name != member and not is_added(name)]
-    names = [name for name in names if not infer_dtype(frame[name]).startswith("mixed")]  # such as lists
+    kinds = {name: pd.api.types.infer_dtype(frame[name]) for name in names}
+    names = [name for name in names if not kinds[name].startswith("mixed")]  # such as lists
     columns: dict[str, Codes] = {}
     for name in names:
         if role_of(name) is not None or has_word(name, _NO_PATIENT) or not may_be_ids(frame[name]):

@@ -126,7 +126,7 @@ def assert_right_within_rounding(exact, step=5):
         (6000, -6, {}, {"thresholds": [0.001, 0.003, 0.01]}),
         (600, 3, {}, {}),
         (600, -1, {}, HORIZON),
-        (600, -1, {"cluster_col": "person"}, {}),
+        (600, -1, {"cluster_col": "household"}, {}),
         (600, -1, {"min_cell": 0}, {}),
         (600, -1, {"min_cell": 10}, HORIZON),
     ],

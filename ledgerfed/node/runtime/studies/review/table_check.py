@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from ledgerfed.audit.model_validations import validated_model
+from ledgerfed.display.wording import error_wording
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
@@ -85,7 +86,7 @@ def check_table(record: StudyRecord, brought: Contribution, tell: Reporter) -> T
         try:
             task.check(brought.site(scratch, CallbackReporter(hear)), settings_of(record.proposal))
         except LedgerFedError as error:
-            return TableCheck(str(error), tuple(notes))
+            return TableCheck(error_wording(error, str(error)), tuple(notes))
     return TableCheck(None, tuple(notes))
 
 
