@@ -2,6 +2,9 @@
 
 A claim is a 95 % interval that excludes no effect, or a p-value below .05, in the figure that leads a result
 under the defaults. No note excuses one.
+
+Table 1 describes the pooled groups, which do differ if their shares differ between sites. So its test has a
+limit only for groups that were drawn alike at all sites.
 """
 
 from __future__ import annotations
@@ -24,6 +27,7 @@ LEVEL: Final = 0.05
 DRAWS_EACH: Final = 15
 """A share of claims needs this many times the draws of a mean."""
 EXACT, RELEASED = "exact", "released"
+UNLIKE_GROUPS: Final = "the same, of groups whose shares differ between sites"
 _FIRST_INTERVAL: Final = re.compile(r"The AUROC is [^(]*\(95 % CI ([\d.]+) to ([\d.]+)\)")
 
 
@@ -41,6 +45,7 @@ def draw_table(rng: Generator) -> pd.DataFrame:
         visits=rng.poisson(np.exp(risk)),
         time=np.minimum(death, end).round(4) + 0.0001,
         dead=1 * (death < end),
+        randomised=rng.choice(["new", "usual"], len(table)),
     ).reset_index(drop=True)
 
 
@@ -50,7 +55,7 @@ def _of_regression(fit: Any) -> bool:
 
 
 def _of_curves(curves: Any) -> bool:
-    return curves.logrank is not None and bool(curves.logrank.pvalue < LEVEL)
+    return curves.stratified_logrank is not None and bool(curves.stratified_logrank.pvalue < LEVEL)
 
 
 def _of_table_one(table: Any) -> bool:
@@ -58,7 +63,7 @@ def _of_table_one(table: Any) -> bool:
 
 
 def _of_validation(validation: Any) -> bool:
-    """The first AUROC of the headline counts, whichever it is."""
+    """The headline's first AUROC counts: that within sites, or where there is none, the pooled one."""
     interval = _FIRST_INTERVAL.search(" ".join(validation.headline))
     return interval is not None and not float(interval[1]) <= 0.5 <= float(interval[2])
 
@@ -72,7 +77,8 @@ def draw(seed: int) -> dict[str, tuple[bool, bool]]:
         "Poisson model": (_of_regression, study.glm("visits ~ a + b", family="poisson")),
         "Cox model": (_of_regression, study.cox("time ~ a + b", event="dead")),
         "log-rank test": (_of_curves, study.kaplan_meier("time", "dead", by="arm")),
-        "Table 1's t test": (_of_table_one, study.describe("value", by="arm")),
+        "Table 1's t test": (_of_table_one, study.describe("value", by="randomised")),
+        UNLIKE_GROUPS: (_of_table_one, study.describe("value", by="arm")),
         "validation's AUROC": (_of_validation, study.validate("ill", "score")),
     }
     return {name: (read(result), read(result.release())) for name, (read, result) in results.items()}
@@ -85,5 +91,7 @@ def checks(draws: int, mapper: Mapper) -> Iterator[Check]:
     for name in studies[0]:
         claims = {kind: [study[name][at] for study in studies] for at, kind in enumerate((EXACT, RELEASED))}
         say(name, *(f"{np.mean(hits):.1%}" for hits in claims.values()))
+        if name == UNLIKE_GROUPS:
+            continue
         for kind, hits in claims.items():
             yield share_at_most(f"{name}: the share of claims, {kind}", hits, LEVEL)
