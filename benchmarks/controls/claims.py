@@ -63,7 +63,7 @@ def _of_table_one(table: Any) -> bool:
 
 
 def _of_validation(validation: Any) -> bool:
-    """The headline's first AUROC counts: that within sites, or where there is none, the pooled one."""
+    """The headline's first AUROC counts, whichever it is."""
     interval = _FIRST_INTERVAL.search(" ".join(validation.headline))
     return interval is not None and not float(interval[1]) <= 0.5 <= float(interval[2])
 

@@ -143,10 +143,10 @@ def test_among_unlike_sites_an_inert_predictors_odds_ratio_has_a_note():
     assert counts[noise.UNQUALIFIED] == 0 < counts[noise.CLAIMED]
 
 
-def test_among_unlike_sites_statistics_qualify_what_they_claim_for_an_inert_predictor():
-    shown = [claim for exact_and_released in claims.draw(1).values() for claim in exact_and_released]
-    assert shown.count((True, True)) >= 8
-    assert (True, False) not in shown
+def test_among_unlike_sites_statistics_claim_nothing_for_an_inert_predictor():
+    shown = pd.DataFrame(map(claims.draw, range(3))).map(any)
+    assert shown.pop(claims.UNLIKE_GROUPS).sum() >= 2  # so the sites do confound
+    assert shown.sum().max() <= 1
 
 
 @pytest.mark.slow

@@ -82,6 +82,8 @@ def warnings_of(result):
         ("01,02,07", Holds.CATEGORY, "01,02,07", ""),
         ("01,1,2,3,4,5", Holds.NUMBERS, "", ""),
         ("0,1,2,3+", Holds.ORDERED_LEVELS, "0,1,2,3+", ""),
+        ("<1,1,2,3,4,5+,never", Holds.CATEGORY, "1,2,3,4,5+,<1,never", ""),
+        ("0,1,2,3,4,5+,unknown", Holds.ORDERED_LEVELS, "0,1,2,3,4,5+", "unknown"),
         ("0,>0", Holds.CATEGORY, "0,>0", ""),
         ("none,1,2", Holds.CATEGORY, "1,2,none", ""),
         ("+,-,?", Holds.CATEGORY, "+,-", "?"),

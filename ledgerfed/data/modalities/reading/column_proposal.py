@@ -6,7 +6,8 @@ cell (`cells`), without it.
 Rules:
 1. Missing are NA, dots, marks such as ?, and usual codes far from the other numbers, such as 999
    (`missing_codes`). So are rare words among numbers (`missing_words`). Beside a +, a dash is a result,
-   and among the codes of states, ND is one.
+   and among the codes of states, ND is one. Among grades with an open end, a word in 5 rows is an answer,
+   such as "never", unless it is an abbreviation or says "unknown".
 2. Value labels and a column that is typed as a category are one. Labelled codes are never missing here.
 3. Whole numbers up to 12 with an open end are ordered levels: 0, 1, 2, 3+. A split such as 0 and >0 is not.
 4. Other texts are a category if:
@@ -31,6 +32,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.reading.labels import Codes, label
 from ledgerfed.data.modalities.table_encoders.cells import MARKS, NO_LEVEL, OPEN_END, Cells, with_open_ends
+from ledgerfed.data.tables.formats.value_labels import says_unknown
 from ledgerfed.data.tables.values.missing_codes import codes_among, is_code
 
 FEW_NUMBERS: Final = 5
@@ -106,7 +108,10 @@ def propose_column(
     is_missing[is_used] |= np.array([text.lower() in marks for text in texts[is_used]], np.bool_)
 
     # Rules 2 to 5.
-    is_kept = is_used & ~is_missing & ~cells.missing_words(rows)
+    is_rare_word = cells.missing_words(rows)
+    if (is_used & cells.limits).any() and np.isin(values, _GRADES).all():
+        is_rare_word &= (counts < _REPEATED) | np.array([*map(_says_missing, texts)], np.bool_)
+    is_kept = is_used & ~is_missing & ~is_rare_word
     kept = texts[is_kept].tolist()
     ends = texts[is_kept & cells.limits].tolist()
     is_word = is_kept & cells.unread()
@@ -136,6 +141,10 @@ def propose_column(
         levels = {}
     missing += texts[is_used & ~is_kept].tolist()
     return ColumnProposal(kind, levels, codes, tuple(dict.fromkeys(missing)))
+
+
+def _says_missing(word: str) -> bool:
+    return word.isupper() or says_unknown(word)
 
 
 def _are_codes_or_classes(texts: list[str]) -> bool:

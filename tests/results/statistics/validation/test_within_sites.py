@@ -36,15 +36,13 @@ def test_a_risk_that_only_tells_sites_apart_gets_no_credit(sites):
 
 
 @pytest.mark.parametrize("sites", [2, 3])
-def test_among_few_sites_the_auroc_is_called_pooled_and_the_gain_gets_no_verdict(sites):
+def test_among_few_sites_the_pooled_auroc_and_its_gain_are_in_the_table_alone(sites):
     exact = validate(told_apart_by_site(sites), against="old")
     for result in (exact, exact.release()):
-        _, areas, gain, *_ = result.headline
         assert result.table[WITHIN].isna().all(axis=None)
-        assert areas.endswith("pooled; that also compares patients of different sites.")
-        assert gain.endswith("pooled.")
+        assert result.headline[1] == "No AUROC within sites can be given; the table has the pooled one."
+        assert "old" not in " ".join(result.headline).split()
         assert "pooled AUROC of old" in result.summary()
-        assert gain.startswith("Its difference from that of old is")
         [note] = [note for note in result.notes if "AUROC within sites" in note]
         assert "fewer than min_sites = 4 sites" in note
 
@@ -100,7 +98,7 @@ def test_with_both_outcomes_at_one_site_alone_there_is_no_figure_and_no_verdict(
     for result in (exact, exact.release()):
         assert result.table[WITHIN].isna().all(axis=None)
         assert any(note.startswith(WITHHELD) for note in result.notes)
-        assert result.headline[2].startswith("Its difference from that of old is")
+        assert result.headline[1].startswith("No AUROC within sites")
 
 
 def few_events_beside_a_case_series(rows):
