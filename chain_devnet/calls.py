@@ -132,7 +132,7 @@ def revert_message(output: bytes) -> str:
             return f"execution reverted: {decode_abi(['string'], output[4:])[0]}"
         if output[:4] == PANIC_SELECTOR:
             return f"execution reverted: panic code {decode_abi(['uint256'], output[4:])[0]:#x}"
-    except (DecodingError, OverflowError, UnicodeDecodeError):
+    except DecodingError, OverflowError, UnicodeDecodeError:
         return "execution reverted"
     return "execution reverted"
 

@@ -74,7 +74,7 @@ def fitted(panels: Sequence[Panel], basis: Basis) -> list[Person]:
             person = prepared, fit_local(prepared, family)
             sent([person], base)
             found.append(person)
-        except (FitError, InvalidValueError):
+        except FitError, InvalidValueError:
             continue
     return found
 

@@ -21,7 +21,6 @@ from typing import Any, Final, TypeVar, Union, cast, get_args, get_origin, get_t
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 
 Function = TypeVar("Function", bound=Callable[..., Any])
-Value = TypeVar("Value")
 _KINDS: Final = {
     bool: "true or false",
     int: "a whole number",
@@ -84,7 +83,7 @@ class Setting:
         return found
 
 
-def setting(
+def setting[Value](
     default: Value,
     help: str,  # noqa: A002 (as in argparse)
     *,
@@ -131,7 +130,7 @@ def given_for(group: type, given: Mapping[str, Any]) -> dict[str, Any]:
     return {name: given[name] for name in settings_of(group) if name in given}
 
 
-def with_parameters(
+def with_parameters[Function: Callable[..., Any]](
     function: Function,
     parameters: Sequence[Parameter],
     further: Callable[[Mapping[str, Any]], Iterable[str]] = lambda _: (),

@@ -73,7 +73,7 @@ def training_finish(view: View) -> Finish | None:
     try:
         config = view.configuration(view.state.epoch.config_hash)
         last = view.manifest(certified[-1].manifest)
-    except (NotFoundError, StoreError):  # the round's own page says why
+    except NotFoundError, StoreError:  # the round's own page says why
         return None
     return finish_of(config, [done.round for done in certified], last)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Annotated, Generic, TypeVar
+from typing import Annotated
 from urllib.parse import parse_qsl, quote, urlencode
 
 from fastapi import Depends, Query, Request
@@ -23,7 +23,6 @@ from ledgerfed_api.view import View
 DEFAULT_LIMIT = 50
 MAX_LIMIT = 200
 _ALL = sys.maxsize
-_T = TypeVar("_T")
 Key = tuple[int | str, ...]
 _Cursor = Annotated[str | None, Query(max_length=512, description="next_cursor of the page before")]
 
@@ -55,10 +54,10 @@ class PageRequest:
 
 
 @dataclass(frozen=True, slots=True)
-class Cut(Generic[_T]):
+class Cut[T]:
     """One page of items, with the cursor and the path of the next."""
 
-    items: Sequence[_T]
+    items: Sequence[T]
     next_cursor: str | None
     next: str | None
 
@@ -86,13 +85,13 @@ PageAsked = Annotated[PageRequest, Depends(page_request)]
 WholeAsked = Annotated[PageRequest, Depends(whole_request)]
 
 
-def cut(
+def cut[T](
     view: View | None,
     key: CursorKey,
     asked: PageRequest,
-    read: Callable[[Key | None, int], Sequence[_T]],
-    key_of: Callable[[_T], Key],
-) -> Cut[_T]:
+    read: Callable[[Key | None, int], Sequence[T]],
+    key_of: Callable[[T], Key],
+) -> Cut[T]:
     """Return the page that was asked for; `read` gives so many items behind a key.
 
     A list that is not read from the chain has no `view`.
@@ -117,32 +116,32 @@ def cut(
     return Cut(items, cursor, f"{asked.path}?{query}")
 
 
-def cut_list(
-    view: View | None, key: CursorKey, asked: PageRequest, items: Sequence[_T], key_of: Callable[[_T], Key]
-) -> Cut[_T]:
+def cut_list[T](
+    view: View | None, key: CursorKey, asked: PageRequest, items: Sequence[T], key_of: Callable[[T], Key]
+) -> Cut[T]:
     """Return the page that was asked for of a list in memory, whose keys ascend; raises as `cut`."""
 
-    def behind(after: Key | None, limit: int) -> Sequence[_T]:
+    def behind(after: Key | None, limit: int) -> Sequence[T]:
         return [item for item in items if after is None or key_of(item) > after][:limit]
 
     return cut(view, key, asked, behind, key_of)
 
 
-def cut_in_order(
+def cut_in_order[T](
     view: View | None,
     key: CursorKey,
     asked: PageRequest,
-    items: Sequence[_T],
+    items: Sequence[T],
     version: str,
-    wanted: Callable[[_T], bool] = lambda _: True,
-) -> Cut[_T]:
+    wanted: Callable[[T], bool] = lambda _: True,
+) -> Cut[T]:
     """Return the page that was asked for of a list in memory, whose items keep their places in a `version`.
 
     Raises:
         CursorStaleError: the cursor is of another version; and as `cut`.
     """
 
-    def behind(after: Key | None, limit: int) -> Sequence[tuple[int, _T]]:
+    def behind(after: Key | None, limit: int) -> Sequence[tuple[int, T]]:
         if after is not None and after[0] != version:
             raise CursorStaleError("the list has changed since the cursor was made; start again without it")
         done = 0 if after is None else int(after[1])

@@ -62,7 +62,7 @@ def _documents(view: View, found: RoundRecord) -> Documents | None:
     try:
         manifest = view.decided(found)
         return None if manifest is None else (manifest, view.evidence(manifest))
-    except (NotFoundError, StoreError):  # the round's row says so, and the round's own resource says why
+    except NotFoundError, StoreError:  # the round's row says so, and the round's own resource says why
         return None
 
 

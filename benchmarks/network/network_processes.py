@@ -25,7 +25,6 @@ from support.federations.typed_federation import three_ports
 from support.harness.command_line import MAIN
 from support.harness.node_processes import Running
 from support.harness.processes import finished
-from support.harness.tar_files import extract
 
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.tasks.network.member import open_network
@@ -142,5 +141,5 @@ def checkout(named: str, place: Path) -> Path:
     if archive.returncode:
         raise SystemExit(f"{named} is neither a checkout of ledgerfed nor a commit of this repository")
     with tarfile.open(fileobj=BytesIO(archive.stdout)) as files:
-        extract(files, place)
+        files.extractall(place, filter="data")
     return place

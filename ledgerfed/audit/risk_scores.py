@@ -166,7 +166,7 @@ def _try_scoring(inputs: ScoreInputs, steps: Sequence[Step] | None = None) -> Sc
     try:
         with np.errstate(all="ignore"):
             return step_scores(inputs, steps)
-    except (np.linalg.LinAlgError, ValueError, OverflowError):  # the last two: a share is not finite
+    except np.linalg.LinAlgError, ValueError, OverflowError:  # the last two: a share is not finite
         return None
 
 

@@ -63,7 +63,7 @@ def record_exports(name: str, command: Callable[..., None]) -> Callable[..., Non
         _note(EXPORT, name, given, what)
         try:
             return command(**given)
-        except (LedgerFedError, OSError):
+        except LedgerFedError, OSError:
             _note(EXPORT_FAILED, name, given, what)
             raise
 

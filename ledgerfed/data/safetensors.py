@@ -6,13 +6,13 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from math import prod
 from pathlib import Path
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 
-Singles: TypeAlias = np.ndarray[Any, np.dtype[np.float32]]
+type Singles = np.ndarray[Any, np.dtype[np.float32]]
 _TYPES: Final = {
     **{f"F{8 * size}": f"<f{size}" for size in (2, 4, 8)},
     **{f"I{8 * size}": f"<i{size}" for size in (1, 2, 4, 8)},

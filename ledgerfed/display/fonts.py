@@ -93,7 +93,7 @@ def _having(wanted: set[str]) -> Iterator[_Found]:
     for path in font_files():
         try:
             font = FT2Font(path)
-        except (OSError, RuntimeError):  # damaged, removed, or of bitmaps
+        except OSError, RuntimeError:  # damaged, removed, or of bitmaps
             continue
         placeholder = "lastresort" in font.family_name.lower().replace(" ", "")  # a box for every letter
         letters = frozenset(letter for letter in wanted if font.get_char_index(ord(letter)))

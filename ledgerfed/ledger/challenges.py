@@ -25,7 +25,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
-from typing import ClassVar, TypeAlias
+from typing import ClassVar
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.ledger.calls import TransactionKind, functions
@@ -40,7 +40,7 @@ from ledgerfed.protocol.typed_data import (
     score_commitment_digest,
 )
 
-Outcome: TypeAlias = tuple[bytes, bytes, bytes]
+type Outcome = tuple[bytes, bytes, bytes]
 """What a certificate fixes: the hashes of the round's manifest and model, and the root of the reputations."""
 _TWO_STATEMENTS = (Fault.TWO_LEAVES, Fault.TWO_RECEIPTS, Fault.TWO_COMMITMENTS)
 
@@ -268,7 +268,7 @@ class WrongMedian(_Proof):
         return (self.scored_at, self.outcome, self.index, *tree_entry, self.path, self.tail)
 
 
-Challenge: TypeAlias = TwoStatements | TwoCertificates | BrokenReceipt | DoubledIndex | WrongMedian
+type Challenge = TwoStatements | TwoCertificates | BrokenReceipt | DoubledIndex | WrongMedian
 
 
 def _recover_common_signer(first: tuple[bytes, bytes], second: tuple[bytes, bytes]) -> bytes:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from ledgerfed.errors import NotFoundError
 from ledgerfed.ledger.rpc import JsonRpc
@@ -21,10 +21,9 @@ BRIEFLY: Final = (0.0, 0.05, 0.2)
 """The pauses in seconds of a reader that will look again anyway."""
 AT_LENGTH: Final = (*BRIEFLY, 0.5, 1.0, 2.0, 4.0)
 """The pauses of a reader whose work is lost if it gives up."""
-_T = TypeVar("_T")
 
 
-def patiently(ask: Callable[[], _T | None], wanted: str, pauses: tuple[float, ...] = BRIEFLY) -> _T:
+def patiently[T](ask: Callable[[], T | None], wanted: str, pauses: tuple[float, ...] = BRIEFLY) -> T:
     """Return what `ask` returns; while that is None or a transient error, ask again after each pause.
 
     Raises:

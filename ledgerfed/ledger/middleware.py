@@ -379,7 +379,7 @@ def _parse_error_body(body: bytes) -> Any:
         response: Any = JSONBaseProvider.decode_rpc_response(body)
         response = response[0] if isinstance(response, list) else response
         return response if "message" in response["error"] and "code" in response["error"] else None
-    except (ValueError, TypeError, LookupError, RecursionError):
+    except ValueError, TypeError, LookupError, RecursionError:
         return None
 
 
@@ -387,5 +387,5 @@ def _parse_retry_after(headers: Mapping[str, str]) -> float:
     """Return the seconds of the header `Retry-After`, a number or a date (RFC 9110); 0 if it names none."""
     try:
         return HttpRetry().parse_retry_after(headers.get("Retry-After", "0"))
-    except (InvalidHeader, LookupError, ValueError, OverflowError):
+    except InvalidHeader, LookupError, ValueError, OverflowError:
         return 0.0

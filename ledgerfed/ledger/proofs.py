@@ -158,7 +158,7 @@ def _encode_transaction(transaction: Mapping[str, Any]) -> bytes | None:
     type_number = quantity(transaction.get("type") or "0x0")
     try:
         encoded: bytes = rlp.encode([_read_field(transaction, name) for name in _FIELDS_BY_TYPE[type_number]])
-    except (KeyError, TypeError):  # an unknown type, or a field is missing
+    except KeyError, TypeError:  # an unknown type, or a field is missing
         return None
     if type_number:  # a legacy transaction, of type 0, has no prefix
         encoded = bytes([type_number]) + encoded

@@ -143,5 +143,5 @@ def number_in(value: Any) -> int | None:
     """Return the number in a JSON-RPC quantity, a text such as "0x1f"; None for any other value."""
     try:
         return int(value, 16)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None

@@ -188,7 +188,7 @@ def require_silent(url: str, federation: Federation, address: bytes, key: Key | 
     try:
         with session:
             answer = session.get(place + NODE_PATH, timeout=CONNECT_SECONDS)
-    except (RequestException, WrongServerError, DialError):
+    except RequestException, WrongServerError, DialError:
         return
     if answer.content == federation.words() + address:
         raise twin_at(place)

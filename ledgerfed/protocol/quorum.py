@@ -20,9 +20,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Hashable, Iterable
 from dataclasses import dataclass
-from typing import Final, Generic, TypeVar
+from typing import Final, TypeVar
 
-Member = TypeVar("Member", bound=Hashable)
 Statement = TypeVar("Statement", bound=Hashable)
 PAIR: Final = 2
 """The size of a committee or a round in which each member has only one other to compare with."""
@@ -41,7 +40,7 @@ def quorum_among(seats: int) -> int:
 
 
 @dataclass(frozen=True, slots=True)
-class Threshold(Generic[Member]):
+class Threshold[Member: Hashable]:
     """How many different members must have spoken.
 
     Attributes:
@@ -87,17 +86,17 @@ class Threshold(Generic[Member]):
         return [statement for statement, members in speakers.items() if self.is_met(members)]
 
 
-def at_least(needed: int, entitled: Iterable[Member]) -> Threshold[Member]:
+def at_least[Member: Hashable](needed: int, entitled: Iterable[Member]) -> Threshold[Member]:
     """Return the threshold of so many of the entitled members."""
     return Threshold(frozenset(entitled), needed)
 
 
-def quorum(committee: Collection[Member]) -> Threshold[Member]:
+def quorum[Member: Hashable](committee: Collection[Member]) -> Threshold[Member]:
     """Return the threshold of more than two thirds of a committee; two such groups share an honest member."""
     return at_least(quorum_among(len(committee)), committee)
 
 
-def handing_over(committee: Collection[Member]) -> Threshold[Member]:
+def handing_over[Member: Hashable](committee: Collection[Member]) -> Threshold[Member]:
     """Return the threshold of handovers to the next epoch: a quorum, but all except one of two or three.
 
     None of so few may be faulty, and one that is lost could otherwise never be replaced.
@@ -106,12 +105,12 @@ def handing_over(committee: Collection[Member]) -> Threshold[Member]:
     return at_least(min(quorum_among(len(committee)), all_but_one), committee)
 
 
-def one_honest(committee: Collection[Member]) -> Threshold[Member]:
+def one_honest[Member: Hashable](committee: Collection[Member]) -> Threshold[Member]:
     """Return the threshold of f + 1 of a committee, who include an honest member."""
     return at_least(faults_among(len(committee)) + 1, committee)
 
 
-def corroborated(committee: Collection[Member]) -> Threshold[Member]:
+def corroborated[Member: Hashable](committee: Collection[Member]) -> Threshold[Member]:
     """Return the threshold of f + 1 of a committee, but of two in a committee of three.
 
     It is for claims that could harm a member. In a committee of two, the other one's word must do.
@@ -120,6 +119,6 @@ def corroborated(committee: Collection[Member]) -> Threshold[Member]:
     return at_least(max(faults_among(len(committee)) + 1, min(PAIR, others)), committee)
 
 
-def honest_majority(committee: Collection[Member]) -> Threshold[Member]:
+def honest_majority[Member: Hashable](committee: Collection[Member]) -> Threshold[Member]:
     """Return the threshold of 2f + 1 of a committee, of whom most are honest."""
     return at_least(2 * faults_among(len(committee)) + 1, committee)

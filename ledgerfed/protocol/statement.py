@@ -111,6 +111,6 @@ def bound_statement(
         if found is None or (found.federation, found.index) != (federation, index):
             return None
         found.require_signed_by(member)
-    except (InvalidValueError, VerificationError):
+    except InvalidValueError, VerificationError:
         return None
     return found

@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, fields
 from enum import IntEnum
-from typing import Annotated, Any, ClassVar, TypeAlias
+from typing import Annotated, Any, ClassVar
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Record
@@ -154,7 +154,7 @@ class EpochOpening(_Step):
     change: Hash
 
 
-Transition: TypeAlias = Seal | Force | Scores | Certify | Dispute | Abort | EpochOpening
+type Transition = Seal | Force | Scores | Certify | Dispute | Abort | EpochOpening
 KINDS: Mapping[int, type[Transition]] = {
     kind.kind: kind for kind in (Seal, Force, Scores, Certify, Dispute, Abort, EpochOpening)
 }

@@ -165,7 +165,7 @@ def _name_columns(config: FederationConfig) -> Iterator[tuple[str, int | None]]:
         for column, term in enumerate(basis["channels"] if first >= 0 else (), first):
             names = term["channels"] if term["modality"] in _OF_OWN_TABLE else [term["modality"]]
             yield from ((str(name), column) for name in names)
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         return
 
 

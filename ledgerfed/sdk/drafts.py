@@ -60,7 +60,7 @@ def about_field(*field: str) -> Iterator[None]:
     """Turn a LedgerFedError into a FieldError."""
     try:
         yield
-    except (FieldError, StoreError):
+    except FieldError, StoreError:
         raise
     except LedgerFedError as error:
         raise FieldError(str(error), *field) from error

@@ -59,7 +59,7 @@ def invites_to_consortium(invitation: str, given: JoinKeywords) -> bool:
         if is_one_port(invited.url):  # `join` waits for it and says why; then it asks for a table, if need be
             return True
         return ask(invited).decisions.task_name() == CONSORTIUM
-    except (InvalidValueError, WaitTimeoutError):  # the caller says what is missing
+    except InvalidValueError, WaitTimeoutError:  # the caller says what is missing
         return False
 
 

@@ -6,7 +6,7 @@ import json
 from collections.abc import Callable
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from ledgerfed.errors import NewerStoreError, StoreError
 from ledgerfed.files import write_whole
@@ -24,7 +24,6 @@ FILE: Final = "chain.url"
 PLACE, BALLOT, WAIVER, WAIT = "chain.place", "chain.vote", "chain.waiver", "chain.waits"
 VERSION: Final = 1
 """Of those four files."""
-_Record = TypeVar("_Record")
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,7 +125,7 @@ def keep(directory: Path, record: ChainPlace | Ballot | Waiver | HostWait) -> No
     write_whole(directory / name, text.encode(), private=True)
 
 
-def _read(path: Path, make: Callable[..., _Record]) -> _Record | None:
+def _read[Record](path: Path, make: Callable[..., Record]) -> Record | None:
     try:
         fields: dict[str, Any] = {**json.loads(path.read_bytes())}
         if (version := fields.pop("version")) <= VERSION:

@@ -155,7 +155,7 @@ def _engine(url: str | URL) -> Engine:
             raise StoreError(f"the database {parsed.drivername} is not supported; use sqlite or postgresql")
         is_server = parsed.drivername != "sqlite"  # a restart of it ends the connections in the pool
         engine = create_engine(parsed, pool_pre_ping=is_server, **_POOL)
-    except (ArgumentError, NoSuchModuleError, ValueError):
+    except ArgumentError, NoSuchModuleError, ValueError:
         raise StoreError(
             f"{shown_url(str(url))!r} is not a database URL; write sqlite:///path or postgresql://host/name"
         ) from None

@@ -118,5 +118,5 @@ class KeptHistory:
                 make_event(name, Place(number, header.hash, bytes.fromhex(tx), index, time), arguments)
                 for name, tx, index, arguments in told
             )
-        except (InvalidValueError, TypeError, ValueError):  # a later release has other events
+        except InvalidValueError, TypeError, ValueError:  # a later release has other events
             return None

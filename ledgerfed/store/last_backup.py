@@ -20,5 +20,5 @@ def last_backup(directory: Path) -> int | None:
     """Return the Unix time of the newest backup; None if none is known of."""
     try:
         return int((directory / FILE).read_bytes())
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         return None

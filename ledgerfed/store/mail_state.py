@@ -21,7 +21,7 @@ def read_state(home: Path) -> dict[str, Any]:
         for texts in (state.get("sent", []), *{**state.get("reached", {})}.values()):
             if not isinstance(texts, list) or not all(isinstance(text, str) for text in texts):
                 raise ValueError("a list of texts is expected")
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return {}
     except (OSError, ValueError, TypeError) as error:
         failure = f"{FILE} cannot be read ({error}); a running node writes it anew, if its account may"

@@ -65,7 +65,7 @@ def read_metrics(directory: Path, *, last_bytes: int | None = None) -> StoredMet
                 FORMAT.read(document["format"], path)
             else:
                 entries.append(_entry(**document))
-        except (ValueError, TypeError, OverflowError, RecursionError):
+        except ValueError, TypeError, OverflowError, RecursionError:
             damaged.append(number)
     if not damaged:
         return StoredMetrics(tuple(entries))

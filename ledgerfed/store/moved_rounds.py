@@ -64,7 +64,7 @@ def read_moved(home: Path) -> MovedRounds:
                 for one in document["bundles"]
             ),
         )
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return MovedRounds()
     except NewerVersionError:
         raise

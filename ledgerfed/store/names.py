@@ -15,5 +15,5 @@ def read_names(directory: Path) -> tuple[str, ...]:
     try:
         members = json.loads((directory / FOUNDED).read_text("utf-8"))["members"]
         return tuple(member["name"] or f"member {index}" for index, member in enumerate(members))
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return ()

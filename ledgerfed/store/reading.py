@@ -6,7 +6,7 @@ A page starts after a given key, never at an offset.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from sqlalchemy import (
     ColumnElement,
@@ -27,7 +27,6 @@ _TABLES: Mapping[type, FromClause] = {
     ReputationRecord: reputations,
     TrailRecord: audit_trail,
 }
-_Record = TypeVar("_Record")
 
 
 def read_round(connection: Connection, federation: int, number: int) -> RoundRecord | None:
@@ -161,14 +160,14 @@ def _is_among(
     return column == wanted if isinstance(wanted, int | str) else column.in_(set(wanted))
 
 
-def _all(
+def _all[Record](
     connection: Connection,
     federation: int,
-    record: type[_Record],
+    record: type[Record],
     *wanted: ColumnElement[bool] | bool,
     order: Sequence[ColumnElement[Any]] = (),
     limit: int | None = None,
-) -> list[_Record]:
+) -> list[Record]:
     """Return the records of a federation that meet the conditions; True is met by all."""
     columns = _TABLES[record].c
     conditions = (condition for condition in wanted if isinstance(condition, ColumnElement))
@@ -177,11 +176,11 @@ def _all(
     return [record(**row) for row in connection.execute(query).mappings()]
 
 
-def _first(
+def _first[Record](
     connection: Connection,
     federation: int,
-    record: type[_Record],
+    record: type[Record],
     *wanted: ColumnElement[bool] | bool,
     order: Sequence[ColumnElement[Any]] = (),
-) -> _Record | None:
+) -> Record | None:
     return next(iter(_all(connection, federation, record, *wanted, order=order, limit=1)), None)

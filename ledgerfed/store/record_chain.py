@@ -215,7 +215,7 @@ def _added_entries(lines: Sequence[bytes], after: int, before: int) -> list[Brea
 def _is_whole(line: bytes) -> bool:
     try:
         json.loads(line)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False
     return True
 

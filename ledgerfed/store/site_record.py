@@ -143,7 +143,7 @@ def _entry(line: bytes) -> dict[str, Any]:
     damaged = {"time": 0, "action": "damaged", "study": "", "person": ""}
     try:
         entry = {**json.loads(line)}
-    except (ValueError, TypeError, RecursionError):
+    except ValueError, TypeError, RecursionError:
         return damaged
     has_fields = all(type(entry.get(key)) is type(value) for key, value in damaged.items())
     return entry if has_fields and 0 <= entry["time"] < _LATEST_TIME else damaged
@@ -152,5 +152,5 @@ def _entry(line: bytes) -> dict[str, Any]:
 def _account() -> str:
     try:
         return f"the account {getpass.getuser()}"
-    except (KeyError, OSError):  # a container's user may have no name
+    except KeyError, OSError:  # a container's user may have no name
         return "the node's account"

@@ -14,7 +14,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import MISSING, dataclass, field, fields
 from ipaddress import ip_network
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from urllib.parse import unquote, urlsplit
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
@@ -26,7 +26,6 @@ NAME: Final = r"[a-z0-9][a-z0-9_-]{0,62}"
 TLS_MODES: Final = ("implicit", "starttls", "none")
 _SQLITE: Final = re.compile(r"(?P<scheme>sqlite(\+\w+)?:///)(?P<file>[^?]+)(?P<options>.*)")
 _LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
-_Part = TypeVar("_Part")
 
 
 @dataclass(frozen=True, slots=True)
@@ -228,7 +227,7 @@ def _require_secure(name: str, url: str) -> None:
         raise ValueError(f"{name} begins with https://, or on loopback with http://; got {url!r}")
 
 
-def _part(kind: type[_Part], written: Any, where: str, home: Path) -> _Part:
+def _part[Part](kind: type[Part], written: Any, where: str, home: Path) -> Part:
     declared = {one.name: one for one in fields(kind)}  # type: ignore[arg-type]  # each is a dataclass
     if not isinstance(written, dict) or written.keys() - declared.keys():
         unknown = written.keys() - declared.keys() if isinstance(written, dict) else [written]

@@ -56,6 +56,6 @@ def study_folders(home: Path) -> list[Path]:
     """Return the folders of all studies that a node's directory knows, by name."""
     try:
         folders = sorted((home / STUDIES).iterdir())
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return []
     return [one for one in folders if not one.name.startswith(DRAFT) and (one / PROPOSAL).exists()]

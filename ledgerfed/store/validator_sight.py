@@ -62,5 +62,5 @@ def read_validator_sight(home: Path) -> ValidatorSight | None:
             sealers={member: bytes.fromhex(sealer) for member, (sealer, _) in members.items()},
             health={member: Health(health) for member, (_, health) in members.items()},
         )
-    except (OSError, ValueError, TypeError, KeyError, AttributeError, RecursionError):
+    except OSError, ValueError, TypeError, KeyError, AttributeError, RecursionError:
         return None

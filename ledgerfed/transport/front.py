@@ -217,7 +217,7 @@ async def _end_when_unwelcome(outer: _Accepted, service: Service, holder: bytes)
     def is_welcome() -> bool:
         try:
             return service.admits(holder) if len(holder) == PASS_BYTES else holder in service.invitations()
-        except (LedgerFedError, OSError):  # the caller's next try is told of in the log
+        except LedgerFedError, OSError:  # the caller's next try is told of in the log
             return False
 
     refusals = 0

@@ -47,11 +47,11 @@ class PassFinder:
     def _ask(self, index: int, peer: Peer) -> None:
         try:
             certificate = _certificate_at(peer.url or "")
-        except (OSError, UnicodeError):  # the member's node is away; the next poll asks again
+        except OSError, UnicodeError:  # the member's node is away; the next poll asks again
             return
         try:
             self._found(replace(peer, tls=shown_pass(certificate)))
-        except (InvalidValueError, VerificationError):
+        except InvalidValueError, VerificationError:
             if peer not in self._warned:
                 self._warned.add(peer)
                 _log.warning(

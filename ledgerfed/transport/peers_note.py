@@ -68,7 +68,7 @@ def note_error(home: Path, message: str) -> None:
     now = int(time.time())
     try:
         _, document = read_note(home)
-    except (OSError, ValueError, KeyError, TypeError):  # it has written none yet, or that is damaged
+    except OSError, ValueError, KeyError, TypeError:  # it has written none yet, or that is damaged
         document = {"at": now, "url": None, "peers": []}
     document |= {"stopped": True, "error": message, "error_at": now}
     write_whole(home / FILE, json.dumps(document).encode())

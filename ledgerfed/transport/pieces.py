@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from math import inf
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.transport.lanes import MAX_SEALED_BYTES
@@ -42,7 +42,6 @@ _GAP_SECONDS: Final = 2 / MAX_A_SECOND
 """Requests for pieces take at most half of the messages that a member accepts."""
 _QUESTION: Final = struct.Struct(">32sII")
 """The transfer's name, and the piece's offset and size."""
-_Value = TypeVar("_Value")
 
 
 @dataclass(slots=True)
@@ -63,14 +62,14 @@ class Transfer:
         return _QUESTION.pack(self.name, len(self.received), size)
 
 
-class Unfinished(Generic[_Value]):
+class Unfinished[Value]:
     """The state of transfers between two pieces, by a member's address and a name; for several threads."""
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock, self._lock = clock, threading.Lock()
-        self._kept: defaultdict[bytes, dict[bytes, tuple[float, int, _Value]]] = defaultdict(dict)
+        self._kept: defaultdict[bytes, dict[bytes, tuple[float, int, Value]]] = defaultdict(dict)
 
-    def keep(self, member: bytes, name: bytes, value: _Value, size: int) -> None:
+    def keep(self, member: bytes, name: bytes, value: Value, size: int) -> None:
         """Keep a value of `size` bytes; the member's oldest ones make room."""
         with self._lock:
             kept = self._kept[member]
@@ -78,7 +77,7 @@ class Unfinished(Generic[_Value]):
             while len(kept) > MOST_KEPT or sum(taken for _, taken, _ in kept.values()) > KEPT_BYTES:
                 del kept[next(iter(kept))]
 
-    def take(self, member: bytes, name: bytes) -> _Value | None:
+    def take(self, member: bytes, name: bytes) -> Value | None:
         """Remove and return a value; None if there is none."""
         with self._lock:
             entry = self._kept[member].pop(name, None)

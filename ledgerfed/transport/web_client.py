@@ -50,7 +50,7 @@ def _transport(proxy: str | None, has_tls: bool) -> httpx2.HTTPTransport:
         return httpx2.HTTPTransport(trusted)
     try:
         through = httpx2.Proxy(proxy, ssl_context=tls_context() if proxy.startswith("https:") else None)
-    except (ValueError, httpx2.InvalidURL):
+    except ValueError, httpx2.InvalidURL:
         raise ConfigurationError(
             f"the environment names the proxy {shown_url(proxy)}, which cannot be used; in HTTPS_PROXY, "
             "HTTP_PROXY or ALL_PROXY, give http://, https:// or socks5:// with a host and a port"

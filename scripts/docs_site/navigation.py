@@ -9,12 +9,12 @@ from __future__ import annotations
 import posixpath
 import re
 from pathlib import Path
-from typing import Final, TypeAlias
+from typing import Final
 
 from mkdocs.config.defaults import MkDocsConfig
 from repository_links import place_of
 
-Entry: TypeAlias = "str | dict[str, str | list[Entry]]"
+type Entry = str | dict[str, str | list[Entry]]
 
 PARTS: Final = ("tutorial", "how-to", "operate", "audit", "reference", "protocol", "measurements", "develop")
 """The folders with the parts' index pages. A part serves one kind of reader, with pages of any folder."""

@@ -5,12 +5,12 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
     from mkdocs.structure.pages import Page
 
-Json: TypeAlias = Mapping[str, Any]
+type Json = Mapping[str, Any]
 
 PAGE: Final = "reference/rest-fields.md"
 DOCUMENT: Final = Path(__file__).parents[2] / "api" / "ledgerfed_api" / "openapi.json"

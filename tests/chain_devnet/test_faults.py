@@ -287,7 +287,7 @@ def test_a_handed_in_block_that_cannot_be_written_leaves_the_chain_as_it_was(tmp
         try:
             with broken_off(victim.store, 1 + failures):
                 victim.extend([maker.raw_block(1)])
-        except (StoreError, sqlite3.OperationalError):
+        except StoreError, sqlite3.OperationalError:
             failures += 1
             assert victim.head == victim.store.head() == before
             assert not victim.store.has_transaction(waiting)

@@ -8,8 +8,6 @@ import zipfile
 from functools import cache
 from pathlib import Path
 
-from support.harness.tar_files import extract
-
 from ledgerfed.audit.bundle import encode_archive
 from ledgerfed.protocol.canonical import canonical_json
 
@@ -32,7 +30,7 @@ WITH_HISTORIES = RELEASES[:3]
 def unpacked(release, name, place):
     """Unpack an archive of a release, and return the folder that it holds."""
     with tarfile.open(STORED / release / f"{name}.tar.xz") as archive:
-        extract(archive, place)
+        archive.extractall(place, filter="tar")
         return place / archive.getnames()[0]
 
 

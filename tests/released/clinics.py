@@ -21,7 +21,6 @@ from support.harness.command_line import FRESH_PROGRAM, PROGRAM
 from support.harness.node_processes import Running
 from support.harness.ports import reserved_port
 from support.harness.processes import finished
-from support.harness.tar_files import extract
 
 ROOT = Path(__file__).parents[2]
 ROUND_SECONDS = 400.0
@@ -66,7 +65,7 @@ def released(commit, place):
         f"{taken.stderr.decode().strip()}"
     )
     with tarfile.open(fileobj=io.BytesIO(taken.stdout)) as archive:
-        extract(archive, place)
+        archive.extractall(place, filter="tar")
     _register(place)
     program = Program(place)
     where = (PROGRAM[0], "-P", "-c", "import ledgerfed; print(ledgerfed.__file__)")
@@ -93,7 +92,7 @@ def founder_port():
         first = reserved_port()
         try:
             reserved_port(first + 1), reserved_port(first + 2)
-        except (OSError, OverflowError):
+        except OSError, OverflowError:
             continue
         return first
 

@@ -17,7 +17,7 @@ from pathlib import Path
 
 from released.clinics import FOUNDER, NAMES, released, running
 from released.stored_clinics import ANSWERS, ARCHIVE, BACKED_UP, MADE_IN, served, signed
-from support.harness.tar_files import without_owner_and_time
+from support.harness.tar_files import without_owner
 
 STATEMENT = """
 organisation = "South, a generated clinic"
@@ -80,7 +80,7 @@ def main():
         key = play(program, scratch)
         with tarfile.open(ARCHIVE, "w:xz") as archive:
             for path in sorted(MADE_IN.iterdir()):
-                archive.add(path, path.name, filter=without_owner_and_time)
+                archive.add(path, path.name, filter=lambda entry: without_owner(entry).replace(mtime=0))
         ANSWERS.write_text(json.dumps(ask(program, key, scratch), indent=1) + "\n")
     shutil.rmtree(MADE_IN)
 

@@ -27,7 +27,6 @@ from released.plans import (
     STATISTICS,
     Plan,
 )
-from support.harness.tar_files import extract
 from support.harness.waiting import PATIENCE, until
 
 MADE_IN = Path("/tmp/clinics")
@@ -116,7 +115,7 @@ def answers(stored=FIRST):
 def unpack(folder, stored=FIRST, *, midway=False):
     """Unpack the federation as if it had been made in `folder`, on ports that are ours; return the first."""
     with tarfile.open(stored.midway_archive if midway else stored.archive) as archive:
-        extract(archive, folder)
+        archive.extractall(folder, filter="tar")
     port = founder_port()
     relocate(folder, port, stored)
     return port

@@ -438,7 +438,7 @@ class Page:
         """Return how many seconds old the note of the node that runs here is, and the note if it has one."""
         try:
             return read_note(self.view.store.directory)
-        except (OSError, ValueError, KeyError, TypeError):
+        except OSError, ValueError, KeyError, TypeError:
             return 0, {}
 
     def _members_with_models(self) -> Context:

@@ -130,7 +130,7 @@ class Search:
             if f'"0x{self._digits}'.encode() not in document:  # parsing every round would take long
                 return
             evidence = RoundEvidence.from_bytes(document)
-        except (NotFoundError, StoreError, InvalidValueError):
+        except NotFoundError, StoreError, InvalidValueError:
             self._unread += 1
             return
         where, link = f"in round {found.number}", f"/rounds/{found.number}"

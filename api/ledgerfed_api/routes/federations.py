@@ -106,5 +106,5 @@ def _claims_federation(path: Path, federation: Federation) -> bool:
             manifest = json.loads(archive.read("manifest.json"))
         claimed = manifest["chain_id"], manifest["contract"]
         return claimed == (federation.chain_id, to_hex(federation.contract))
-    except (OSError, zipfile.BadZipFile, KeyError, ValueError, TypeError):
+    except OSError, zipfile.BadZipFile, KeyError, ValueError, TypeError:
         return False

@@ -130,7 +130,7 @@ class _Machine(Collector):
         try:
             age, note = read_note(self._directory)
             silent = sum(silence(peer, age) is not None for peer in note["peers"])
-        except (OSError, ValueError, KeyError, TypeError):  # no node runs here
+        except OSError, ValueError, KeyError, TypeError:  # no node runs here
             return
         yield GaugeMetricFamily("ledgerfed_node_silent_seconds", "Since the node here was last seen", age)
         yield GaugeMetricFamily("ledgerfed_members_silent", "Members that the node does not hear", silent)

@@ -6,7 +6,7 @@ import json
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from threading import Lock
-from typing import Annotated, Any, Literal, TypeVar
+from typing import Annotated, Any, Literal
 
 from fastapi import APIRouter, Path, Query, Request
 from fastapi.responses import HTMLResponse, JSONResponse, Response
@@ -58,7 +58,6 @@ _ROUND: dict[str, Any] = {"pattern": ROUND_PATTERN}
 Before = Annotated[int | None, Query(ge=1, lt=1 << 32, description="Only rounds below this number")]
 _Member = Annotated[str, Field(max_length=64)]
 _Number = Annotated[str, Field(json_schema_extra={"pattern": "^[0-9]{0,9}$"})]
-_Choice = TypeVar("_Choice", bound=str)
 _WRITING = Lock()
 """One report at a time."""
 
@@ -352,7 +351,7 @@ def get_static(request: Request, name: Annotated[str, Path(examples=["page.css"]
     return static_file(request, name)
 
 
-def _chosen(values: Sequence[_Choice]) -> list[_Choice]:
+def _chosen[Choice: str](values: Sequence[Choice]) -> list[Choice]:
     """Return the values of a form's filter; none if the empty one, which stands for all, is among them."""
     return [] if "" in values else [*dict.fromkeys(values)]
 

@@ -109,7 +109,7 @@ def _read_holder(path: Path, now: float) -> KeyHolder | None:
     try:
         written = path.read_bytes().partition(b"\n")[2] if _is_valid(path, now) else None
         who = None if written is None else json.loads(written or b"[]")
-    except (FileNotFoundError, ValueError):  # it has just ended, or is damaged
+    except FileNotFoundError, ValueError:  # it has just ended, or is damaged
         return None
     match who:
         case []:
@@ -169,7 +169,7 @@ def _path(home: Path, kind: str, secret: str) -> Path:
 def _is_valid(path: Path, now: float) -> bool:
     try:
         return now < int(path.read_bytes().partition(b"\n")[0])
-    except (FileNotFoundError, ValueError):  # a damaged one lets nobody in, and a new link replaces it
+    except FileNotFoundError, ValueError:  # a damaged one lets nobody in, and a new link replaces it
         return False
 
 

@@ -293,7 +293,7 @@ class SiteDesk:
                 if not is_repeated:
                     with acting(request=digest):
                         does()
-            except (FieldError, ConflictError, NotFoundError):
+            except FieldError, ConflictError, NotFoundError:
                 raise
             except (ConfigurationError, InvalidValueError) as error:
                 raise InvalidValueError(f"Nothing was signed: {error}") from error

@@ -36,7 +36,7 @@ class Inverse:
             with np.errstate(all="ignore"):
                 solution = self.scaled @ np.ldexp(np.array(right, np.float64), -self.powers)
                 return [int(value) for value in np.ldexp(solution, bits - self.powers).tolist()]
-        except (OverflowError, ValueError):  # too large for a float, or no number
+        except OverflowError, ValueError:  # too large for a float, or no number
             return None
 
 

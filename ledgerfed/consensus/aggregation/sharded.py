@@ -11,7 +11,7 @@ of `read` through. A generator does so when it reaches the fault, so earlier sha
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import numpy as np
 import numpy.typing as npt
@@ -26,7 +26,6 @@ from ledgerfed.protocol.network.vector import ReadShard, VectorUpdate
 
 HEAD_BYTES: Final = 5
 """The head of a shard states its bytes per value: in byte 0 of a model's, and in byte 4 of an update's."""
-_Decoded = TypeVar("_Decoded", npt.NDArray[Any], Blocks)
 
 
 class KeptShard(bytes):
@@ -83,7 +82,9 @@ def update_blocks(basis: NetworkBasis, update: VectorUpdate, read: ReadShard) ->
         yield blocks
 
 
-def _decode_once(decode: Callable[[bytes, int], _Decoded], shard: bytes, size: int) -> _Decoded:
+def _decode_once[Decoded: (npt.NDArray[Any], Blocks)](
+    decode: Callable[[bytes, int], Decoded], shard: bytes, size: int
+) -> Decoded:
     """Return the decoded shard; that of a `KeptShard` is remembered."""
     if not isinstance(shard, KeptShard):
         return decode(shard, size)
@@ -92,7 +93,7 @@ def _decode_once(decode: Callable[[bytes, int], _Decoded], shard: bytes, size: i
         for array in (result.mantissas, result.shifts) if isinstance(result, Blocks) else (result,):
             array.setflags(write=False)
         shard.decoded[decode, size] = result
-    remembered: _Decoded = shard.decoded[decode, size]
+    remembered: Decoded = shard.decoded[decode, size]
     return remembered
 
 

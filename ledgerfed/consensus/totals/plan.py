@@ -18,7 +18,7 @@ from collections.abc import Generator, Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache
 from itertools import islice
-from typing import Any, TypeVar
+from typing import Any
 
 from ledgerfed.consensus.totals.messages import next_step
 from ledgerfed.consensus.totals.quantities import decode, votes_in
@@ -43,7 +43,6 @@ from ledgerfed.protocol.totals import (
 )
 
 _Table = Mapping[str, Any]
-_End = TypeVar("_End")
 
 
 def replay(config: FederationConfig, sums: tuple[Answered, ...]) -> Progress:
@@ -117,12 +116,12 @@ def _replayed(basis: bytes, sizes: tuple[int, ...], consent: Consent, sums: tupl
     return Progress.from_bytes(progress.to_bytes())  # the tables as every reader of a model has them
 
 
-def _advanced(steps: Generator[Ask, Reply, _End], reply: Reply | None) -> Ask | _End:
+def _advanced[End](steps: Generator[Ask, Reply, End], reply: Reply | None) -> Ask | End:
     """Return the next ask of an analysis or a screening, or its result if it has ended."""
     try:
         return next(steps) if reply is None else steps.send(reply)
     except StopIteration as end:
-        result: _End = end.value
+        result: End = end.value
         return result
 
 

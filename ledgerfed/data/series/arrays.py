@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import TypeVar
-
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
@@ -13,7 +11,6 @@ Floats = NDArray[np.float64]
 Booleans = NDArray[np.bool_]
 Integers = NDArray[np.int64]
 Times = NDArray[np.datetime64]
-_T = TypeVar("_T", bound=np.generic)
 
 
 def usual_size(values: Floats) -> float:
@@ -62,7 +59,7 @@ def read_only_times(name: str, times: ArrayLike) -> Times:
     return array
 
 
-def _own(array: NDArray[_T]) -> NDArray[_T]:
+def _own[T: np.generic](array: NDArray[T]) -> NDArray[T]:
     if not array.flags.writeable:
         return array
     array = array.copy()

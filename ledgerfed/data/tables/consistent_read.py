@@ -15,11 +15,9 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from ledgerfed.errors import ConflictError
-
-Value = TypeVar("Value")
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +39,7 @@ def consistent_read() -> Iterator[None]:
         _READING.reset(token)
 
 
-def read_once(key: Hashable, read: Callable[[], Value]) -> Value:
+def read_once[Value](key: Hashable, read: Callable[[], Value]) -> Value:
     """Return what `read` first gave for this key; ConflictError: a watched file had changed by then."""
     if (reading := _READING.get()) is None:
         return read()
@@ -52,7 +50,7 @@ def read_once(key: Hashable, read: Callable[[], Value]) -> Value:
     return cast("Value", reading.values[key])
 
 
-def watch(path: Path, state_of: Callable[[Path], Value]) -> Value:
+def watch[Value](path: Path, state_of: Callable[[Path], Value]) -> Value:
     """Return the state that a file or folder had when it was first watched."""
     if (reading := _READING.get()) is None:
         return state_of(path)

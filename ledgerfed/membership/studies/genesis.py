@@ -43,7 +43,7 @@ def named_rules(settings: str) -> int | None:
     """
     try:
         rules = json.loads(settings).get(_RULES)
-    except (ValueError, AttributeError, RecursionError):
+    except ValueError, AttributeError, RecursionError:
         return None
     return rules if isinstance(rules, int) else None
 

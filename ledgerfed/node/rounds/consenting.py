@@ -157,7 +157,7 @@ class Consenting:
         try:
             config = self._fetcher.archive.config(view.next_epoch.config_hash)
             self._chain.config.require_successor(config, view.contract)
-        except (InvalidValueError, NewerVersionError):
+        except InvalidValueError, NewerVersionError:
             return None
         return config
 

@@ -106,7 +106,7 @@ class Fetcher:
         """
         try:
             data = self._blobs.get(digest)
-        except (NotFoundError, StoreError):  # a damaged file is replaced by what a peer has
+        except NotFoundError, StoreError:  # a damaged file is replaced by what a peer has
             pass
         else:
             if len(data) <= at_most:

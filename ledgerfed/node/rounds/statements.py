@@ -95,7 +95,7 @@ class Statements:
             return self._signing.secret_salt("leaf")
         try:
             MemberStatement.from_bytes(statement).require_signed_by(self._signing.signer.address)
-        except (InvalidValueError, VerificationError):
+        except InvalidValueError, VerificationError:
             self._reporter.report(
                 "note", "the member's statement is not signed with this node's key; sign it again"
             )

@@ -298,7 +298,7 @@ class Validator:
             self._outcomes[digest] = None
             try:
                 self._outcomes[digest] = self._replay(proposal)
-            except (NotFoundError, PendingError):
+            except NotFoundError, PendingError:
                 del self._outcomes[digest]
                 raise
             except (InvalidValueError, VerificationError, RoundAbortedError) as error:

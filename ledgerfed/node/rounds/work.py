@@ -65,7 +65,7 @@ class AtOnce:
         return 0.0
 
 
-def _run_into(job: Callable[[], _T], future: Future[_T]) -> None:
+def _run_into[T](job: Callable[[], T], future: Future[T]) -> None:
     """Run a job, and put its result or its error into the future."""
     try:
         future.set_result(job())

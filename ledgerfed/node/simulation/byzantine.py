@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import some_of
-
-Attack = TypeVar("Attack")
 
 
 def checked_byzantine(byzantine: Any, attacks: Mapping[str, object]) -> Mapping[Any, Any]:
@@ -19,7 +17,7 @@ def checked_byzantine(byzantine: Any, attacks: Mapping[str, object]) -> Mapping[
     raise InvalidValueError(f"byzantine maps members to attacks, such as {example}; got {byzantine!r:.80}")
 
 
-def attacks_by_member(
+def attacks_by_member[Attack](
     byzantine: Mapping[Any, Any] | None, members: Sequence[str], attacks: Mapping[str, Attack]
 ) -> dict[str, Attack]:
     """Return each Byzantine member's attack: one of `attacks` by name, or the caller's own function.

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Final, TypeVar
+from typing import Final
 
 from ledgerfed.consensus.gates import COPY_OF, pass_gates
 from ledgerfed.consensus.round_input import Candidate, RoundInput
@@ -76,14 +76,15 @@ _VECTOR_ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
     ),
 }
 """The same for a neural network's update, a difference of weights that travels in parts (shards)."""
-_Made = TypeVar("_Made", bound=Update | VectorUpdate)
 _UNEXAMINED: Final = frozenset(
     {Reason.ABSENT, Reason.QUARANTINED, Reason.FAULT, Reason.EQUIVOCATION, Reason.WITHHELD}
 )
 """The reasons that say nothing of an update's content: absence, and those of V1 to V3."""
 
 
-def unless_refused(start: RoundStart, update: _Made, shard: ReadShard = no_shards) -> _Made:
+def unless_refused[Made: Update | VectorUpdate](
+    start: RoundStart, update: Made, shard: ReadShard = no_shards
+) -> Made:
     """Return the update unchanged, if it passes the gates that its author can foresee.
 
     Args:

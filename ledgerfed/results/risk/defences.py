@@ -118,7 +118,7 @@ class Defences:
         defences = replace(defences, columns=replace(no_facts, products=centred(defences.information, p)))
         try:
             updates = [*_read_updates(manifest, blobs)]
-        except (NotFoundError, StoreError):
+        except NotFoundError, StoreError:
             return replace(defences, unread=True)
         marks = np.array([_read_marks(basis, summary, step) for summary, step in updates])
         return replace(defences, columns=_add_marks_to_facts(defences, marks))

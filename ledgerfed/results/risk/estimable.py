@@ -26,7 +26,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Final, TypeAlias
+from typing import Final
 
 import numpy as np
 import numpy.typing as npt
@@ -39,8 +39,8 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.results.risk.newton_steps import JITTER, Floats
 from ledgerfed.results.risk.odds_ratios import SWITCHED_OFF, OwnCovariance, precision_of
 
-Counts: TypeAlias = npt.NDArray[np.int64]
-Flags: TypeAlias = npt.NDArray[np.bool_]
+type Counts = npt.NDArray[np.int64]
+type Flags = npt.NDArray[np.bool_]
 
 # The reasons, as results show them.
 MASKED, CUT, SEPARATION, COLLINEAR, CONSTANT = "masked", "cut", "separation", "collinear", "constant"

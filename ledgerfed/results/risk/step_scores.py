@@ -26,7 +26,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from math import ldexp
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 import numpy as np
 import numpy.typing as npt
@@ -36,8 +36,8 @@ from ledgerfed.protocol.risk.score_inputs import ScoreInputs
 from ledgerfed.protocol.score import ONE
 from ledgerfed.results.risk.newton_steps import Floats, Step, along, penalty_matrix
 
-Flags: TypeAlias = npt.NDArray[np.bool_]
-Median: TypeAlias = Literal["higher", "midpoint"]
+type Flags = npt.NDArray[np.bool_]
+type Median = Literal["higher", "midpoint"]
 INFORMATION: Final = 3.0
 """Stage 1: the largest Frobenius norm of a weighted information matrix, in units of the median one."""
 GRADIENT: Final = 6.0

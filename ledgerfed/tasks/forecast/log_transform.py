@@ -57,7 +57,7 @@ def _ratio(panel: Panel) -> float | None:
     basis = lagged_columns(Basis(panel.target_name, panel.unit, panel.period, (), rule=panel.rule), known)
     try:
         own, other = (_score(panel, replace(basis, logarithm=taken), known // 4) for taken in (False, True))
-    except (LedgerFedError, ArithmeticError, ValueError):  # the other series decide
+    except LedgerFedError, ArithmeticError, ValueError:  # the other series decide
         return None
     return log(other / own) if own > 0 and other > 0 else None
 

@@ -88,7 +88,7 @@ class Training:
             raise PendingError("the member's client is training")
         try:
             update = self._job.result()
-        except (FitError, InvalidValueError):
+        except FitError, InvalidValueError:
             self._start = None
             self._job = None
             self._failed_in = self._chain.view.opened_at

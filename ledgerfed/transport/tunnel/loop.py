@@ -7,16 +7,15 @@ import os
 from collections.abc import Coroutine
 from concurrent.futures import ThreadPoolExecutor
 from threading import Lock, Thread
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 THREAD: Final = "tunnels"
-_T = TypeVar("_T")
 _loops: Final[dict[int, asyncio.AbstractEventLoop]] = {}
 _starting: Final = Lock()
 _tasks: Final[set[asyncio.Task[None]]] = set()
 
 
-def in_loop(work: Coroutine[Any, Any, _T]) -> _T:
+def in_loop[T](work: Coroutine[Any, Any, T]) -> T:
     """Run `work` in the tunnels' thread, and return its result; any other thread may call this."""
     result = asyncio.run_coroutine_threadsafe(work, _loop())
     try:

@@ -247,7 +247,7 @@ def provider(target: str, habits: Habits = PLAIN, **switched: Any) -> Iterator[P
             asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
             try:
                 status, told = proxy.respond(self.path.split("/")[1], asked)
-            except (httpx.TransportError, RuntimeError):  # the chain, or this proxy, has ended
+            except httpx.TransportError, RuntimeError:  # the chain, or this proxy, has ended
                 status, told = 502, {}
             body = json.dumps(told).encode()
             with suppress(ConnectionError):  # the caller has ended

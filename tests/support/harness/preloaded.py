@@ -58,7 +58,7 @@ class Preloaded:
             socket.send_fds(self._requests, [json.dumps(request).encode()], streams)
             try:
                 return int(self._requests.recv(32))
-            except (ConnectionResetError, ValueError):
+            except ConnectionResetError, ValueError:
                 raise RuntimeError(f"the preloaded process ended: {self.process.stderr.read()}") from None
 
     def close(self) -> None:

@@ -8,20 +8,17 @@ def test_no_byte_can_change(some):
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TypeVar
 
 import pytest
 
-T = TypeVar("T")
 
-
-def spread(items: Iterable[T], most: int) -> list[T]:
+def spread[T](items: Iterable[T], most: int) -> list[T]:
     """Return at most so many of the items, at equal distances."""
     every = list(items)
     return every[:: max(1, -(-len(every) // most))]
 
 
-def whole(items: Iterable[T], _most: int) -> list[T]:
+def whole[T](items: Iterable[T], _most: int) -> list[T]:
     """Return all items."""
     return list(items)
 

@@ -125,7 +125,7 @@ class Closing:
             table["heterogeneity"] = spread
         return table
 
-    def _add_named_sites(self, spread: Sequence[Table]) -> Generator[Ask, Reply, None]:
+    def _add_named_sites(self, spread: Sequence[Table]) -> Generator[Ask, Reply]:
         """Add the consenting sites' estimates to the lines that may have them."""
         search, sample = self.search, self.sample
         lines = [line for line in spread if may_name(sample.consent, line["members"], sample.min_sites)]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from math import gcd
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from ledgerfed.protocol.fixedpoint import divide_half_even
 from ledgerfed.protocol.statistics.analysis_plan import Analysis
@@ -24,7 +24,6 @@ INCONSISTENT: Final = "inconsistent"
 _DIGITS: Final = 17
 
 Table = dict[str, Any]
-_Item = TypeVar("_Item")
 
 
 def table_of(
@@ -44,6 +43,6 @@ def figure(numerator: int, denominator: int) -> str:
     return f"{digits}e{exponent}"
 
 
-def pieces(values: Sequence[_Item], size: int) -> list[Sequence[_Item]]:
+def pieces[Item](values: Sequence[Item], size: int) -> list[Sequence[Item]]:
     """Return the values cut into runs of that size."""
     return [values[start : start + size] for start in range(0, len(values), size)]

@@ -321,14 +321,14 @@ class _Fit:
             yield from self._check_leverage()
         return found
 
-    def _check_leverage(self) -> Generator[Ask, Reply, None]:
+    def _check_leverage(self) -> Generator[Ask, Reply]:
         """Add the terms that rest on a single patient, for a release."""
         width = len(self.search.analysis.terms)
         inverse = self.search.scaled([value for row in self.search.first_inverse for value in row])
         reply = yield from self.search.ask("leverage", Quantity(COUNT, width, isqrt(width) + 1), at=inverse)
         self.keys["of_one_patient"] = [term for term, members in enumerate(reply.values[0]) if members]
 
-    def count_cells(self) -> Generator[Ask, Reply, None]:
+    def count_cells(self) -> Generator[Ask, Reply]:
         """Add the cross counts, if it needs them."""
         self.keys |= yield from cross_counts(self.plan, self.search, self.values, self.keys["rows"])
 

@@ -37,7 +37,7 @@ def ranges_quantity(fit: Regression) -> Quantity:
     return Quantity(COUNT, terms * BINS, isqrt(terms) + 1)
 
 
-def narrow_ranges(search: Search) -> Generator[Ask, Reply, None]:
+def narrow_ranges(search: Search) -> Generator[Ask, Reply]:
     """Give a search the narrower terms, and add the ends of their ranges to the context of its asks."""
     fit, context = search.analysis, search.context
     if not (positions := narrowable_terms(fit)):

@@ -180,7 +180,7 @@ def _colours(options: Options, key: str, above: float) -> tuple[float, ...]:
     given = options.given.get(key)
     try:
         values = tuple(map(float, given)) if isinstance(given, list | tuple) else ()
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         values = ()
     if len(values) != 3 or not all(above < value < math.inf for value in values):
         options.refuse(key, "a number each for red, green and blue", given)

@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     import pandas as pd
     from narwhals.typing import IntoDataFrame
 
-Data: TypeAlias = "pd.DataFrame | IntoDataFrame | str | Path | Source | Changed | Part"
+type Data = pd.DataFrame | IntoDataFrame | str | Path | Source | Changed | Part
 """A pandas, polars or pyarrow frame, the path of a file, the URL of a database, or a table that is open."""
 HOURS_APART: Final = "days without hours"
 """The kind of the note on a table whose hours stand in a column of their own."""

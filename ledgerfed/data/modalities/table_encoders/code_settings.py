@@ -65,7 +65,7 @@ def _numbers(options: Options, key: str, expected: str) -> dict[str, list[float]
         options.refuse(key, expected, given)
     try:
         codes = {name: np.array(some, dtype=np.float64, ndmin=1) for name, some in given.items()}
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         options.refuse(key, expected, given)
     if not all(some.ndim == 1 and np.isfinite(some).all() for some in codes.values()):
         options.refuse(key, expected, given)

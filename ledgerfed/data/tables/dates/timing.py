@@ -143,7 +143,7 @@ def _offset(freq: object) -> Any:
     try:
         is_duration = isinstance(freq, timedelta | np.timedelta64)
         return pd.tseries.frequencies.to_offset(pd.Timedelta(freq) if is_duration else freq)
-    except (ValueError, TypeError, OverflowError):
+    except ValueError, TypeError, OverflowError:
         return None
 
 

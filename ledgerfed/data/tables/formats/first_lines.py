@@ -35,7 +35,7 @@ def read_beginning(path: Path, size: int = _HEADING_BYTES) -> str:
             end = max(data.rfind(b"\n"), data.rfind(b"\r"), 0)
             data = data[: end + end % 2]  # at an even place, as UTF-16 needs it
         return decode_text(path, data).text
-    except (OSError, InvalidValueError):
+    except OSError, InvalidValueError:
         return ""
 
 
@@ -47,7 +47,7 @@ def series_in_columns(path: Path, least: int) -> int | None:
         lines = read_beginning(path, _BYTES).split("\n", _LINES)[:-1]
         separator = max(",;\t|", key=lines[0].count)
         header, *rows = islice(csv.reader(lines, delimiter=separator), _LINES)
-    except (OSError, IndexError, csv.Error):
+    except OSError, IndexError, csv.Error:
         return None
     if len(header) - 1 <= least or "y" in header or not rows or {*map(len, rows)} != {len(header)}:
         return None

@@ -28,7 +28,7 @@ def sqlite_files(url: str) -> list[Path]:
     """Return the file of a SQLite database with its logs; none for any other URL, or a malformed one."""
     try:
         parsed = make_url(url)
-    except (ArgumentError, ValueError):
+    except ArgumentError, ValueError:
         return []
     if parsed.get_backend_name() != "sqlite" or not parsed.database:
         return []
@@ -58,7 +58,7 @@ def _ask_database(
 ) -> tuple[str, str, dict[str, list[Any]]]:
     try:
         parsed = make_url(url)
-    except (ArgumentError, ValueError):
+    except ArgumentError, ValueError:
         raise InvalidValueError(
             "the data is no file and no URL such as postgresql://user:***@host/database"
         ) from None

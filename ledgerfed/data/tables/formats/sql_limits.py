@@ -14,7 +14,7 @@ import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import Future
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from sqlalchemy import Connection, text
 
@@ -30,7 +30,6 @@ _SHORTEN_TIMEOUT: Final = text(
     "WHEN name = 'statement_timeout' THEN CAST(setting AS bigint) NOT BETWEEN 1 AND :limit END"
 )
 """Leaves a stricter limit of the database's administrator in force."""
-Answer = TypeVar("Answer")
 
 
 def time_limit() -> float:
@@ -60,7 +59,7 @@ def restrict(connection: Connection, seconds: float) -> None:
         driver.set_progress_handler(lambda: time.monotonic() > deadline, _SQLITE_STEPS)
 
 
-def call_within(seconds: float, ask: Callable[[], Answer]) -> Answer:
+def call_within[Answer](seconds: float, ask: Callable[[], Answer]) -> Answer:
     """Return or raise what `ask` does; TimeoutError: it has not answered in time."""
     answer, deadline = Future[Answer](), time.monotonic() + seconds
 

@@ -14,7 +14,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from ledgerfed.data.tables.formats.labelled_codes import codes_for_missing
 from ledgerfed.data.tables.values.answers import answers_of
@@ -28,7 +28,7 @@ _UNKNOWN: Final = re.compile(
 _SHOWN: Final = 4
 YES_IS_ONE: Final = "yes is one"
 """The kind of the note that a column's codes are replaced by 1 and 0."""
-Keeps: TypeAlias = Callable[[str, Any, str], bool]
+type Keeps = Callable[[str, Any, str], bool]
 """Says of a column's name, a value and its label whether the value stays, though it seems to be missing."""
 
 

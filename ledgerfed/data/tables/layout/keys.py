@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import narwhals as nw
 import numpy as np
@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from ledgerfed.data.series.arrays import Integers
 from ledgerfed.data.tables.table import JOIN
 
-Cells: TypeAlias = "Sequence[object] | nw.Series[Any]"
+type Cells = Sequence[object] | nw.Series[Any]
 _ANY: Final = "\\*"
 """Stands for a key that a table lacks. No value is written so, since its backslashes are doubled."""
 _PART: Final = re.compile(rf"((?:\\.|[^\\])*?){JOIN}", re.DOTALL)

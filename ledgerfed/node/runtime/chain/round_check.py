@@ -103,5 +103,5 @@ def replayed_from(rpc: JsonRpc, contract: bytes, deployed_in: int) -> Federation
         return History(unread).read(ledger)[0]
     except ChainAwayError:
         raise
-    except (ChainUnreachableError, ConfigurationError, VerificationError):
+    except ChainUnreachableError, ConfigurationError, VerificationError:
         return None

@@ -26,7 +26,7 @@ class DirectoryCaller:
         """Return its TLS key; None if the directory has no key that this account may read."""
         try:
             return _key_of(self, self.key_file.read_bytes())
-        except (FileNotFoundError, PermissionError):
+        except FileNotFoundError, PermissionError:
             return None
 
     def authorities(self) -> str:

@@ -134,7 +134,7 @@ def _settings(path: Path, read: Callable[[Path], object]) -> object:
     """Return what a file of settings says; a missing or damaged file says nothing, and stops no backup."""
     try:
         return read(path)
-    except (LedgerFedError, OSError, ValueError):
+    except LedgerFedError, OSError, ValueError:
         return None
 
 

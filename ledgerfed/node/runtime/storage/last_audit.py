@@ -57,7 +57,7 @@ def last_audit(workspace: Path) -> LastAudit | None:
         record = json.loads((workspace / RECORD).read_bytes())
         if record["hash"] != _hash_of(workspace, record["manifests"]):
             return None
-    except (OSError, ValueError, LookupError, TypeError):  # a new audit says what is wrong, if anything is
+    except OSError, ValueError, LookupError, TypeError:  # a new audit says what is wrong, if anything is
         return None
     blobs = BlobStore(workspace / "blobs")
     manifests = [Manifest.from_bytes(blobs.get(bytes.fromhex(digest))) for digest in record["manifests"]]

@@ -96,7 +96,7 @@ def read_record(home: Path) -> Record:
         record = Record(bytes.fromhex(document["salt"]), tuple(map(_read_entry, document["withdrawals"])))
         if not record.salt or any(len(bytes.fromhex(entry.mark)) != 16 for entry in record.entries):
             raise ValueError("a hash is cut short")
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return read_record(consortium_home(home)) if is_study(home) else Record(b"")
     except (OSError, ValueError, TypeError, KeyError) as error:
         raise ConfigurationError(

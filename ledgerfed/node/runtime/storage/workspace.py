@@ -172,7 +172,7 @@ def _holds(url: str, file: FederationFile) -> bool:
     try:
         connected_chain_id(JsonRpc(url, attempts=1, timeout=ANSWER_SECONDS), file.federation.chain_id)
         connect(url, file)
-    except (ChainUnreachableError, ConfigurationError):
+    except ChainUnreachableError, ConfigurationError:
         return False
     return True
 

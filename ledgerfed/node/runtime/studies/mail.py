@@ -130,7 +130,7 @@ def _subject_of_draft(path: Path) -> str | None:
         draft = dict(json.loads(path.read_bytes()))
     except FileNotFoundError:
         return None
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return f"The draft {path.stem} cannot be read"
     if "returned" in draft:
         return None

@@ -304,7 +304,7 @@ def _privacy(settings: str) -> str | None:
         if declares_epsilon(document):
             return MESSAGES
         return OPEN if document.get("privacy") is None else SECURE_SUM
-    except (ValueError, AttributeError, RecursionError):
+    except ValueError, AttributeError, RecursionError:
         return None
 
 

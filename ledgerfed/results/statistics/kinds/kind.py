@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Regression
 from ledgerfed.results import value
@@ -14,11 +13,9 @@ from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.sites import ComparedTerms
 from ledgerfed.results.statistics.words import Table
 
-_Analysis = TypeVar("_Analysis")
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Kind(Generic[_Analysis]):
+class Kind[Analysis]:
     """A row of the table of analyses. A kind that has no such thing as a field describes gives None.
 
     Attributes:
@@ -49,27 +46,27 @@ class Kind(Generic[_Analysis]):
         labels: returns what pages call its terms; the last argument asks for short labels.
     """
 
-    title: Callable[[_Analysis], str]
-    header: Callable[[_Analysis, AnalysisPlan], tuple[str, ...]]
-    fill: Callable[[AnalysisResult, _Analysis, AnalysisPlan, Mapping[int, str]], AnalysisResult]
+    title: Callable[[Analysis], str]
+    header: Callable[[Analysis, AnalysisPlan], tuple[str, ...]]
+    fill: Callable[[AnalysisResult, Analysis, AnalysisPlan, Mapping[int, str]], AnalysisResult]
 
-    propensity: Callable[[_Analysis], Regression | None]
-    explain_too_few: Callable[[_Analysis, Table, AnalysisPlan], str]
-    explain_failure: Callable[[_Analysis, Table, AnalysisPlan], str] | None
+    propensity: Callable[[Analysis], Regression | None]
+    explain_too_few: Callable[[Analysis, Table, AnalysisPlan], str]
+    explain_failure: Callable[[Analysis, Table, AnalysisPlan], str] | None
 
     # What is released has no default, so that a new kind must decide each of these.
     clusters_patients: bool
-    why_withheld: Callable[[AnalysisResult, _Analysis, AnalysisPlan, Rule], str | None] | None
-    release: Callable[[AnalysisResult, AnalysisResult, _Analysis, AnalysisPlan, Rule], AnalysisResult]
+    why_withheld: Callable[[AnalysisResult, Analysis, AnalysisPlan, Rule], str | None] | None
+    release: Callable[[AnalysisResult, AnalysisResult, Analysis, AnalysisPlan, Rule], AnalysisResult]
     ends_flow_with_own_total: bool
-    compared_terms: Callable[[_Analysis], ComparedTerms] | None
+    compared_terms: Callable[[Analysis], ComparedTerms] | None
 
-    has_events: Callable[[_Analysis], bool]
-    grid: Callable[[AnalysisResult, _Analysis], value.Grid]
-    figures: Callable[[AnalysisResult, _Analysis], Iterable[value.Figure]]
-    part_grid: Callable[[AnalysisResult, _Analysis, Part], value.Grid | None] | None = None
-    describe_tests: Callable[[AnalysisResult, _Analysis], Iterable[str]] | None = None
+    has_events: Callable[[Analysis], bool]
+    grid: Callable[[AnalysisResult, Analysis], value.Grid]
+    figures: Callable[[AnalysisResult, Analysis], Iterable[value.Figure]]
+    part_grid: Callable[[AnalysisResult, Analysis, Part], value.Grid | None] | None = None
+    describe_tests: Callable[[AnalysisResult, Analysis], Iterable[str]] | None = None
     headline: Callable[[AnalysisResult], Sequence[str]] | None = None
     summary: Callable[[AnalysisResult], value.Grid] | None = None
     excerpts: Callable[[AnalysisResult], Iterable[value.Table]] | None = None
-    labels: Callable[[AnalysisResult, _Analysis, bool], dict[str, str]] | None = None
+    labels: Callable[[AnalysisResult, Analysis, bool], dict[str, str]] | None = None

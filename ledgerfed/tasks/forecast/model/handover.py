@@ -13,9 +13,6 @@ import pickle
 from collections import OrderedDict
 from threading import Lock
 from types import SimpleNamespace
-from typing import Generic, TypeVar
-
-Result = TypeVar("Result")
 
 
 def fingerprint(inputs: object) -> bytes:
@@ -27,7 +24,7 @@ def fingerprint(inputs: object) -> bytes:
     return digest.digest()
 
 
-class Handover(Generic[Result]):
+class Handover[Result]:
     """Results by `fingerprint`, of `capacity` bytes in all; threads may share it."""
 
     def __init__(self, capacity: int) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final, Protocol, TypeAlias, runtime_checkable
+from typing import Final, Protocol, runtime_checkable
 
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.series import Panel
@@ -28,7 +28,7 @@ class Network(Protocol):
         """
 
 
-Shared: TypeAlias = GlobalModel | Network
+type Shared = GlobalModel | Network
 """What a federation has trained for its members' forecasts."""
 
 

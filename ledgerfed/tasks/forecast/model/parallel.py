@@ -12,18 +12,16 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import BrokenExecutor, Executor, Future
 from contextlib import AbstractContextManager, nullcontext
 from functools import cache, partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 
-Item = TypeVar("Item")
-Result = TypeVar("Result")
 LARGEST_CHUNK: Final = 25
 """About a second of work: sending it costs little, and a progress bar still moves."""
 _FEWEST_CHUNKS: Final = 64
 
 
-def each(
+def each[Item, Result](
     work: Callable[[Item], Result], items: Sequence[Item], executor: Executor | None, *, large: bool = False
 ) -> Iterator[Result]:
     """Yield the result of `work` for each item; with `large` matrices, BLAS keeps its threads.
@@ -75,5 +73,7 @@ def _libraries() -> Any:
     return ThreadpoolController()
 
 
-def _chunk(work: Callable[[Item], Result], items: Sequence[Item], *, large: bool) -> list[Result]:
+def _chunk[Item, Result](
+    work: Callable[[Item], Result], items: Sequence[Item], *, large: bool
+) -> list[Result]:
     return list(each(work, items, None, large=large))

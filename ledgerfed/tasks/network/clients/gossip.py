@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections.abc import Generator, Mapping
 from dataclasses import replace
 from statistics import median_low
-from typing import Final, TypeAlias
+from typing import Final
 
 import numpy as np
 
@@ -35,9 +35,9 @@ from ledgerfed.tasks.network.clients.vectors import Compressor, moved
 
 REACH: Final = 2.0
 
-Shown: TypeAlias = tuple[bytes, ...]
+type Shown = tuple[bytes, ...]
 """The shards of a member's difference from the certified model."""
-Steps: TypeAlias = Generator[Shown, Mapping[int, Shown], Trained]
+type Steps = Generator[Shown, Mapping[int, Shown], Trained]
 
 
 def gossip(learner: Learner, basis: NetworkBasis, training: Training, base: Vector, number: int) -> Steps:

@@ -47,7 +47,7 @@ class Turns:
             return result.result()
 
 
-def _settle(result: Future[T], call: Callable[[], T]) -> None:
+def _settle[T](result: Future[T], call: Callable[[], T]) -> None:
     try:
         result.set_result(call())
     except BaseException as error:  # noqa: BLE001 - the caller's thread raises it

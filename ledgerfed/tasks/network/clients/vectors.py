@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import numpy as np
 import numpy.typing as npt
@@ -20,7 +20,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.network.clients.learner import Vector
 from ledgerfed.tasks.network.clients.running_statistics import as_members_see
 
-_Flags: TypeAlias = npt.NDArray[np.bool_]
+type _Flags = npt.NDArray[np.bool_]
 _EPSILON: Final = 1e-5
 """What batch norm adds to a variance, by PyTorch's default."""
 _TOLERANCE: Final = 1 / 8

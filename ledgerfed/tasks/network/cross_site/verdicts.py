@@ -20,11 +20,11 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping
 from enum import StrEnum
-from typing import Final, TypeAlias
+from typing import Final
 
 from ledgerfed.tasks.network.cross_site.local import Score
 
-Scores: TypeAlias = Mapping[str, Score]
+type Scores = Mapping[str, Score]
 """The scores of one model, by the site that has evaluated it."""
 STANDARD_ERRORS: Final = 2
 LEAST_OPPONENTS: Final = 2

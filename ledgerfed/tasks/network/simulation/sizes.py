@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from numbers import Integral
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.limits import some_of
@@ -16,7 +16,7 @@ from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained,
 from ledgerfed.tasks.network.clients.vectors import read_model
 
 CLAIMED: Final = "claimed"
-Sizes: TypeAlias = Mapping[Any, int] | str | None
+type Sizes = Mapping[Any, int] | str | None
 """Sizes by member, or CLAIMED for what each member's first training claims, or None for no agreement."""
 
 

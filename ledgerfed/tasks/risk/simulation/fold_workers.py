@@ -12,13 +12,12 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, Future
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from threadpoolctl import threadpool_limits
 
 VALUES_PER_WORKER: Final = 150_000
 """Cases times columns. With fewer for each worker, spawning the workers takes longer than they save."""
-_T = TypeVar("_T")
 _executor: ContextVar[Executor | None] = ContextVar("executor of folds", default=None)
 
 
@@ -37,7 +36,7 @@ def has_workers() -> bool:
     return _executor.get() is not None
 
 
-def each_fold(train: Callable[[int], _T], folds: int) -> Iterator[_T]:
+def each_fold[T](train: Callable[[int], T], folds: int) -> Iterator[T]:
     """Return what `train` gives for each fold's number, in order; workers begin at once."""
     executor = _executor.get()
     if executor is None:
@@ -46,7 +45,7 @@ def each_fold(train: Callable[[int], _T], folds: int) -> Iterator[_T]:
     return map(_result, [executor.submit(_in_worker, pickled, fold) for fold in range(folds)])
 
 
-def _result(future: Future[tuple[_T, list[Warning | str]]]) -> _T:
+def _result[T](future: Future[tuple[T, list[Warning | str]]]) -> T:
     result, warned = future.result()
     for warning in warned:
         warnings.warn(warning, stacklevel=2)

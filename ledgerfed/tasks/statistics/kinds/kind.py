@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Final, Generic, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 from ledgerfed.data.series.arrays import Booleans
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Describe, Term
@@ -21,7 +21,6 @@ from ledgerfed.tasks.statistics.unit_check import MeanComparison
 
 DO_NOT_TAKE_PART: Final = "do not take part, and ask the founder to make the plan with ledgerfed"
 """The remedy for a plan that does not follow from its own settings."""
-_Analysis = TypeVar("_Analysis")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,7 +56,7 @@ class AnalysisAnswers(Protocol):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Kind(Generic[_Analysis]):
+class Kind[Analysis]:
     """A row of the table of analyses.
 
     Attributes:
@@ -79,13 +78,13 @@ class Kind(Generic[_Analysis]):
     """
 
     keys: Mapping[str, Sequence[str]]
-    plan: Callable[[str, Entry, tuple[str, ...], PlanContext], _Analysis]
-    written: Callable[[_Analysis], dict[str, Any]]
-    require_derivable: Callable[[_Analysis, AnalysisPlan, Callable[[], _Analysis]], None] | None
-    columns: Callable[[_Analysis], Iterable[str]]
-    weights: Callable[[_Analysis], Term | None]
-    in_words: Callable[[_Analysis], str]
-    answers: Callable[[AnalysisPlan, _Analysis, Rows], AnalysisAnswers]
-    select: Callable[[AnalysisPlan, _Analysis, Rows], Booleans]
-    count_cells: Callable[[AnalysisPlan, _Analysis, Rows], Iterable[int]]
-    row_sets: Callable[[_Analysis, Table, AnalysisPlan, RowSet], Iterable[RowSet]]
+    plan: Callable[[str, Entry, tuple[str, ...], PlanContext], Analysis]
+    written: Callable[[Analysis], dict[str, Any]]
+    require_derivable: Callable[[Analysis, AnalysisPlan, Callable[[], Analysis]], None] | None
+    columns: Callable[[Analysis], Iterable[str]]
+    weights: Callable[[Analysis], Term | None]
+    in_words: Callable[[Analysis], str]
+    answers: Callable[[AnalysisPlan, Analysis, Rows], AnalysisAnswers]
+    select: Callable[[AnalysisPlan, Analysis, Rows], Booleans]
+    count_cells: Callable[[AnalysisPlan, Analysis, Rows], Iterable[int]]
+    row_sets: Callable[[Analysis, Table, AnalysisPlan, RowSet], Iterable[RowSet]]

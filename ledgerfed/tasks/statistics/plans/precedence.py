@@ -35,7 +35,7 @@ def _dump_grouping(text: str) -> str | None:
     """Return what all spellings of one grouping share; None for a text that `expressions` will refuse."""
     try:
         return ast.dump(_WithSigns().visit(ast.parse(text.strip(), mode="eval")))
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return None
 
 

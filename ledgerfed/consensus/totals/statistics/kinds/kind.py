@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import product
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from ledgerfed.consensus.totals.steps import Consent, Steps
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
@@ -15,7 +15,6 @@ PLENTY: Final = 1 << 40
 """A count that passes every least size, so that an analysis goes on to its widest ask."""
 OFF_COMMONEST: Final = "off its commonest value"
 """Is in the name of each cell that `is_number`."""
-_Analysis = TypeVar("_Analysis")
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +42,7 @@ def group_cells(plan: AnalysisPlan, *columns: str | None) -> Iterator[Cell]:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Kind(Generic[_Analysis]):
+class Kind[Analysis]:
     """A row of the table of analyses.
 
     Attributes:
@@ -54,6 +53,6 @@ class Kind(Generic[_Analysis]):
         cells: yields the groups and levels that end the analysis if one has just one or two patients.
     """
 
-    steps: Callable[[AnalysisPlan, _Analysis, int, Consent], Steps]
-    widest_asks: Callable[[AnalysisPlan, _Analysis], Iterable[Sequence[Quantity]]]
-    cells: Callable[[AnalysisPlan, _Analysis], Iterable[Cell]]
+    steps: Callable[[AnalysisPlan, Analysis, int, Consent], Steps]
+    widest_asks: Callable[[AnalysisPlan, Analysis], Iterable[Sequence[Quantity]]]
+    cells: Callable[[AnalysisPlan, Analysis], Iterable[Cell]]

@@ -50,7 +50,7 @@ def compare_sites(sample: Sample, min_sites: int) -> Computation[list[Table]]:
 
 def add_named_sites(
     spread: Sequence[Table], index: int, consent: Consent, min_sites: int
-) -> Generator[Ask, Reply, None]:
+) -> Generator[Ask, Reply]:
     """Add the consenting sites' estimates to the lines of heterogeneity that may have them."""
     lines = [line for line in spread if may_name(consent, line["members"], min_sites)]
     measures = tuple(str(MEASURES.index(line["measure"])) for line in lines)

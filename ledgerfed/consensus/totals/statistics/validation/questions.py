@@ -88,7 +88,7 @@ def run_together(*computations: Computation[Any]) -> Computation[list[Any]]:
         answers = {place: [*islice(totals, len(questions))] for place, questions in waiting.items()}
 
 
-def run_in_asks(
+def run_in_asks[Result](
     computation: Computation[Result],
     index: int,
     preface: Sequence[Question] = (),

@@ -84,7 +84,7 @@ def listed_validators(newest: bytes, first: bytes) -> frozenset[bytes]:
     """Return the validators in the `extraData` of QBFT's newest block, or of Clique's first; else none."""
     try:
         _, addresses, *_ = rlp.decode(newest)
-    except (rlp.DecodingError, ValueError, RecursionError):
+    except rlp.DecodingError, ValueError, RecursionError:
         addresses = None
     if isinstance(addresses, list):
         is_address = [isinstance(entry, bytes) and len(entry) == _ADDRESS_BYTES for entry in addresses]

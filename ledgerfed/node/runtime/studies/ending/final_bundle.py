@@ -56,7 +56,7 @@ def read_final_note(folder: Path) -> FinalBundle | None:
     """Return the note on the final bundle in a folder, without reading the bundle; None if either is lost."""
     try:
         return FinalBundle.from_bytes((folder / NOTE).read_bytes()) if (folder / FINAL).exists() else None
-    except (FileNotFoundError, InvalidValueError):
+    except FileNotFoundError, InvalidValueError:
         return None
 
 

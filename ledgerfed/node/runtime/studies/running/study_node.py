@@ -179,7 +179,7 @@ class StudyNode:
             if not _was_over(self._folder, is_closed=is_closed):
                 return False
             self._open_lane()
-        except (OSError, LedgerFedError):  # its thread meets the error again, and tells it
+        except OSError, LedgerFedError:  # its thread meets the error again, and tells it
             return False
         self._has_closed = is_closed
         if not is_closed:
@@ -390,7 +390,7 @@ class StudyNode:
     def _is_withheld(self) -> bool:
         try:
             return not self._record().runs_at(self._me) or bool(self._gone().paused)
-        except (StoreError, ConfigurationError):  # the next step of `_members_duty` reports it
+        except StoreError, ConfigurationError:  # the next step of `_members_duty` reports it
             return True
 
     @contextmanager

@@ -148,5 +148,5 @@ def _parse_number(value: Any) -> float:
     """Return a value as a float; NaN if it is no number, or a Boolean."""
     try:
         return float("nan") if isinstance(value, bool) else float(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return float("nan")

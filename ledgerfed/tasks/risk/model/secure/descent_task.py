@@ -15,7 +15,6 @@ from __future__ import annotations
 import hmac
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
 
 import numpy as np
 
@@ -47,15 +46,13 @@ from ledgerfed.tasks.risk.model.secure.sketch import is_correlated
 from ledgerfed.tasks.risk.model.secure.sum_task import cases_of
 from ledgerfed.tasks.risk.model.secure.totals import in_units, totals_lacks, totals_summand
 
-_T = TypeVar("_T")
 
-
-class _Newest(Generic[_T]):
+class _Newest[T]:
     """Keeps one value for the next sum, since a fit asks about the same patients again and again."""
 
-    _kept: tuple[object, _T] | None = None
+    _kept: tuple[object, T] | None = None
 
-    def get(self, key: object, make: Callable[[], _T]) -> _T:
+    def get(self, key: object, make: Callable[[], T]) -> T:
         """Return what `make` gives; it is called only if the key differs from the last one."""
         kept = self._kept
         if kept is None or kept[0] != key:
