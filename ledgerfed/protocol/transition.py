@@ -154,7 +154,7 @@ class EpochOpening(_Step):
     change: Hash
 
 
-type Transition = Seal | Force | Scores | Certify | Dispute | Abort | EpochOpening
+Transition = Seal | Force | Scores | Certify | Dispute | Abort | EpochOpening
 KINDS: Mapping[int, type[Transition]] = {
     kind.kind: kind for kind in (Seal, Force, Scores, Certify, Dispute, Abort, EpochOpening)
 }

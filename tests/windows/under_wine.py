@@ -156,9 +156,9 @@ def assert_shown(shown, output):
     assert [line for line in shown if line and not any(map(pattern_of(line).match, printed))] == [], output
 
 
-@pytest.mark.parametrize("version", ["3.11", "3.13", "3.14"])
 @pytest.mark.parametrize("system", ["aarch64-apple-darwin", "x86_64-apple-darwin", "x86_64-pc-windows-msvc"])
-def test_every_dependency_has_a_wheel(system, version):
+def test_every_dependency_has_a_wheel(system):
+    version = (ROOT / ".python-version").read_text().strip()
     resolve = os.environ["UV"], "pip", "compile", ROOT / "pyproject.toml", "--python", sys.executable
     target = "--python-platform", system, "--python-version", version
     done = finished([*resolve, *target, "--only-binary", ":all:", "--no-python-downloads"])

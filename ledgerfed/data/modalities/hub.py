@@ -34,6 +34,8 @@ Check = Callable[[Path], object]
 _HUB: Final = "https://huggingface.co"
 _NOT_THE_HUB: Final = "the answer is not the Hub's, but perhaps the page of a proxy that blocks it"
 _WITHOUT_HEAD: Final = (405, 501)
+_LONGEST_WAIT: Final = 86_400
+"""Seconds. HF_HUB_ETAG_TIMEOUT may ask for more than a socket can wait."""
 _SWITCHED_OFF: Final = ("HF_HUB_DISABLE_XET", "HF_HUB_DISABLE_TELEMETRY")
 """Xet has a client of its own, with other rules for trust and proxies; telemetry makes further requests."""
 _turn: Final = RLock()
@@ -168,7 +170,7 @@ def _source(model: str, revision: str, name: str) -> _Source:
         ):
             raise ConnectionError("HF_HUB_OFFLINE forbids to ask, and the file is in no cache")
         url = hub.hf_hub_url(model, name, revision=revision, endpoint=_host())
-        stated = hub.get_hf_file_metadata(url, endpoint=_host())
+        stated = hub.get_hf_file_metadata(url, endpoint=_host(), timeout=_wait())
         if not stated.commit_hash and _host() == _HUB:
             raise ConnectionError(_NOT_THE_HUB)
     except (OSError, ConfigurationError, *WEB_ERRORS) as error:
@@ -249,14 +251,21 @@ def _our_client() -> Iterator[None]:
     with _turn:
         # There is no public way to read the factory. Should the name go, ours stays in place.
         before = getattr(sys.modules[set_client_factory.__module__], "_GLOBAL_CLIENT_FACTORY", web_client)
-        switches = {name: getattr(constants, name) for name in _SWITCHED_OFF}
+        ours = dict.fromkeys(_SWITCHED_OFF, True) | {"HF_HUB_ETAG_TIMEOUT": _wait()}
+        switches = {name: getattr(constants, name) for name in ours}
         set_client_factory(web_client)
-        vars(constants).update(dict.fromkeys(switches, True))
+        vars(constants).update(ours)
         try:
             yield
         finally:
             vars(constants).update(switches)
             set_client_factory(before)
+
+
+def _wait() -> int:
+    from huggingface_hub import constants
+
+    return min(constants.HF_HUB_ETAG_TIMEOUT, _LONGEST_WAIT)
 
 
 def _status(error: BaseException) -> int | None:

@@ -54,7 +54,7 @@ def _make_secret(torch: Any) -> None:
     if len(words) != _WORDS or int(words[0]) != seed % 2**32:
         raise FitError(
             f"PyTorch {torch.__version__} has an unknown random generator, which cannot be given a secret "
-            "state; install PyTorch 2.13, or a newer ledgerfed"
+            "state; install PyTorch 2.16, or a newer ledgerfed"
         )
     words[:] = np.frombuffer(secrets.token_bytes(4 * _WORDS), np.uint32)
     torch.set_rng_state(state)
