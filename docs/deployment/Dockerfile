@@ -1,5 +1,5 @@
 # docker build --file docs/deployment/Dockerfile --tag ledgerfed .
-FROM python:3.14-slim-bookworm
+FROM python:3.14.8-slim-bookworm
 # demo, extras or torch: see docs/how-to/deployment.md.
 ARG LOCK=demo
 WORKDIR /src
