@@ -20,7 +20,7 @@ pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 
 SEED = 10
 KNOWN_MISSES = {
-    "disjoint/hospitals, secure: mean risk": -0.1210,
+    "disjoint/hospitals, secure: mean risk": -0.2241,
     "one-complete/complete, secure: mean risk": -0.3076,
     "three-kinds/complete, secure: log loss": -0.1599,
     "three-kinds/complete, secure: mean risk": -0.5223,

@@ -1,6 +1,7 @@
 """By default a risk model compares cases within sites, and gives no odds ratio that its fit cannot give."""
 
 from dataclasses import replace
+from functools import partial
 
 import numpy as np
 import pandas as pd
@@ -56,8 +57,8 @@ def test_a_large_site_that_differs_a_little_keeps_its_weight_beside_site_interce
     rng, site = np.random.default_rng(0), np.repeat(range(9), [9000] + [1500] * 8)
     x, noise = rng.normal(size=(2, len(site)))
     table = pd.DataFrame({"member": site, "x": x, "y": rng.binomial(1, expit(np.where(site, 0.8, 0.95) * x))})
-    cases = lf.simulate_risk(table.assign(noise=noise), privacy="open", nonlinear=False).cases()
-    assert (cases.counted / cases.cases).min() > 0.9
+    fit = partial(lf.simulate_risk, table.assign(noise=noise), privacy="open", nonlinear=False)
+    assert fit().cases().counted[0] == pytest.approx(fit(site_intercepts=False).cases().counted[0], rel=0.03)
 
 
 @pytest.mark.parametrize("seed", range(5))
