@@ -109,6 +109,7 @@ def test_cells_that_are_times_stay_as_they_are(tmp_path, name):
     [
         ("%d.%m.%Q", "'Q' is a bad directive"),
         ("%d.%m", "no year"),
+        ("%d.%m %%Y", "no year"),
         ("%Y-%M-%d", "no month"),
         ("%Y %d %d", "twice"),
         ("%Y%", "stray %"),
@@ -153,6 +154,8 @@ def test_a_members_format_holds_for_its_outcomes_and_modalities(tmp_path):
         ("1 31 18 2:00 PM", "%m %d %y %I:%M %p"),
         ("31|Jan|2018", "%d|%b|%Y"),
         ("north 3", None),
+        ("31 12", None),
+        ("31 12 PM", None),
         ("12", None),
         ("", None),
     ],

@@ -26,6 +26,8 @@ _EXAMPLE: Final = "%d.%m.%Y %H:%M"
 _PROBE: Final = datetime(2026, 11, 22, 13, 44, 55, tzinfo=UTC)
 _DIGITS_ALONE: Final = re.compile(r"(?:%[dmyYjHMS])+")
 _DAY_THEN_CLOCK: Final = re.compile(r"((?:%[aAbBdjmyY]|[^%])+?)([^%\d]?)(%[HI](?:%[MSfpz]|[^%])*)")
+_CODE: Final = re.compile(r"%[-_^#\d]*[EO]?(.)")
+_WITH_YEAR: Final = frozenset("YyGcxDF")
 _FIELD: Final = re.compile(r"\d+|[^\W\d_]{3,}|(?<=\d )[AP]M")
 
 
@@ -40,13 +42,15 @@ def checked_format(time_format: object) -> str:
     said, remedy = f"time_format is {time_format!r:.80}", f"give codes of strptime, such as {_EXAMPLE!r}"
     if not isinstance(time_format, str):
         raise InvalidValueError(f"{said}, which is no text; {remedy}")
+    has_year = not _WITH_YEAR.isdisjoint(_CODE.findall(time_format))
+    probed = time_format if has_year else f"%Y {time_format}"  # strptime deprecates a day without a year
     try:
-        probe = datetime.strptime(_PROBE.strftime(time_format), time_format)
+        probe = datetime.strptime(_PROBE.strftime(probed), probed)
     except re.error:
         raise InvalidValueError(f"{said}, which has a code twice; {remedy}") from None
     except ValueError as error:
         raise InvalidValueError(f"{said}: {str(error).partition(' in format')[0]:.80}; {remedy}") from None
-    if probe.year != _PROBE.year:
+    if not has_year or probe.year != _PROBE.year:
         raise InvalidValueError(f"{said}, which has no year (%Y or %y); {remedy}")
     if probe.day == _PROBE.day and probe.month != _PROBE.month:
         raise InvalidValueError(f"{said}, which has no month (%m; %M is the minute); {remedy}")
@@ -87,14 +91,17 @@ def iso_cells(cells: Sequence[str]) -> list[str]:
 def format_like(cell: str) -> str | None:
     """Return a format that reads a cell, with the day before the month if that can be; else None."""
     fields, between = _FIELD.findall(cell), _FIELD.split(cell.replace("%", "%%"))
+    has_half_day = cell.endswith(("AM", "PM"))
+    if len(fields) - has_half_day < len("dmY"):
+        return None
     for date in ("dmY", "mdY", "Ymd", "dbY", "bdY", "dBY", "BdY", "dmy", "mdy", "dby"):
         codes = [*date, *"HMSf"][: len(fields)]
-        if cell.endswith(("AM", "PM")):
+        if has_half_day:
             codes = [*[*date, *"IMS"][: len(fields) - 1], "p"]
         written = "".join(f"{text}%{code}" for text, code in zip(between, codes, strict=False)) + between[-1]
         with suppress(ValueError):
             datetime.strptime(cell, written)
-            return written if len(fields) >= len(date) else None
+            return written
     return None
 
 
