@@ -118,6 +118,18 @@ def distinct(notes: Iterable[str]) -> list[str]:
     return list(by_text.values())
 
 
+def is_deprecation(category: type[Warning]) -> bool:
+    """Return whether such warnings tell programmers of a library's changes, and so are never notes."""
+    # Some libraries derive theirs from UserWarning, as NumPy does its VisibleDeprecationWarning.
+    is_named_so = any(base.__name__.endswith("DeprecationWarning") for base in category.__mro__)
+    return is_named_so or issubclass(category, FutureWarning)
+
+
+def from_warnings(warned: Iterable[WarningMessage]) -> list[str]:
+    """Return the notes among recorded warnings: all but deprecations."""
+    return [from_warning(warning) for warning in warned if not is_deprecation(warning.category)]
+
+
 def from_warning(warning: Warning | WarningMessage | str) -> str:
     """Return the note that was given to `warnings.warn`; of any other warning, its text."""
     message = warning.message if isinstance(warning, WarningMessage) else warning

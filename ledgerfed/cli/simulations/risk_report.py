@@ -11,7 +11,7 @@ from ledgerfed.cli import risk_text
 from ledgerfed.cli.output import aligned, emit
 from ledgerfed.cli.simulations.line import Line
 from ledgerfed.cli.simulations.text import FEW_ROWS, report, verdict, with_gains
-from ledgerfed.display.notes import distinct, from_warning, kind_of
+from ledgerfed.display.notes import distinct, from_warnings, kind_of
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -43,7 +43,7 @@ def print_report(federation: RiskSimulation, line: Line, notes: Sequence[str]) -
             found["by_modality"] = federation.compare(by="modality")
         if line.cases is not None or output is not None:
             found["risks"] = risk_text.ranked(federation.predict(line.cases, level=level))
-    notes = distinct((*notes, *map(from_warning, warned)))
+    notes = distinct((*notes, *from_warnings(warned)))
     document: dict[str, object] = {"notes": notes}
     document |= {name: risk_text.json_columns(frame) for name, frame in found.items()}
     document["heading"] = federation.heading
