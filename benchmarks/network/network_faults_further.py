@@ -120,7 +120,7 @@ def _solar_cells(directory: Path) -> Table:
 
 def _record_beats(path: Path, rng: np.random.Generator) -> Rows:
     """Return some of a record's beats in mV above their median, float32 [n, 1, 64], and their kinds."""
-    lead = wfdb.rdrecord(str(path), channels=[0], return_res=32).p_signal[:, 0]
+    lead = wfdb.read_record(path, layout="uniform", channels=[0], resolution=32).signals.values[:, 0]
     annotations = wfdb.rdann(str(path), "atr")
     peaks, symbols = annotations.sample, np.array(annotations.symbol)
     is_whole = (peaks + BEAT_WINDOW[0] >= 0) & (peaks + BEAT_WINDOW[-1] < len(lead))

@@ -92,9 +92,11 @@ def _record(header: Path) -> Recording:
     def read(start: int, stop: int | None) -> Floats:
         with _reading("a WFDB record, and may be truncated"):
             # wfdb reads a record that declares no length only to its end
-            record = wfdb.rdrecord(name, sampfrom=start, sampto=stop if info.sig_len else None)
-            gains = [_MILLIVOLTS.get(str(unit).lower(), 1.0) for unit in record.units]
-            return np.asarray(record.p_signal[: None if stop is None else stop - start] * gains)
+            record = wfdb.read_record(
+                name, layout="uniform", start=start, stop=stop if info.sig_len else None
+            )
+            gains = [_MILLIVOLTS.get(str(signal.units).lower(), 1.0) for signal in record.metadata.signals]
+            return np.asarray(record.signals.values[: None if stop is None else stop - start] * gains)
 
     names = [channel or str(number) for number, channel in enumerate(info.sig_name or (), 1)]
     channels = tuple(
