@@ -20,7 +20,7 @@ def source(days: int = 40) -> pd.DataFrame:
     table |= {name: (t + c) % 2 for c, name in enumerate(GAMES[:-1])}
     table |= dict.fromkeys(BASEBALL, t % 3 == 0)
     table["ridership"] = 1000.0 * STATIONS.index("Clark_Lake") + t
-    table["date"] = (np.datetime64("2001-01-22") + t).astype(str)
+    table["date"] = (np.datetime64("2001-01-22") + t * np.timedelta64(1, "D")).astype(str)
     return pd.DataFrame(table)
 
 

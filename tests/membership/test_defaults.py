@@ -6,6 +6,7 @@ from support.consensus.dry_runs import dry_rounds
 
 from ledgerfed.data.regression.features import FARTHEST, shared_columns
 from ledgerfed.data.series import Panel
+from ledgerfed.data.series.arrays import ONE_DAY
 from ledgerfed.data.series.frequency import DAY, WEEK
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.tasks.forecast.defaults import configuration
@@ -70,7 +71,7 @@ def daily(name: str, days: int, noise: float, memory: float) -> Panel:
     for day in range(1, days):
         own[day] = memory * own[day - 1] + noise * rng.standard_normal()
     week = np.array([0, 1, 1, 1, 2, -2, -3])[np.arange(days) % 7]
-    times = np.datetime64("2026-01-01", "s") + DAY * np.arange(days + 1)
+    times = np.datetime64("2026-01-01", "s") + np.arange(days + 1) * ONE_DAY
     return Panel(name, DAY, times, np.append(week + own, np.nan), "riders", "")
 
 

@@ -1,6 +1,8 @@
-"""The types of arrays, and read-only ones for frozen values."""
+"""The types of arrays, the units of time, and read-only arrays for frozen values."""
 
 from __future__ import annotations
+
+from typing import Final
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -11,6 +13,12 @@ Floats = NDArray[np.float64]
 Booleans = NDArray[np.bool_]
 Integers = NDArray[np.int64]
 Times = NDArray[np.datetime64]
+
+# NumPy deprecates adding a bare integer to a time, so a count is multiplied by its unit.
+ONE_SECOND: Final = np.timedelta64(1, "s")
+ONE_HOUR: Final = np.timedelta64(1, "h")
+ONE_DAY: Final = np.timedelta64(1, "D")
+ONE_MONTH: Final = np.timedelta64(1, "M")
 
 
 def usual_size(values: Floats) -> float:

@@ -25,7 +25,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Booleans, Floats, Integers, Times
+from ledgerfed.data.series.arrays import ONE_DAY, Booleans, Floats, Integers, Times
 from ledgerfed.data.series.closed_hours import FEWEST_WEEKDAYS, Hours, closed_hours, weekdays, within
 from ledgerfed.data.series.frequency import DAY, WEEK, Frequency, Rule
 from ledgerfed.data.series.panel import Panel, align
@@ -149,7 +149,7 @@ def closed_weekdays(times: Times, values: Floats, fewest: int = FEWEST_WEEKS) ->
     if span < _TWO_WORKING_WEEKS:
         return frozenset()
     weeks = min(WEEKS, span // 7)
-    since = lived[-1] - (7 * weeks if weeks >= FEWEST_WEEKS else span)
+    since = lived[-1] - (7 * weeks if weeks >= FEWEST_WEEKS else span) * ONE_DAY
     lived, looked_at = lived[lived > since], np.unique(days[(days > since) & (days <= lived[-1])])
     closed = frozenset(set(weekdays(looked_at).tolist()) - set(weekdays(lived).tolist()))
 

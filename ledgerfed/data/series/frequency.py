@@ -17,7 +17,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import ArrayLike
 
-from ledgerfed.data.series.arrays import Integers, Times
+from ledgerfed.data.series.arrays import ONE_DAY, ONE_MONTH, Integers, Times
 from ledgerfed.errors import InvalidValueError
 
 HOUR: Final = 3_600
@@ -141,7 +141,7 @@ class Frequency:
         if self.rule is Rule.MONTHS:
             days = _days_of_months(known, ticks.astype("datetime64[M]"))
         else:
-            days = _MONDAY + 7 * (ticks // 5) + ticks % 5
+            days = _MONDAY + (7 * (ticks // 5) + ticks % 5) * ONE_DAY
         return np.asarray(days + (known[0] - known[0].astype("datetime64[D]")), "datetime64[s]")
 
     def label(self, time: np.datetime64) -> str:
@@ -154,8 +154,8 @@ class Frequency:
 def _days_of_months(known: Times, months: Times) -> Times:
     """Return the day in each of the `months` that continues the `known` times."""
     days, own = known.astype("datetime64[D]"), known.astype("datetime64[M]")
-    last = (months + 1).astype("datetime64[D]") - 1
-    if ((days + 1).astype("datetime64[M]") != own).all():
+    last = (months + ONE_MONTH).astype("datetime64[D]") - ONE_DAY
+    if ((days + ONE_DAY).astype("datetime64[M]") != own).all():
         return np.asarray(last)
     return np.asarray(np.minimum(months.astype("datetime64[D]") + (days - own).max(), last))
 

@@ -15,8 +15,7 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Booleans, Integers, Times
-from ledgerfed.data.series.frequency import DAY
+from ledgerfed.data.series.arrays import ONE_DAY, ONE_SECOND, Booleans, Integers, Times
 from ledgerfed.errors import InvalidValueError
 
 
@@ -58,17 +57,17 @@ class Zone:
 
     def walls(self, instants: Times) -> Times:
         """Return what the clock shows at each instant."""
-        return np.asarray(instants + self.ahead(instants))
+        return np.asarray(instants + self.ahead(instants) * ONE_SECOND)
 
     def instants(self, walls: Times) -> Times:
         """Return the instant of each wall time: the later of two, and for a skipped one that before it."""
-        after = walls - self.ahead(walls + DAY)
-        before = walls - self.ahead(walls - DAY)
+        after = walls - self.ahead(walls + ONE_DAY) * ONE_SECOND
+        before = walls - self.ahead(walls - ONE_DAY) * ONE_SECOND
         return np.where((self.walls(after) != walls) & (self.walls(before) == walls), before, after)
 
     def occurrences(self, walls: Times) -> Times:
         """Return all instants at which the clock shows one of these times, in order."""
-        found = np.union1d(*(walls - self.ahead(walls + side * DAY) for side in (1, -1)))
+        found = np.union1d(*(walls - self.ahead(walls + side * ONE_DAY) * ONE_SECOND for side in (1, -1)))
         return np.asarray(found[np.isin(self.walls(found), walls)])
 
     def skips(self, walls: Times) -> Booleans:

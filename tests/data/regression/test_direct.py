@@ -9,12 +9,13 @@ from ledgerfed.data.regression import Basis, design
 from ledgerfed.data.regression.basis import ChannelTerm
 from ledgerfed.data.regression.direct import COLUMNS, columns_ahead, leads, weights
 from ledgerfed.data.series import Panel, Window, align, standardisation
+from ledgerfed.data.series.arrays import ONE_SECOND
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.forecast.model.multistep import paths
 
 DAY = 24
 BASIS = Basis("load", "MW", 3600, (), calendar=("weekday:6",), ahead=DAY)
-TIMES = np.datetime64("2026-01-01", "s") + 3600 * np.arange(40 * DAY)
+TIMES = np.datetime64("2026-01-01", "s") + 3600 * np.arange(40 * DAY) * ONE_SECOND
 
 
 def values(seed=1):
@@ -49,7 +50,7 @@ def test_what_was_known_long_ago_stays_where_it_is_at_any_horizon():
 def test_every_day_has_every_horizon_once_whatever_the_step():
     for step in (60, 300, 900, 1800, 3600):
         cycle = 86_400 // step
-        times = np.datetime64("2026-03-01", "s") + step * np.arange(3 * cycle)
+        times = np.datetime64("2026-03-01", "s") + step * np.arange(3 * cycle) * ONE_SECOND
         for day in leads(times, cycle).reshape(3, cycle):
             assert sorted(day) == list(range(1, cycle + 1))
 

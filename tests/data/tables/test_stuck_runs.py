@@ -8,6 +8,7 @@ import ledgerfed as lf
 from ledgerfed.data.datasets.health import load_health_patients
 from ledgerfed.data.datasets.industry import load_industry
 from ledgerfed.data.datasets.transit import load_transit
+from ledgerfed.data.series.arrays import ONE_SECOND
 from ledgerfed.data.series.frequency import DAY, HOUR, Frequency
 from ledgerfed.data.tables.formats.simulation_files import read_files
 from ledgerfed.data.tables.grid.series_rows import SeriesRows
@@ -19,7 +20,7 @@ READINGS = RNG.normal(300, 40, 900).round(1)
 
 
 def runs_in(values, step=HOUR, **columns):
-    times = np.datetime64("2024-01-01", "s") + step * np.arange(len(values))
+    times = np.datetime64("2024-01-01", "s") + step * np.arange(len(values)) * ONE_SECOND
     found = stuck_runs(SeriesRows("a", times, values, columns), Frequency(step))
     return [(run[0], len(run)) for run in found]
 

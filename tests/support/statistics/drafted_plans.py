@@ -3,6 +3,7 @@
 import numpy as np
 import pandas as pd
 
+from ledgerfed.data.series.arrays import ONE_DAY
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry
 
 ODD = 'Stent, "drug-eluting" (it\'s <b>new</b>) \\ 2'
@@ -54,7 +55,7 @@ def registry(rows=1200):
     age, arm = rng.integers(30, 90, rows), rng.choice(["Drugs alone", "Bypass", ODD], rows)
     risk = 1 / (1 + np.exp(-(0.04 * (age - 60) + 0.9 * (arm == "Bypass") - 1)))
     has_died = rng.random(rows) < risk
-    admitted = np.datetime64("2021-01-01") + rng.integers(0, 900, rows)
+    admitted = np.datetime64("2021-01-01") + rng.integers(0, 900, rows) * ONE_DAY
     return pd.DataFrame(
         {
             "patient": [f"MRN-{number:05}" for number in range(rows)],
@@ -71,7 +72,7 @@ def registry(rows=1200):
             "predicted": risk.round(3),
             "weight": rng.integers(1, 4, rows),
             "admitted": admitted,
-            "discharged": admitted + rng.integers(1, 30, rows),
+            "discharged": admitted + rng.integers(1, 30, rows) * ONE_DAY,
             "secret": has_died + rng.random(rows).round(2),
         }
     )

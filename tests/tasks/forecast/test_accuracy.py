@@ -9,6 +9,7 @@ import pandas as pd
 import pytest
 
 from ledgerfed.data.regression.features import shared_columns
+from ledgerfed.data.series.arrays import ONE_SECOND
 from ledgerfed.data.series.frequency import Frequency
 from ledgerfed.data.tables.member import read_member
 from ledgerfed.data.tables.source import Source
@@ -42,7 +43,8 @@ def store(folder, number, rows, last, off=1.0, late=0):
     there = np.flatnonzero(~np.isnan(panel.target))[last : last + AHEAD + 1]
     times, mean = panel.instants(panel.times[there]), panel.target[there[1:]] + off
     bands = dict.fromkeys(LEVELS, (mean - 2, mean + 2))
-    found = Forecast(panel.name, times[0], times[1:] + late, *[mean] * 3, bands, 1, "", times[:0], panel.zone)
+    ahead = times[1:] + late * ONE_SECOND
+    found = Forecast(panel.name, times[0], ahead, *[mean] * 3, bands, 1, "", times[:0], panel.zone)
     digest = keccak(bytes([number]))
     keep(folder, SimpleNamespace(round=number, model=digest, hash=lambda: digest), [found])
 

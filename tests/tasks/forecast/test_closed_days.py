@@ -9,6 +9,7 @@ from support.forecast.seasonal_sales import takings
 
 import ledgerfed as lf
 from ledgerfed.data.regression.features import shared_columns
+from ledgerfed.data.series.arrays import ONE_HOUR
 from ledgerfed.data.series.closed_days import ClosedDays, closed_weekdays
 from ledgerfed.data.series.frequency import DAY
 from ledgerfed.data.tables.dataframe import read_series
@@ -49,7 +50,7 @@ def test_a_weekday_is_closed_if_chance_hardly_explains_that_it_has_no_value():
 
 
 def test_closed_weekdays_are_counted_in_days_whatever_the_step():
-    times = np.datetime64("2026-01-05", "s") + 3600 * np.arange(24 * 70)
+    times = np.datetime64("2026-01-05", "s") + np.arange(24 * 70) * ONE_HOUR
     hours, day = np.arange(24 * 70) % 24, np.arange(24 * 70) // 24 % 7
     values = np.where((hours >= 10) & (hours < 18) & (day != 2), 5.0, np.nan)
     assert closed_weekdays(times, values) == {2}

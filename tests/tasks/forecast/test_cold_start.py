@@ -8,6 +8,7 @@ from support.forecast.daily_series import NAMES, daily
 
 from ledgerfed.data.regression.basis import ANY, ChannelTerm
 from ledgerfed.data.regression.features import shared_columns
+from ledgerfed.data.series.arrays import ONE_DAY
 from ledgerfed.data.series.frequency import DAY
 from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.data.tables.panels import KNOWN
@@ -68,7 +69,7 @@ def test_a_series_with_a_week_unlike_all_others_loses_little_to_the_shared_model
     together, alone = [], []
     for stop in range(60, DAYS, 15):
         known, truth = panels[0].head(stop).newest(21), panels[0].target[stop : stop + 7]
-        (found,) = forecast_all([replace(known, times=known.times + 3 * DAY)], BASIS, model, 7).found
+        (found,) = forecast_all([replace(known, times=known.times + 3 * ONE_DAY)], BASIS, model, 7).found
         together.append(errors(found.mean, truth))
         alone.append(errors(found.alone, truth))
     assert np.mean(together) < 1.07 * np.mean(alone)

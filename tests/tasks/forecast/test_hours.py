@@ -5,6 +5,7 @@ import pytest
 
 from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.series import Panel
+from ledgerfed.data.series.arrays import ONE_HOUR
 from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.model.forecaster import trained
 from ledgerfed.tasks.forecast.model.predict import forecast_all
@@ -19,7 +20,7 @@ GENESIS = configuration("test", BASIS, 4).genesis_model()
 
 def plant(seed, hours=KNOWN):
     rng = np.random.default_rng(seed)
-    times = np.datetime64("2026-01-05", "s") + 3600 * np.arange(hours)
+    times = np.datetime64("2026-01-05", "s") + np.arange(hours) * ONE_HOUR
     weather = np.zeros(hours)
     for hour in range(1, hours):
         weather[hour] = 0.9 * weather[hour - 1] + 0.3 * rng.standard_normal()

@@ -6,6 +6,7 @@ import pytest
 from ledgerfed.data.regression import Basis, design
 from ledgerfed.data.regression.basis import ChannelTerm
 from ledgerfed.data.series import Panel, Window, align, standardisation
+from ledgerfed.data.series.arrays import ONE_HOUR
 from ledgerfed.data.series.panel import Modality
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.forecast.model.intervals import half_widths
@@ -13,7 +14,7 @@ from ledgerfed.tasks.forecast.model.multistep import paths
 
 
 def rows(basis, length=60):
-    times = np.datetime64("2026-01-01", "s") + 3600 * np.arange(length)
+    times = np.datetime64("2026-01-01", "s") + np.arange(length) * ONE_HOUR
     y = np.random.default_rng(1).standard_normal(length).cumsum()
     weather = Modality("weather", ("wind",), times, y[:, None] * 2)
     panel = align(Panel("plant", 3600, times, y, "load", "MW", (weather,)))

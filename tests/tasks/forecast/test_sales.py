@@ -35,7 +35,7 @@ def promotions(days, after):
     return (
         times,
         promo,
-        20 * WEEK[times.dayofweek] * (1 + promo * np.where(np.arange(days) > days - 30, 5, 1)),
+        20 * WEEK[times.day_of_week] * (1 + promo * np.where(np.arange(days) > days - 30, 5, 1)),
     )
 
 
@@ -63,8 +63,9 @@ def test_promoted_days_have_the_intervals_of_earlier_promotions():
 @pytest.mark.parametrize("level", [1, 0.5], ids=["calm", "after a shift"])
 def test_the_fourth_black_friday_is_a_peak_and_the_days_around_it_are_not(level):
     times = pd.date_range(end="2023-11-28", periods=1120)
-    is_peak = (times.month == 11) & (times.dayofweek == 4) & (times.day >= 23) & (times.day <= 29)
-    mean = 100 * WEEK[times.dayofweek] * (1 + 14 * is_peak) * np.interp(range(1120), [1080, 1095], [1, level])
+    is_peak = (times.month == 11) & (times.day_of_week == 4) & (times.day >= 23) & (times.day <= 29)
+    levels = np.interp(range(1120), [1080, 1095], [1, level])
+    mean = 100 * WEEK[times.day_of_week] * (1 + 14 * is_peak) * levels
     found, _ = forecast(times, drawn(mean), 7)
     assert found.mean[2] > 0.75 * mean[-5]
     assert np.delete(found.mean, 2) == pytest.approx(np.delete(mean[-7:], 2), rel=0.35)
@@ -73,7 +74,7 @@ def test_the_fourth_black_friday_is_a_peak_and_the_days_around_it_are_not(level)
 @pytest.mark.parametrize(("freq", "rows", "h"), [("W", 175, 12), ("D", 1200, 60)])
 def test_a_product_that_sells_in_one_season_gets_its_peak_and_an_interval_around_it(freq, rows, h):
     times = pd.date_range(end="2024-03-24", periods=rows, freq=freq)
-    mean = (250 * np.exp(-(((times.dayofyear.to_numpy() - 50) / 14) ** 2))).round()
+    mean = (250 * np.exp(-(((times.day_of_year.to_numpy() - 50) / 14) ** 2))).round()
     found, _ = forecast(times, drawn(mean), h)
     peak, (lower, upper) = mean[-h:].argmax(), found.bands[80]
     assert np.abs(found.mean - mean[-h:]).max() < 0.25 * mean.max()

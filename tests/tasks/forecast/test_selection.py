@@ -7,6 +7,7 @@ import pytest
 
 from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.series import Panel
+from ledgerfed.data.series.arrays import ONE_SECOND
 from ledgerfed.data.series.frequency import DAY, HOUR
 from ledgerfed.errors import FitError
 from ledgerfed.tasks.forecast.defaults import configuration
@@ -19,7 +20,7 @@ from ledgerfed.tasks.forecast.model.validation import unseen_errors, weights
 
 
 def series(values, period=DAY):
-    times = np.datetime64("2024-01-01", "s") + period * np.arange(len(values))
+    times = np.datetime64("2024-01-01", "s") + period * np.arange(len(values)) * ONE_SECOND
     return Panel("a", period, times, np.asarray(values, float), "y", "")
 
 

@@ -11,6 +11,7 @@ from support.forecast.generated_speeds import DAY, speeds
 import ledgerfed as lf
 from ledgerfed.data.regression import Basis, short_term
 from ledgerfed.data.regression.features import shared_columns
+from ledgerfed.data.series.arrays import ONE_SECOND
 from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.data.tables.profile import survey
 from ledgerfed.data.tables.source import Source
@@ -23,7 +24,7 @@ from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
-TIMES = np.datetime64("2026-03-02", "s") + 900 * np.arange(10 * DAY)
+TIMES = np.datetime64("2026-03-02", "s") + 900 * np.arange(10 * DAY) * ONE_SECOND
 
 
 @pytest.mark.parametrize("last_week", [False, True])

@@ -52,7 +52,7 @@ def test_five_decembers_with_300_give_a_sixth(freq, rows, h):
 @pytest.mark.slow
 def test_a_falling_autumn_is_followed_by_summer():
     times = pd.date_range("2021-01-01", "2025-06-18")
-    wave = 56 - 24 * np.cos(2 * np.pi * (times.dayofyear - 15) / 365.25)
+    wave = 56 - 24 * np.cos(2 * np.pi * (times.day_of_year - 15) / 365.25)
     found = forecast(table(times, wave + noise(times, size=4))[:-200], 200)
     assert found.mean == pytest.approx(wave[-200:], abs=4)
 
@@ -67,7 +67,7 @@ def test_a_quarter_keeps_its_share_of_a_growing_year():
 @pytest.mark.slow
 def test_days_that_come_back_by_date_or_by_weekday_are_forecast_without_a_list_of_holidays():
     times = pd.date_range("2018-01-01", "2024-12-31")
-    thanksgiving = (times.month == 11) & (times.weekday == 3) & ((times.day - 1) // 7 == 3)
+    thanksgiving = (times.month == 11) & (times.day_of_week == 3) & ((times.day - 1) // 7 == 3)
     truth = 100 - 60 * (thanksgiving | ((times.month == 12) & (times.day == 25)))
     found = forecast(table(times, truth + noise(times))[:-45], 45)
     assert found.mean == pytest.approx(truth[-45:], abs=20)
@@ -105,7 +105,7 @@ def test_a_member_with_six_months_gets_december_from_the_others(freq, rows, half
 @pytest.mark.slow
 def test_a_young_member_that_lacked_the_summer_peak_is_given_no_winter_low():
     times = pd.date_range(end="2024-07-31", periods=260, freq="W-MON")
-    wave = 100 - 50 * np.cos(2 * np.pi * times.dayofyear / 365.25)
+    wave = 100 - 50 * np.cos(2 * np.pi * times.day_of_year / 365.25)
     tables = [table(times, wave + noise(times, n), f"m{n}") for n in range(1, 5)]
     flat = table(times, 100 + noise(times), "flat")[-30:]
     assert forecast(pd.concat([flat, *tables]), 22).mean == pytest.approx(100, abs=20)

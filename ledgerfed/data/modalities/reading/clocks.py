@@ -16,7 +16,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Clock
 from ledgerfed.data.modalities.reading.labels import coded
-from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.series.arrays import ONE_SECOND, Floats
 from ledgerfed.data.tables.dates.named_format import format_advice
 from ledgerfed.data.tables.dates.times import read_times
 from ledgerfed.data.tables.values.numbers import NOT_AVAILABLE, read_numbers
@@ -149,7 +149,9 @@ def _read(cells: Sequence[str], where: Sequence[str], place: str, *, local: bool
     notes = (f"{place}: {column.note}",) if column.note else ()
     if column.values.dtype.kind != "M":
         return Times(column.values, Clock.NUMBERS, None, notes)
-    times = column.values + column.offsets if local and column.offsets is not None else column.values
+    times = column.values
+    if local and column.offsets is not None:
+        times = times + column.offsets * ONE_SECOND
     return Times(_seconds(pd.Series(times)), Clock.DATES, _is_zoned(cells, place), notes)
 
 

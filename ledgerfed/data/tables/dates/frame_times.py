@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Final
 import narwhals as nw
 import numpy as np
 
-from ledgerfed.data.series.arrays import Integers, Times
+from ledgerfed.data.series.arrays import ONE_SECOND, Integers, Times
 from ledgerfed.data.series.zones import Zone
 from ledgerfed.data.tables.dates.named_format import IsoTime, times_in
 from ledgerfed.data.tables.dates.spellings import Spelling
@@ -62,7 +62,7 @@ class FrameTimes:
     @property
     def walls(self) -> Times:
         """The times as they were written, without their offsets."""
-        return self.times if self.offsets is None else np.asarray(self.times + self.offsets)
+        return self.times if self.offsets is None else np.asarray(self.times + self.offsets * ONE_SECOND)
 
     @property
     def are_dates(self) -> bool:

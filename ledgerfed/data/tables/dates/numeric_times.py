@@ -21,7 +21,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Booleans, Floats, Integers, Times
+from ledgerfed.data.series.arrays import ONE_SECOND, Booleans, Floats, Integers, Times
 from ledgerfed.data.series.frequency import DAY
 from ledgerfed.data.tables.dates.periods import starts, unit_named
 from ledgerfed.data.tables.dates.spellings import Spelling
@@ -91,7 +91,7 @@ def _digits(numbers: Floats, role: Role | None) -> Column | None:
         times, spelling = starts(unit_named(role, rest), year, rest)
         return _found(times, None, spelling)
     month, day, hour, minute, second = (rest * 10 ** (10 - after) // 100**at % 100 for at in range(4, -1, -1))
-    times = days_of(year, month, day) + 3600 * hour + 60 * minute + second
+    times = days_of(year, month, day) + (3600 * hour + 60 * minute + second) * ONE_SECOND
     return _found(np.where((hour <= 24) & (minute < 60) & (second < 60), times, NO_TIME), None)
 
 
@@ -152,7 +152,7 @@ def _serial(numbers: Floats, role: Role | None) -> Column | None:
     seconds = np.where(good, numbers, 0) * DAY
     minutes = 60 * np.round(seconds / 60)
     seconds = minutes if np.abs(seconds - minutes).max() < 5 else np.round(seconds)  # four decimals are 9 s
-    times = np.where(good, _SERIAL_ZERO + seconds.astype(np.int64), NO_TIME)
+    times = np.where(good, _SERIAL_ZERO + seconds.astype(np.int64) * ONE_SECOND, NO_TIME)
     return _found(times, "days since 1900, as spreadsheets count them")
 
 

@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Integers, Times
+from ledgerfed.data.series.arrays import ONE_DAY, Integers, Times
 from ledgerfed.data.tables.dates.month_names import NAME, month_named
 from ledgerfed.data.tables.dates.spellings import Spelling
 from ledgerfed.data.tables.dates.time_names import Role
@@ -154,7 +154,7 @@ def _weeks(year: Integers, week: Integers, first_day: str) -> Times:
         np.busday_offset(days_of(y, np.ones_like(y), 4).astype("datetime64[D]"), 0, "backward", first_day)
         for y in (year, year + 1)
     )
-    days = first + 7 * (np.clip(week, 0, 54) - 1)
+    days = first + 7 * (np.clip(week, 0, 54) - 1) * ONE_DAY
     return np.where((week >= 1) & (days < following), days.astype("datetime64[s]"), NO_TIME)
 
 

@@ -15,8 +15,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Integers, Times
-from ledgerfed.data.series.frequency import DAY
+from ledgerfed.data.series.arrays import ONE_DAY, Integers, Times
 from ledgerfed.data.tables.dates.month_names import month_named
 from ledgerfed.data.tables.dates.periods import starts
 from ledgerfed.data.tables.dates.spellings import Spelling
@@ -81,7 +80,7 @@ def _readings(
             yield days_of(year, numbers[Role.MONTH], day), Spelling.DATE, [Role.MONTH, Role.DAY]
         elif day.max() > 31:
             first, following = (days_of(y, np.ones_like(y)) for y in (year, year + 1))
-            days = first + DAY * (day - 1)
+            days = first + (np.clip(day, 0, 367) - 1) * ONE_DAY
             yield np.where((day > 0) & (days < following), days, NO_TIME), Spelling.DATE, [Role.DAY]
     for role, spelling in _PERIODS.items():
         of_month = (

@@ -22,7 +22,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Integers, Times
+from ledgerfed.data.series.arrays import ONE_DAY, ONE_MONTH, ONE_SECOND, Integers, Times
 from ledgerfed.data.tables.dates.month_names import NAME, month_named
 from ledgerfed.data.tables.dates.named_format import IsoTime, format_advice, iso_cells, named_format
 from ledgerfed.data.tables.table import Column, Kind, coded
@@ -144,7 +144,7 @@ def _read_guessed(cells: Sequence[str], where: Sequence[str], *, expected: bool)
     matches = [match for match in found if match is not None]
     places = np.where([match is not None for match in found], np.cumsum([bool(m) for m in found]) - 1, -1)
     clock = _clock(matches)
-    readings = {how: days_of(*date) + clock for how, date in _dates(form, matches).items()}
+    readings = {how: days_of(*date) + clock * ONE_SECOND for how, date in _dates(form, matches).items()}
     walls, doubt, note = _reading(readings, matches[0].string, where[int(np.argmax(places[codes] == 0))])
     column = Column(Kind.TIME, np.append(walls, NO_TIME)[places[codes]], cells, doubt, note)
     finer = any((match["fraction"] or "").strip("0") for match in matches)
@@ -155,7 +155,7 @@ def regularity(times: Times) -> float:
     """Return how regular times are, from 0 to 1; 1 means the same seconds or months between all rows."""
     different = different_times(times)
     months = different.astype("datetime64[M]")
-    monthly = any((days == days[:1]).all() for days in (different - months, months + 1 - different))
+    monthly = any((days == days[:1]).all() for days in (different - months, months + ONE_MONTH - different))
     gaps = np.diff(months if monthly else different).astype(np.int64)
     if not len(gaps):
         return 1.0
@@ -184,7 +184,7 @@ def no_time(cell: str, where: str) -> str:
 def days_of(year: Integers, month: Integers, day: Integers | int = 1) -> Times:
     """Return days as times, NaT for those that are not in the calendar."""
     months = ((np.clip(year, 1, 9999) - 1970) * 12 + np.clip(month, 1, 12) - 1).astype("datetime64[M]")
-    days = months.astype("datetime64[D]") + (np.clip(day, 0, 32) - 1)
+    days = months.astype("datetime64[D]") + (np.clip(day, 0, 32) - 1) * ONE_DAY
     good = (
         (year >= 1) & (year <= 9999) & (month >= 1) & (month <= 12) & (days.astype("datetime64[M]") == months)
     )
@@ -290,7 +290,7 @@ def _in_utc(column: Column, found: Sequence[re.Match[str]], places: Integers) ->
     known = np.array([*map(bool, zones), False])[places]
     offsets = filled_down(np.array([*map(_offset, zones), 0])[places], known)
     note = column.note if all(zones) else "times without an offset have that of the row before"
-    return replace(column, values=column.values - offsets, offsets=offsets, note=note)
+    return replace(column, values=column.values - offsets * ONE_SECOND, offsets=offsets, note=note)
 
 
 def _clock(found: Sequence[re.Match[str]]) -> Integers:

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Integers, Times
+from ledgerfed.data.series.arrays import ONE_SECOND, Integers, Times
 from ledgerfed.data.tables.dates.named_format import times_in
 from ledgerfed.data.tables.dates.spellings import Spelling
 from ledgerfed.data.tables.dates.timing import Timing
@@ -221,7 +221,7 @@ def _with_offsets(times: Times, offsets: Integers) -> np.ndarray[Any, Any]:
     """Return times in UTC as text on their local clock, such as 2026-01-31T14:00:00+01:00."""
     texts = np.empty(len(times), dtype=object)
     for offset in np.unique(offsets).tolist():
-        walls, codes = np.unique(times[offsets == offset] + offset, return_inverse=True)
+        walls, codes = np.unique(times[offsets == offset] + offset * ONE_SECOND, return_inverse=True)
         zone = f"{'-' if offset < 0 else '+'}{abs(offset) // 3600:02}:{abs(offset) // 60 % 60:02}"
         written = [wall + zone for wall in np.datetime_as_string(walls).tolist()]
         texts[offsets == offset] = np.array(written, dtype=object)[codes]

@@ -15,7 +15,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Integers, Times
+from ledgerfed.data.series.arrays import ONE_SECOND, Integers, Times
 from ledgerfed.data.series.frequency import DAY, HOUR, WEEK
 from ledgerfed.data.series.zones import Zone
 from ledgerfed.data.tables.grid.series_rows import LongRows, SeriesRows, split
@@ -27,7 +27,7 @@ def on_local_clock(rows: LongRows, named: Zone | None) -> tuple[SeriesRows, ...]
     """Return the series with wall times, in the order of their instants; `named` is the user's `timezone`."""
     if rows.counted or (rows.offsets is None and (named is None or are_midnights(rows.times))):
         return split(rows._replace(offsets=None))
-    if rows.offsets is not None and are_midnights(written := rows.times + rows.offsets):
+    if rows.offsets is not None and are_midnights(written := rows.times + rows.offsets * ONE_SECOND):
         return split(rows._replace(times=written, offsets=None))
     zone = named or (Zone.named(rows.zone) if rows.zone else None)
     if named is not None:
@@ -43,7 +43,8 @@ def are_midnights(times: Times) -> bool:
 def on_fixed_clock(rows: SeriesRows, offset: int) -> SeriesRows:
     """Return a series on a clock that is always `offset` seconds ahead of UTC."""
     offsets = np.full(len(rows.times), offset)
-    return replace(rows, times=rows.instants + offset, zone=Zone(offsets=(offset,)), offsets=offsets)
+    walls = rows.instants + offset * ONE_SECOND
+    return replace(rows, times=walls, zone=Zone(offsets=(offset,)), offsets=offsets)
 
 
 def as_dates(rows: SeriesRows) -> SeriesRows:
@@ -66,13 +67,13 @@ def _with_walls(rows: SeriesRows, zone: Zone | None) -> SeriesRows:
         return replace(rows, offsets=None)
     zone = zone or Zone.seen(rows.times, offsets)
     offsets = _without_skipped_midnights(rows.times, offsets)
-    local = replace(rows, times=rows.times + offsets, zone=zone, offsets=offsets)
+    local = replace(rows, times=rows.times + offsets * ONE_SECOND, zone=zone, offsets=offsets)
     return on_fixed_clock(local, zone.offsets[-1]) if (np.diff(zone.changes) < WEEK).any() else local
 
 
 def _without_skipped_midnights(instants: Times, offsets: Integers) -> Integers:
     """Return the offsets with which days that began at 01:00 begin at midnight, if all others do."""
-    clock = (instants + offsets).astype(np.int64) % DAY
+    clock = (instants + offsets * ONE_SECOND).astype(np.int64) % DAY
     late = np.flatnonzero(clock)
     skipped = (clock[late] == HOUR) & (offsets[late] - offsets.min() == HOUR)
     return offsets - clock if skipped.all() and 2 * len(late) < len(clock) else offsets

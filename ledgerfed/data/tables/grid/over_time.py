@@ -21,7 +21,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Booleans, Floats, Integers, Times
+from ledgerfed.data.series.arrays import ONE_DAY, ONE_SECOND, Booleans, Floats, Integers, Times
 from ledgerfed.data.series.frequency import DAY, HOUR, Frequency
 from ledgerfed.data.series.zones import Zone
 from ledgerfed.data.tables.dates.time_names import role_of
@@ -92,7 +92,8 @@ class _Pieces:
         first, last = period_at(seconds[[0, -1]]).tolist()
         margin = HOUR // periods.frequency.period + 1 if zone != Zone() else 1
         walls = periods.starts(np.arange(first - margin, last + margin + 1))
-        bounds = np.concatenate([walls - zone.ahead(walls + side * DAY) for side in (-1, 1)]).astype(np.int64)
+        sides = [walls - zone.ahead(walls + side * ONE_DAY) * ONE_SECOND for side in (-1, 1)]
+        bounds = np.concatenate(sides).astype(np.int64)
         cuts = np.union1d(seconds, bounds[(bounds > seconds[0]) & (bounds < seconds[-1])])
         numbers, period = np.unique(period_at(cuts[:-1]), return_inverse=True)
         is_whole = ~np.isin(numbers, period_at(np.array([seconds[0] - 1, seconds[-1]])))

@@ -16,7 +16,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Floats, Integers, Times
+from ledgerfed.data.series.arrays import ONE_DAY, Floats, Integers, Times
 from ledgerfed.data.series.frequency import DAY, Rule
 from ledgerfed.data.tables.grid.period_bounds import Periods
 from ledgerfed.data.tables.grid.runs import run_starts
@@ -51,7 +51,7 @@ def find_incomplete(times: Times, periods: Periods, step: float) -> list[int]:
     leads = (times[starts] - periods.starts(own)).astype(np.int64)
     ends = periods.starts(own + 1)
     if periods.frequency.rule is Rule.BUSINESS_DAYS:
-        ends = periods.starts(own) + periods.frequency.count * DAY
+        ends = periods.starts(own) + periods.frequency.count * ONE_DAY
     tails = (ends - times[np.append(starts[1:], len(times)) - 1]).astype(np.int64)
     is_filled = _fills_periods(times, periods, step)  # then the spans without rows are outages
     late = leads[0] >= 0.9 * step and (is_filled or leads[0] > _usual(leads[1:], step))

@@ -16,9 +16,9 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import ArrayLike
 
-from ledgerfed.data.series.arrays import Integers, Times
+from ledgerfed.data.series.arrays import ONE_DAY, ONE_MONTH, ONE_SECOND, Integers, Times
 from ledgerfed.data.series.closed_hours import weekdays
-from ledgerfed.data.series.frequency import DAY, WEEK, Frequency, Rule
+from ledgerfed.data.series.frequency import WEEK, Frequency, Rule
 
 _FRIDAY: Final = 4
 
@@ -37,9 +37,11 @@ class Periods:
         day, month = time.astype("datetime64[D]"), time.astype("datetime64[M]")
         if frequency.rule is Rule.MONTHS:
             closing = bool(day != month)
-            return Periods(frequency, np.datetime64(month - closing * (frequency.count - 1), "s"), closing)
+            opening = month - closing * (frequency.count - 1) * ONE_MONTH
+            return Periods(frequency, np.datetime64(opening, "s"), closing)
         if _in_weeks(frequency) and weekdays(np.array([day]))[0] >= _FRIDAY:
-            return Periods(frequency, np.datetime64(day + 1, "s") - frequency.count, closing=True)
+            end = np.datetime64(day + ONE_DAY, "s")
+            return Periods(frequency, end - frequency.count * ONE_SECOND, closing=True)
         return Periods(frequency, time)
 
     @staticmethod
@@ -54,7 +56,8 @@ class Periods:
         if _in_weeks(frequency) and type(offset).__name__ != "Day":
             weekday = getattr(offset, "weekday", None) or 0
             closing, own = weekday >= _FRIDAY, weekdays(np.array([day]))[0]
-            return Periods(frequency, np.datetime64(day - (own - weekday - closing) % 7, "s"), closing)
+            days_back = (own - weekday - closing) % 7
+            return Periods(frequency, np.datetime64(day - days_back * ONE_DAY, "s"), closing)
         if frequency.rule is Rule.BUSINESS_DAYS:
             day = np.busday_offset(day, 0, "backward")
         return Periods(frequency, np.datetime64(0 if frequency.rule is Rule.STEPS else day, "s"))
@@ -71,7 +74,7 @@ class Periods:
 
     def dates(self, numbers: Integers) -> Times:
         """Return the time of each period's row."""
-        return np.asarray(self.starts(numbers + 1) - DAY) if self.closing else self.starts(numbers)
+        return np.asarray(self.starts(numbers + 1) - ONE_DAY) if self.closing else self.starts(numbers)
 
 
 def _in_weeks(frequency: Frequency) -> bool:

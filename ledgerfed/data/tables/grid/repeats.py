@@ -16,7 +16,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Integers, Times
+from ledgerfed.data.series.arrays import ONE_DAY, ONE_HOUR, Integers, Times
 from ledgerfed.data.series.closed_hours import weekdays
 from ledgerfed.data.series.frequency import DAY, HOUR, Frequency
 from ledgerfed.data.tables.grid.runs import aggregated, run_lengths, run_starts
@@ -76,10 +76,10 @@ def note_hour_twice(name: str, times: Times, frequency: Frequency, remarks: Rema
 
 def _of_clock_changes(rows: SeriesRows, hours: Times) -> Times:
     """Return those of some hours with repeated rows in which the clocks may have gone back."""
-    alone = hours[~np.isin(hours - 1, hours) & ~np.isin(hours + 1, hours)]
+    alone = hours[~np.isin(hours - ONE_HOUR, hours) & ~np.isin(hours + ONE_HOUR, hours)]
     if rows.zone is not None:
         times = alone.astype("datetime64[s]")
-        return np.asarray(alone[rows.zone.ahead(times - DAY) > rows.zone.ahead(times + DAY)])
+        return np.asarray(alone[rows.zone.ahead(times - ONE_DAY) > rows.zone.ahead(times + ONE_DAY)])
     at_night = np.isin(alone.astype(np.int64) % 24, _CHANGE_HOURS) & (weekdays(alone) >= _SATURDAY)
     return np.asarray(
         alone[at_night & np.isin(alone.astype("datetime64[M]").astype(int) % 12, _CHANGE_MONTHS)]

@@ -19,7 +19,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Floats, Integers, Times
+from ledgerfed.data.series.arrays import ONE_SECOND, Floats, Integers, Times
 from ledgerfed.data.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 from ledgerfed.data.tables.dates.far_dates import far_away
 from ledgerfed.data.tables.dates.timing import OVER_TIME
@@ -124,7 +124,7 @@ def _over_time(
     for rows in series:
         instants = rows.instants[rows.valued]
         step = int(meter_step(np.unique(instants), instants))
-        until = instants.max() + step if step else newest
+        until = instants.max() + step * ONE_SECOND if step else newest
         span = int(np.ptp(periods.numbers(np.append(rows.times, until))))
         if span > MAX_ROWS:
             remarks.left_out[rows.name] = too_long(span)

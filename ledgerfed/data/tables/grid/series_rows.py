@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Booleans, Floats, Integers, Times
+from ledgerfed.data.series.arrays import ONE_SECOND, Booleans, Floats, Integers, Times
 from ledgerfed.data.series.closed_days import closing_zeros
 from ledgerfed.data.series.closed_hours import weekdays
 from ledgerfed.data.series.frequency import DAY, HOUR, Frequency
@@ -77,7 +77,7 @@ class SeriesRows:
     @property
     def instants(self) -> Times:
         """The times in UTC; without a zone, as they are."""
-        return self.times if self.offsets is None else np.asarray(self.times - self.offsets)
+        return self.times if self.offsets is None else np.asarray(self.times - self.offsets * ONE_SECOND)
 
     def take(self, chosen: Booleans | Integers) -> SeriesRows:
         """Return some of the rows, by mask or by positions."""

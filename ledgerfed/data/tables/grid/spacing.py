@@ -20,7 +20,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Integers, Times
+from ledgerfed.data.series.arrays import ONE_DAY, ONE_MONTH, ONE_SECOND, Integers, Times
 from ledgerfed.data.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 
 RESOLUTIONS: Final = (Frequency(1), Frequency(60))
@@ -51,7 +51,7 @@ class Spacing:
         """Return the time of the grid that is nearest to each of these."""
         if self.frequency.rule in (Rule.SECONDS, Rule.STEPS):
             step, since = self.frequency.count, times.astype(np.int64) - int(self.known[0].astype(np.int64))
-            return np.asarray(self.known[0] + (since + (step - 1) // 2) // step * step)
+            return np.asarray(self.known[0] + (since + (step - 1) // 2) // step * step * ONE_SECOND)
         rows = self.frequency.rows(self.known[0], times)
         around = self.frequency.grid(self.known, np.concatenate([rows, rows + 1, rows - 1])).reshape(3, -1)
         return np.asarray(around[np.abs(around - times).argmin(axis=0), np.arange(len(times))])
@@ -166,8 +166,9 @@ def _months(times: Times, count: int | None = None) -> Spacing:
 def _on_day(day: int, clock: int, count: int = 1, first: int = 0) -> Spacing:
     """Return the grid of a day of the month, `clock` seconds after midnight, from the month `first` on."""
     months = (first + count * np.arange(12)).astype("datetime64[M]")
-    dates = np.minimum(months.astype("datetime64[D]") + (day - 1), (months + 1).astype("datetime64[D]") - 1)
-    return Spacing(Frequency(count, Rule.MONTHS), dates.astype("datetime64[s]") + clock, WEEK)
+    last = (months + ONE_MONTH).astype("datetime64[D]") - ONE_DAY
+    dates = np.minimum(months.astype("datetime64[D]") + (day - 1) * ONE_DAY, last)
+    return Spacing(Frequency(count, Rule.MONTHS), dates.astype("datetime64[s]") + clock * ONE_SECOND, WEEK)
 
 
 def _on_weekday(times: Times) -> Times:

@@ -19,7 +19,7 @@ import numpy as np
 
 from ledgerfed.data.gain import Gain, Losses, gain_over_time, standing_out
 from ledgerfed.data.series import Panel
-from ledgerfed.data.series.arrays import Booleans, Integers, Times
+from ledgerfed.data.series.arrays import ONE_SECOND, Booleans, Integers, Times
 from ledgerfed.data.series.frequency import Rule
 from ledgerfed.data.tables.member import MemberRows
 from ledgerfed.errors import ConfigurationError, NotFoundError
@@ -265,7 +265,7 @@ def _met(forecasts: pd.DataFrame, rows: MemberRows) -> pd.DataFrame:
 
 def _rows(panel: Panel, instants: Times) -> Integers:
     """Return the nearest row of each instant: a clock may have changed, which the forecast did not know."""
-    return panel.rows_at(instants + (panel.period // 2 if panel.rule is Rule.SECONDS else 0))
+    return panel.rows_at(instants + (panel.period // 2 if panel.rule is Rule.SECONDS else 0) * ONE_SECOND)
 
 
 def _with_hindsight(cutoffs: Integers, last: int) -> Booleans:

@@ -10,7 +10,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Integers, Times
+from ledgerfed.data.series.arrays import ONE_DAY, ONE_MONTH, Integers, Times
 
 FEASTS: Final = ((-54, -41), (-9, 9), (33, 66))
 """The days from Easter Sunday of carnival, of Easter itself, and of Ascension to Corpus Christi. They are so
@@ -37,7 +37,7 @@ def days_from(easter: Calendar, times: Times) -> Integers:
 
 def same_days(easter: Calendar, times: Times, years: Integers) -> Times:
     """Return the day as far from Easter as each time is, so many `years` [k, T] later; datetime64[D]."""
-    return np.asarray(easter(_years(times) + years) + days_from(easter, times))
+    return np.asarray(easter(_years(times) + years) + days_from(easter, times) * ONE_DAY)
 
 
 def _years(times: Times) -> Integers:
@@ -46,5 +46,6 @@ def _years(times: Times) -> Integers:
 
 def _sunday_after(years: Integers, days: Integers) -> Times:
     """Return the first Sunday after the full moon, which is so many `days` after 21 March."""
-    march = (years - 1970).astype("datetime64[Y]").astype("datetime64[M]") + 2
-    return np.asarray(np.busday_offset(march.astype("datetime64[D]") + 21 + days, 0, "forward", "Sun"))
+    march = (years - 1970).astype("datetime64[Y]").astype("datetime64[M]") + 2 * ONE_MONTH
+    day_after = march.astype("datetime64[D]") + (21 + days) * ONE_DAY
+    return np.asarray(np.busday_offset(day_after, 0, "forward", "Sun"))

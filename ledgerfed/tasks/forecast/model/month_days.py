@@ -16,7 +16,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Booleans, Floats, Times
+from ledgerfed.data.series.arrays import ONE_DAY, ONE_MONTH, Booleans, Floats, Times
 
 LONGEST_MONTH: Final = 31
 _COUNTED: Final = 5
@@ -34,7 +34,7 @@ _HARMONICS: Final = (1, 2)
 @lru_cache(maxsize=2)  # the series of a table mostly have the same days
 def month_terms(first: np.datetime64, count: int, *, has_weekends: bool) -> Floats:
     """Return the terms of `count` days from the `first` on, float64 [count, terms]; read-only."""
-    days = first + np.arange(-_WEEKEND, count + _WEEKEND)
+    days = first + np.arange(-_WEEKEND, count + _WEEKEND) * ONE_DAY
     last_day, *dates = _dates(days)
     last_business_day, *moved = _business_days(days)
     if has_weekends:
@@ -50,7 +50,7 @@ def month_terms(first: np.datetime64, count: int, *, has_weekends: bool) -> Floa
 def _month_around(days: Times) -> tuple[Times, Times]:
     """Return the first and the last day of each day's month, datetime64[D] each."""
     months = days.astype("datetime64[M]")
-    return months.astype("datetime64[D]"), (months + 1).astype("datetime64[D]") - 1
+    return months.astype("datetime64[D]"), (months + ONE_MONTH).astype("datetime64[D]") - ONE_DAY
 
 
 def _among(days: Times, dates: Times) -> Booleans:
@@ -62,9 +62,9 @@ def _dates(days: Times) -> Iterator[Booleans]:
     first, last = _month_around(days)
     yield days == last
     for later in range(LONGEST_MONTH - 1):
-        yield days == np.minimum(first + later, last)
+        yield days == np.minimum(first + later * ONE_DAY, last)
     for earlier in range(1, _COUNTED + 1):
-        yield days == last - earlier
+        yield days == last - earlier * ONE_DAY
 
 
 def _business_days(days: Times) -> Iterator[Booleans]:
@@ -74,7 +74,7 @@ def _business_days(days: Times) -> Iterator[Booleans]:
         yield _among(days, np.busday_offset(last, -count, "backward"))
         yield _among(days, np.busday_offset(first, count, "forward"))
     for later in range(LONGEST_MONTH):
-        date = np.minimum(first + later, last)
+        date = np.minimum(first + later * ONE_DAY, last)
         yield _among(days, np.busday_offset(date, 0, "backward"))
         yield _among(days, np.busday_offset(date, 0, "forward"))
 
@@ -83,7 +83,7 @@ def _nth_weekdays(days: Times) -> Iterator[Booleans]:
     """Yield the days that are a month's last Friday, its second Wednesday, and so on."""
     first, last = _month_around(days)
     week, weekday = (days - first).astype(np.int64) // 7, days.astype(np.int64) % 7
-    for is_in_week in (days > last - 7, week == 0, week == 1, week == 2, week == 3):
+    for is_in_week in (days > last - 7 * ONE_DAY, week == 0, week == 1, week == 2, week == 3):
         for day_of_week in range(7):
             yield is_in_week & (weekday == day_of_week)
 
@@ -101,8 +101,9 @@ def _shapes(days: Times) -> Iterator[Floats | Booleans]:
     for length in _RAMPS:
         yield np.maximum(0, 1 - since / length)
         yield np.maximum(0, 1 - until / length)
-    first_before, last_before = _month_around(first - 1)
+    first_before, last_before = _month_around(first - ONE_DAY)
     for later in range(LONGEST_MONTH):
-        this, previous = np.minimum(first + later, last), np.minimum(first_before + later, last_before)
+        this = np.minimum(first + later * ONE_DAY, last)
+        previous = np.minimum(first_before + later * ONE_DAY, last_before)
         yield days >= this
         yield _FADES ** (days - np.where(days >= this, this, previous)).astype(np.float64)

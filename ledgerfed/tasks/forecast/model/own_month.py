@@ -20,7 +20,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.series import Panel
-from ledgerfed.data.series.arrays import Booleans, Floats, Integers, Times
+from ledgerfed.data.series.arrays import ONE_DAY, Booleans, Floats, Integers, Times
 from ledgerfed.data.series.frequency import DAY, WEEK, Frequency, Rule
 from ledgerfed.display.notes import Note
 from ledgerfed.tasks.forecast.model.month_days import LONGEST_MONTH, month_terms
@@ -77,7 +77,7 @@ def monthly_pattern(panel: Panel, seen: int, covariates: Floats) -> MonthlyPatte
     known = np.flatnonzero(~np.isnan(daily))
     if len(known) < _FEWEST_VALUES or known[-1] - known[0] + 1 < FEWEST_DAYS:
         return None
-    days = dates[0] + np.arange(len(daily))
+    days = dates[0] + np.arange(len(daily)) * ONE_DAY
     weekdays = days.astype(np.int64)[:, None] % 7 == np.arange(1, 7)
     explaining = np.column_stack([weekdays, *(_means(column, day) for column in covariates.T)])
     pattern = _daily_pattern(daily, days, np.nan_to_num(explaining))

@@ -20,7 +20,7 @@ from typing import Final
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
-from ledgerfed.data.series.arrays import Floats, Integers, Times
+from ledgerfed.data.series.arrays import ONE_DAY, ONE_MONTH, Floats, Integers, Times
 from ledgerfed.data.series.frequency import DAY, WEEK, Frequency
 from ledgerfed.tasks.forecast.model.easter import FEASTS, days_from, orthodox, same_days, western
 
@@ -103,21 +103,23 @@ def _unexplained(values: Floats, columns: Floats) -> Floats:
 def _same_dates(times: Times, years: Integers) -> Times:
     """Return each time's date so many `years` [k, T] later, datetime64[D] [k, T]."""
     days, months = times.astype("datetime64[D]"), times.astype("datetime64[M]")
-    return np.asarray((months + 12 * years).astype("datetime64[D]") + (days - months))
+    return np.asarray((months + 12 * years * ONE_MONTH).astype("datetime64[D]") + (days - months))
 
 
 def _same_weekdays(times: Times, years: Integers) -> Times:
     """Return the same weekday of the same month, such as the fourth Thursday, in those years."""
     days, months = times.astype("datetime64[D]"), times.astype("datetime64[M]")
-    week = (months + 12 * years).astype("datetime64[D]") + 7 * ((days - months).astype(np.int64) // 7)
-    found = week + (days - week).astype(np.int64) % 7
-    return np.asarray(found - 7 * (found.astype("datetime64[M]") > months + 12 * years))
+    later = months + 12 * years * ONE_MONTH
+    week = later.astype("datetime64[D]") + 7 * ((days - months).astype(np.int64) // 7) * ONE_DAY
+    found = week + (days - week).astype(np.int64) % 7 * ONE_DAY
+    return np.asarray(found - 7 * (found.astype("datetime64[M]") > later) * ONE_DAY)
 
 
 def _same_weeks(times: Times, years: Integers) -> Times:
     """Return the same weekday that is nearest to each time's date in those years."""
     dates = _same_dates(times, years)
-    return np.asarray(dates + (times.astype("datetime64[D]") - dates + 3).astype(np.int64) % 7 - 3)
+    apart = (times.astype("datetime64[D]") - dates).astype(np.int64)
+    return np.asarray(dates + ((apart + 3) % 7 - 3) * ONE_DAY)
 
 
 def _aligned_years(rest: Floats, times: Times, frequency: Frequency) -> Floats:

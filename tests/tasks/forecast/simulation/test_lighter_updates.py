@@ -18,7 +18,7 @@ def test_a_forecast_names_the_members_with_little_weight(monkeypatch):
     rng, days = np.random.default_rng(0), pd.date_range(end="2026-01-01", periods=120)
     tables = [
         pd.DataFrame(
-            {"unique_id": name, "ds": days, "y": 5 * np.sin(days.dayofweek) + rng.normal(50, 1, 120)}
+            {"unique_id": name, "ds": days, "y": 5 * np.sin(days.day_of_week) + rng.normal(50, 1, 120)}
         )
         for name in "abcd"
     ]

@@ -13,6 +13,7 @@ from ledgerfed.data.regression.basis import HELD, PAST, ChannelTerm
 from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.data.regression.observed import Observed, with_readings
 from ledgerfed.data.series import Panel
+from ledgerfed.data.series.arrays import ONE_SECOND
 from ledgerfed.data.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 from ledgerfed.data.series.panel import Modality
 from ledgerfed.errors import InvalidValueError
@@ -142,7 +143,7 @@ def test_corrected_renamed_added_and_redated_series_bring_no_old_value_back(name
     longer = series(frequency, 2 * rows)
     spent = Spent().plus(one.spends[0] for one in summands([longer.head(rows)], config))
     later = {"hours": 26 * HOUR, "days": DAY, "months": 27 * DAY}[name]
-    moved = replace(changed(longer, 3), name="renamed", times=longer.times + later)
+    moved = replace(changed(longer, 3), name="renamed", times=longer.times + later * ONE_SECOND)
     with pytest.raises(InvalidValueError, match="there are 0; the next is complete with the row of 20"):
         next_batch([moved.head(rows), series(frequency, rows, 1)], basis, config.privacy, spent, 4)
     (new,) = next_batch([moved], basis, config.privacy, spent, 4).series

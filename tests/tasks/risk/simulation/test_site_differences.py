@@ -115,7 +115,7 @@ def test_the_refusal_of_a_leak_gives_both_aurocs():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("seed", "effect"), product(range(3), [0, 1.5]))
+@pytest.mark.parametrize(("seed", "effect"), list(product(range(3), [0, 1.5])))
 def test_a_modality_that_tells_the_site_is_not_said_to_add_anything(seed, effect):
     table = by_site(seed, patients=80)
     table["b"] += effect * table.y
