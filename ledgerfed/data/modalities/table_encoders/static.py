@@ -21,6 +21,7 @@ from ledgerfed.data.modalities.table_encoders.code_settings import (
 )
 from ledgerfed.data.modalities.table_encoders.tabular import Plan, encode_variables
 from ledgerfed.data.modalities.table_encoders.variables import Variable, Variables, variables_of
+from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.notes import Note, Weight, kind_of, subject_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import BOUNDS, Settings
@@ -139,8 +140,17 @@ def recoded_flags(encoded: Encoded) -> Iterator[str]:
     """Yield the flags that had other codes, and never 0 or never 1: with 1 and 2, the 1 is misread too."""
     with_other_codes = {subject_of(note) for note in encoded.notes if kind_of(note) == OTHER_CODES}
     for feature, values in zip(encoded.features, encoded.values.T, strict=True):
-        if feature.name in with_other_codes and not np.isin((0, 1), values).all():
+        if (
+            feature.name in with_other_codes
+            and not np.isin((0, 1), values).all()
+            and not is_rare_count(values)
+        ):
             yield feature.variable
+
+
+def is_rare_count(values: Floats) -> bool:
+    """Return whether all but one or two of many values are 0, so that these show no codes of their own."""
+    return bool(np.count_nonzero(values) <= 2 < np.count_nonzero(values == 0))
 
 
 def _joined(found: Variables, variables: Sequence[str], categories: Collection[str]) -> Variables:

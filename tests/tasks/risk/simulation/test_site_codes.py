@@ -64,3 +64,9 @@ def test_an_outcome_in_other_words_is_refused_until_the_settings_name_the_event(
 def test_values_are_pairs():
     with pytest.raises(lf.InvalidValueError, match="values says how each is to be read"):
         fitted(TRIAL, columns={"outcomes": {"y": {"values": ["dead"]}}})
+
+
+def test_a_count_that_is_nearly_always_0_has_no_other_codes_where_it_is_once_2():
+    arrears = np.zeros(len(TRIAL), int)
+    arrears[[3, 5, 9, 170, 171, 250]], arrears[100] = 1, 2
+    assert len(fitted(TRIAL.assign(arrears=arrears)).cases()) == 4

@@ -10,7 +10,7 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Encoded, Flags, Scale
 from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.data.modalities.reading.other_names import renaming, similar_name, toml_key
-from ledgerfed.data.modalities.table_encoders.static import Indicator, recoded_flags
+from ledgerfed.data.modalities.table_encoders.static import Indicator, is_rare_count, recoded_flags
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.display.notes import Note, Weight, decisive
 from ledgerfed.tasks.risk.model.data_checks.checks import FEWEST_UNITS, leading
@@ -77,7 +77,11 @@ def with_other_codes(
             if is_category:
                 odd = [member for member, used in codes_by_member.items() if used.isdisjoint(usual)]
             else:
-                odd = [member for member, used in codes_by_member.items() if used != usual]
+                odd = [
+                    member
+                    for member, used in codes_by_member.items()
+                    if used != usual and not (0 in usual and is_rare_count(codes[members[member]]))
+                ]
             are_own_levels = is_category and with_usual == 1 and len(codes_by_member) > 2
             if odd and not are_own_levels:
                 yield Note(
