@@ -41,6 +41,7 @@ from ledgerfed.results.risk.estimable import (
     CONSTANT,
     CUT,
     MASKED,
+    NONLINEAR,
     REGIME,
     SEPARATION,
     UNADJUSTED,
@@ -128,6 +129,7 @@ def notes_on(defences: Defences, name: Name = by_index) -> list[str]:
     notes += _note_separation(defences)
     notes += map(routine if defences.basis.is_penalised else decisive, _note_collinearity(defences))
     notes += _note_cut_values(defences)
+    notes += _note_bends(defences)
 
     # The method.
     notes += map(routine, _note_regime(defences))
@@ -569,6 +571,18 @@ def _note_interactions(defences: Defences) -> Iterator[str]:
             "a feature that a rule reads has no odds ratio of its own. The rules were chosen on the same "
             "cases, so their confidence intervals are too narrow"
         )
+
+
+def _note_bends(defences: Defences) -> Iterator[str]:
+    """Yield the features whose slope differs between the two sides of their centre."""
+    is_bent = defences.findings.reasons[NONLINEAR]
+    if is_bent.any() and not defences.why_no_ratios:
+        template = (
+            "there is no odds ratio for {}: the effect of a rise differs below and above the centre. Risks "
+            "allow for that; for one average odds ratio, use {}"
+        )
+        remedy = Wording("`nonlinear=False`", "a model without non-linear features")
+        yield Note(compose(template, _list_columns(defences, is_bent), remedy), NONLINEAR)
 
 
 def _note_shrinkage(defences: Defences) -> Iterator[str]:

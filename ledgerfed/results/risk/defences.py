@@ -190,8 +190,11 @@ class Defences:
         cases = self.fit.cases or sum(member.cases or 0 for member in self.members)
         # Several cases of one patient tell less than as many independent ones, by the design effect.
         effective_cases = cases * ONE // self.fit.design_effect
-        own = self.own if rules_of(self.config).frees_site_intercepts else None
-        return findings(self.basis, self.model, self.fit, self.columns, effective_cases, own)
+        is_current = rules_of(self.config).frees_site_intercepts
+        own = self.own if is_current else None
+        return findings(
+            self.basis, self.model, self.fit, self.columns, effective_cases, own, withholds_bent=is_current
+        )
 
     @cached_property
     def unlearned(self) -> tuple[int, ...]:

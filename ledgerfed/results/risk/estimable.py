@@ -16,7 +16,8 @@ column; the results only withhold its odds ratio. The reasons are:
 - regime: features have separate slopes at the operating points of a regime (`protocol.risk.basis`). The
   products of feature and point have the odds ratios. The point's intercept, the regime and the feature itself
   share their effects with these;
-- interactions: a rule (`protocol.risk.rule`) reads it and shares its effect.
+- interactions: a rule (`protocol.risk.rule`) reads it and shares its effect;
+- nonlinear: the deviation of its feature clearly has an effect too, so no one odds ratio holds for a rise.
 
 Shapes: p columns, and d coefficients with the intercepts; the last is the common intercept. The columns are
 those of the basis (`protocol.risk.basis`); `feature_words` defines a flag.
@@ -37,7 +38,7 @@ from ledgerfed.protocol.risk.column_mark import EVENTS, NON_EVENTS
 from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.score import ONE
 from ledgerfed.results.risk.newton_steps import JITTER, Floats
-from ledgerfed.results.risk.odds_ratios import SWITCHED_OFF, OwnCovariance, precision_of
+from ledgerfed.results.risk.odds_ratios import SWITCHED_OFF, OwnCovariance, find_covariance, precision_of
 
 type Counts = npt.NDArray[np.int64]
 type Flags = npt.NDArray[np.bool_]
@@ -46,6 +47,7 @@ type Flags = npt.NDArray[np.bool_]
 MASKED, CUT, SEPARATION, COLLINEAR, CONSTANT = "masked", "cut", "separation", "collinear", "constant"
 REGIME: Final = "regime"
 IN_RULES: Final = "interactions"
+NONLINEAR: Final = "nonlinear"
 UNADJUSTED, UNCONVERGED = "unadjusted", "unconverged"
 
 MOST_HIDDEN: Final = 0.1
@@ -62,6 +64,10 @@ FLAT: Final = 20.0
 """A descent is slow along a column with so many times less information than the intercept has."""
 CLEAR: Final = 3.0
 """Of a coefficient of so many standard errors, a slow descent lacks over half a standard error."""
+BENT: Final = 3.29
+"""A deviation's coefficient has so many standard errors by chance once in a thousand times."""
+VARIANCE_OF_DEVIATION: Final = 0.36
+"""That of the size of a standard normal value."""
 RUNAWAY: Final = 3.0
 """A standardised column has no estimate if its coefficient and its standard error both exceed this."""
 
@@ -179,6 +185,8 @@ def findings(
     facts: ColumnFacts,
     cases: int,
     own: OwnCovariance | None = None,
+    *,
+    withholds_bent: bool = True,
 ) -> Findings:
     """Return which columns get no odds ratio.
 
@@ -189,6 +197,7 @@ def findings(
         facts: what is known of the columns.
         cases: the effective number of cases behind the model.
         own: a member's estimate of the covariance after a descent.
+        withholds_bent: False for a study under earlier rules, which keeps the odds ratios that it gave.
     """
     p = len(basis.columns)
     used = penalties(basis, fit) < SWITCHED_OFF
@@ -229,6 +238,7 @@ def findings(
         UNCONVERGED: _find_slow_flags(basis, model, fit, own),
         REGIME: is_of_regime,
         IN_RULES: _find_columns_in_rules(basis),
+        NONLINEAR: _find_bent_columns(basis, model, fit, own, used) & withholds_bent,
     }
     # The intercept is the log odds on the lower side of every column.
     is_intercept_lost = can_diverge and bool(has_one_outcome[:, 1].any() or separates.all())
@@ -280,6 +290,28 @@ def _find_slow_flags(basis: RiskBasis, model: GlobalModel, fit: Fit, own: OwnCov
     is_flag = np.array([column.flag for column in basis.columns])
     is_flat = variances * fit.information / ONE > FLAT
     return np.asarray(is_flag & is_flat & (coefficients**2 > CLEAR**2 * variances))
+
+
+def _find_bent_columns(
+    basis: RiskBasis, model: GlobalModel, fit: Fit, own: OwnCovariance | None, used: Flags
+) -> Flags:
+    """Return the linear columns [p] of the features whose deviation is `used`, and clearly not zero."""
+    covariance, is_known = find_covariance(model, fit, own)
+    # Where no member's cases tell the variance after a descent, that of a normal feature stands in.
+    usual = ONE / (VARIANCE_OF_DEVIATION * max(1, fit.information or 0))
+    variances = np.where(is_known, np.abs(np.diag(covariance)), usual) * fit.design_effect / ONE
+    is_clear = np.ldexp(model.theta.values, -model.theta.scale) ** 2 > BENT**2 * variances
+    bent = {
+        (column.modality, column.feature)
+        for position, column in enumerate(basis.columns)
+        if column.shape is Shape.DEVIATION and used[position] and is_clear[position]
+    }
+    return np.array(
+        [
+            column.shape is Shape.LINEAR and (column.modality, column.feature) in bent
+            for column in basis.columns
+        ]
+    )
 
 
 def _find_columns_in_rules(basis: RiskBasis) -> Flags:

@@ -145,7 +145,7 @@ def odds_ratios(
         own: stands in for the precision of a model that has none.
     """
     errors_per_half_width = normal_quantile(level) * sqrt(fit.design_effect / ONE)
-    covariance, is_known = _find_covariance(model, fit, own)
+    covariance, is_known = find_covariance(model, fit, own)
 
     # The model is fitted on standardised columns, and shown in the units that members record.
     to_natural = to_natural_units(basis)
@@ -196,7 +196,7 @@ def precision_of(model: GlobalModel) -> npt.NDArray[np.float64]:
     return upper + np.triu(upper, 1).T
 
 
-def _find_covariance(
+def find_covariance(
     model: GlobalModel, fit: Fit, own: OwnCovariance | None
 ) -> tuple[npt.NDArray[np.float64], npt.NDArray[np.bool_]]:
     """Return the covariance [d, d], and the coefficients [d] of which it is known."""

@@ -23,6 +23,10 @@ TAIL: Final = 0.025
 """The share of values at each end that is winsorised, so that typing errors do not set a scale."""
 SKEWED: Final = 1.0
 """A measurement with a greater skewness enters by its logarithm."""
+MOSTLY: Final = 0.6
+"""A feature is *inflated* if this share of its values are the same, as with a count that is mostly zero."""
+REACHED: Final = 0.9
+"""This quantile of an inflated feature's other values lies at most two scales from its usual one."""
 LEAST_RELATIVE_SPREAD: Final = 1e-9
 """A spread below this share of the values is an error of rounding."""
 
@@ -58,7 +62,8 @@ def column_of(
 
     A skewed measurement enters by its logarithm, unless the model is `plain` or it has only a few grades.
     The scale has two significant digits, and the centre is rounded to a tenth of it or less. For a `coarse`
-    column, the shift of the logarithm is a power of four; `as_range` does the rest.
+    column, the shift of the logarithm is a power of four; `as_range` does the rest. An inflated feature
+    has a scale that is wide enough for its other values, however few they are.
     """
     known = values[~np.isnan(values)]
     if len(known) < FEWEST_VALUES or known.min() == known.max():
@@ -76,15 +81,26 @@ def column_of(
     may_take_logarithm = is_measured and not plain and winsorised.min() >= 0
     if may_take_logarithm and _measure_skewness(winsorised) > SKEWED:
         # The shift keeps the logarithm of 0 finite. It is published, so it is rounded.
-        tenth_of_median = float(np.median(winsorised[winsorised > 0])) / 10
-        log_shift = decimal(_round_to_power_of_four(tenth_of_median)) if coarse else f"{tenth_of_median:.1g}"
-        winsorised = np.log(winsorised + float(log_shift))
+        shift = float(np.median(winsorised[winsorised > 0])) / 10
+        if is_inflated(known) and not (known % 1).any():  # or the step from 0 to 1 would dwarf all others
+            shift = max(shift, 1.0)
+        log_shift = decimal(_round_to_power_of_four(shift)) if coarse else f"{shift:.1g}"
+        winsorised, known = (np.log(np.maximum(x, 0) + float(log_shift)) for x in (winsorised, known))
 
     scale = float(winsorised.std())
+    distances = np.abs(known - np.median(known))
+    if is_inflated(known) and distances.any():
+        scale = max(scale, float(np.quantile(distances[distances > 0], REACHED, method="lower")) / 2)
     if scale <= LEAST_RELATIVE_SPREAD * np.abs(winsorised).max():
         return None
     unscaled = Column(modality, feature.name, "0", "1", log_shift)
     return rounded_units(unscaled, centre=float(winsorised.mean()), scale=scale)
+
+
+def is_inflated(values: Floats) -> bool:
+    """Return whether the known ones of these values [n], at least one, are MOSTLY the same."""
+    known = values[~np.isnan(values)]
+    return bool(np.mean(known == np.median(known)) >= MOSTLY)
 
 
 def rounded_units(column: Column, centre: float, scale: float) -> Column:
@@ -94,14 +110,15 @@ def rounded_units(column: Column, centre: float, scale: float) -> Column:
     return replace(column, centre=decimal(centre), scale=f"{scale:.2g}")
 
 
-def as_range(column: Column) -> Column:
+def as_range(column: Column, *, inflated: bool = False) -> Column:
     """Return a column whose scale is the nearest power of four, and whose centre is a multiple of it.
 
-    A flag keeps its scale, so its centre is 0, 0.5 or 1; no total refines it.
+    A flag keeps its scale, so its centre is 0, 0.5 or 1; no total refines it. Nor does any refine an
+    `inflated` feature: the few subjects behind the totals may all have its usual value.
     """
     scale = float(column.scale) if column.flag else _round_to_power_of_four(float(column.scale))
     centre = scale * round(float(column.centre) / scale)
-    return replace(column, centre=decimal(centre), scale=decimal(scale), coarse=not column.flag)
+    return replace(column, centre=decimal(centre), scale=decimal(scale), coarse=not (column.flag or inflated))
 
 
 def decimal(value: float) -> str:

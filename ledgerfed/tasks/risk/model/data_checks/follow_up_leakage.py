@@ -2,10 +2,12 @@
 
 A new study refuses a variable of any table that separates all outcomes (`checks.leaks`), and a column beside
 the outcomes whose heading or layout shows it to be later (`modalities.cases.later_columns`), if it tells.
+Under any heading, it refuses a column that has the marks of censoring (`is_censored_time`).
 
 A column may also mark a group that has one outcome almost throughout, far beyond chance. A group has one
-level or value, has the column filled in or empty, or lies beyond a threshold. Strong predictors do that too,
-as height does for sex, so without such a heading only the user can judge it, and it is not refused.
+level or value, or has the column filled in or empty. Strong predictors do that too, so without such a
+heading only the user can judge it, and it is not refused. A group beyond a threshold, as of height for sex,
+counts only under such a heading.
 """
 
 from __future__ import annotations
@@ -23,7 +25,7 @@ from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.data.modalities.table_encoders.categories import MOST_LEVELS
 from ledgerfed.data.modalities.table_encoders.columns import OwnColumns
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.data.tables.layout.headings import plain
+from ledgerfed.data.tables.layout.headings import is_called, plain
 from ledgerfed.display.notes import alarm, decisive
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import KNOWN_BEFORE
@@ -39,6 +41,19 @@ CHANCE: Final = 1e-10
 WIDE: Final = 0.5
 """A group without events, or beyond a threshold, has this share of its class: strong predictors, too, have
 pure tails, and young patients seldom die."""
+FEWEST_TIMES: Final = 15
+"""Events with fewer different values show no marks of censoring; scores such as the GCS have so few."""
+AT_THE_END: Final = 0.95
+"""If follow-up has one end, so many of those without the event reach it, and so many events precede it."""
+EARLY: Final = 0.85
+"""With staggered entry, the times of events are shorter by at least this AUROC."""
+EVEN: Final = 0.25
+"""Censored times are then this near to uniform between 0 and the longest, by Kolmogorov's distance."""
+SOON, TAIL = 0.1, 3.0
+"""Half of the events then come in this share of the longest time, and the last take so many times as long."""
+_CENSORING: Final = r"delta|cens(or(ed|ing)?)?|cnsr"
+_DURATIONS: Final = r"duration|days|weeks|months|years"
+"""Beside an outcome that is called as indicators of censoring are, such a column is its time."""
 _LEAST_RATE: Final = 1e-12
 """A rate is kept so far from 0 and 1, so that its logarithms are finite."""
 
@@ -70,7 +85,8 @@ def leak_notes(
         variables -= {*known}
 
         if encoding.encoder == OwnColumns.name:
-            yield from _describe_later(find_later(outcomes, modality), variables, origin, basis.horizon)
+            later = find_later(outcomes, modality, basis.outcome)
+            yield from _describe_later(later, variables, origin, basis.horizon)
             continue
         for name, evidence in leaks(outcomes, modality).items():
             if name in variables:
@@ -82,16 +98,21 @@ def leak_notes(
                 )
 
 
-def find_later(outcomes: Outcomes, attributes: Encoded) -> Suspects:
+def find_later(outcomes: Outcomes, attributes: Encoded, outcome: str) -> Suspects:
     """Return the attributes in a table of outcomes that seem to be known only after the outcome."""
     features = defaultdict[str, list[Floats]](list)
     for feature, values in zip(attributes.features, attributes.values.T, strict=True):
         features[feature.variable].append(values)
     headed_times = [name for name in outcomes.later.times if name in features]
     times = [name for name in headed_times if is_surely_follow_up(name, features[name][0], outcomes.y)]
-    pure = _find_leaking_columns(outcomes, attributes)
+    times += [
+        name
+        for name, (values, *levels) in features.items()
+        if name not in times and not levels and _is_unnamed_time(name, values, outcome, outcomes.y)
+    ]
 
     headed = [name for name in outcomes.later.others if name in features]
+    pure = _find_leaking_columns(outcomes, attributes, headed)
     telling = [
         name
         for name in headed
@@ -100,6 +121,37 @@ def find_later(outcomes: Outcomes, attributes: Encoded) -> Suspects:
     others = [name for name in dict.fromkeys([*telling, *leaks(outcomes, attributes)]) if name not in times]
     unsure = [name for name in dict.fromkeys([*headed, *pure]) if name not in (*times, *others)]
     return Suspects(times, others, unsure)
+
+
+def is_censored_time(values: Floats, y: Floats) -> bool:
+    """Return whether values [n] lie as the times to the events `y` [n] or to censoring do.
+
+    Either follow-up ends at one time, which those without an event reach. Or subjects enter one by one: then
+    their times are spread evenly from zero on, and those of events crowd at the start.
+    """
+    events, others = (np.sort(values[(y == label) & ~np.isnan(values)]) for label in (1, 0))
+    if len(np.unique(events)) < FEWEST_TIMES or len(others) < FEWEST_TIMES or min(events[0], others[0]) < 0:
+        return False
+    end = others[-1]
+    if np.median(events) <= 0 or np.mean(events <= end) < AT_THE_END:
+        return False
+    if np.mean(others == end) >= AT_THE_END:
+        return bool(np.mean(events < end) >= EARLY and events[0] < EVEN * end)
+
+    unevenness = np.abs(others / end - (np.arange(len(others)) + 0.5) / len(others)).max()
+    shorter = np.searchsorted(events, others).mean() / len(events)
+    # A measurement that is low in one class is seldom as low in the other. But censoring can come at once,
+    # and a few events come late.
+    first, middle, last = np.quantile(events, [1 - AT_THE_END, 0.5, AT_THE_END])
+    has_early_events = first > 0 and middle < SOON * end and last > TAIL * middle
+    return bool(unevenness < EVEN and shorter >= EARLY and has_early_events and others[0] <= first)
+
+
+def _is_unnamed_time(name: str, values: Floats, outcome: str, y: Floats) -> bool:
+    """Return whether a column is the follow-up time, though its heading alone does not say so."""
+    if is_called(outcome, _CENSORING) and is_called(name, _DURATIONS):
+        return len(np.unique(values[~np.isnan(values)])) >= FEWEST_TIMES
+    return is_censored_time(values, y) or is_censored_time(values, 1 - y)  # 1 may stand for survival
 
 
 def require_prediction_times(outcomes: Outcomes, time_col: str) -> None:
@@ -145,8 +197,8 @@ def _describe_later(later: Suspects, used: Collection[str], origin: str, horizon
         )
 
 
-def _find_leaking_columns(outcomes: Outcomes, encoded: Encoded) -> list[str]:
-    """Return the variables that mark a pure group."""
+def _find_leaking_columns(outcomes: Outcomes, encoded: Encoded, headed: Collection[str]) -> list[str]:
+    """Return the variables that mark a pure group; only the `headed` ones may do so by a threshold."""
     _, first_cases, unit = np.unique(
         outcomes.cases.clusters.astype(str), return_index=True, return_inverse=True
     )
@@ -159,10 +211,14 @@ def _find_leaking_columns(outcomes: Outcomes, encoded: Encoded) -> list[str]:
     if not has_both_classes:
         return []
     variables = np.array([feature.variable for feature in encoded.features], dtype=object)
-    return [name for name in dict.fromkeys(variables) if _marks_pure_group(values[:, variables == name], y)]
+    return [
+        name
+        for name in dict.fromkeys(variables)
+        if _marks_pure_group(values[:, variables == name], y, by_threshold=name in headed)
+    ]
 
 
-def _marks_pure_group(features: Floats, y: Floats) -> bool:
+def _marks_pure_group(features: Floats, y: Floats, *, by_threshold: bool) -> bool:
     """Return whether a variable's features [n, k] mark a pure group of the outcomes [n]."""
     known = ~np.isnan(features[:, 0])
     values = features[known] @ np.arange(1, features.shape[1] + 1)  # a number as it is, a level by its place
@@ -181,7 +237,7 @@ def _marks_pure_group(features: Floats, y: Floats) -> bool:
         return True
 
     # 2. The cases up to each threshold, and those from it on. The levels of a category have no order.
-    if features.shape[1] > 1:
+    if features.shape[1] > 1 or not by_threshold:
         return False
     sizes = np.r_[np.cumsum(sizes_by_value), np.cumsum(sizes_by_value[::-1])].astype(np.float64)
     events = np.r_[np.cumsum(events_by_value), np.cumsum(events_by_value[::-1])].astype(np.float64)

@@ -53,7 +53,7 @@ from ledgerfed.tasks.risk.model.cases.one_table import (
     split_off_attributes,
     with_named_columns,
 )
-from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES, as_range, column_of, decimal
+from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES, as_range, column_of, decimal, is_inflated
 from ledgerfed.tasks.risk.model.data_checks.checks import LEVELS, leading, off_by_a_factor
 from ledgerfed.tasks.risk.model.data_checks.faults import require_no_fault, unanswered
 from ledgerfed.tasks.risk.model.data_checks.follow_up_leakage import (
@@ -224,7 +224,7 @@ def survey(
     # 5. Naming a predictor vouches for it. The settings remember that where it looks like a leak.
     if attributes is not None and (named := options.encoders[attributes].get(NAMED)):
         vouched = {*map(plain, with_named_columns(roles, {"variables": named}).predictors)}
-        later = find_later(outcomes, encoded[attributes])
+        later = find_later(outcomes, encoded[attributes], options.outcome)
         suspects = (*later.times, *later.others, *later.unsure)
         known = [name for name in suspects if plain(name) in vouched]
         encodings = tuple(_with_known(one, known) if one.name == attributes else one for one in encodings)
@@ -459,6 +459,7 @@ def _make_columns(
 
     # Units by hand go first, and then those of the first source in which the feature has any.
     columns: dict[str, Column] = {}
+    inflated: set[str] = set()
     for position, feature in enumerate(modality.features):
         column = by_hand[feature.name]
         if column is not None:
@@ -478,13 +479,18 @@ def _make_columns(
             column = column_of(name, feature, values, plain=options.is_plain, coarse=coarse)
             if column is not None:
                 columns[feature.name] = column
+                if is_inflated(values):
+                    inflated.add(feature.name)
                 break
 
     widened = _widen_narrow_scales(modality, columns)
     if not coarse:
         return widened
     # Of units that come from cases, only the range may be published.
-    return {feature: by_hand[feature] or as_range(column) for feature, column in widened.items()}
+    return {
+        feature: by_hand[feature] or as_range(column, inflated=feature in inflated)
+        for feature, column in widened.items()
+    }
 
 
 def _skip_sources_in_other_units(

@@ -1,6 +1,7 @@
 """Chooses among the columns that the founder's features offer, where these are too many.
 
 Rules:
+- a deviation that is nearly a linear function of its feature is not offered;
 - every variable keeps its level and one measure of its spread;
 - a statistic that repeats an earlier one of its variable is the first to go;
 - the others are added by rank, for all variables at once, while there is room.
@@ -30,6 +31,8 @@ BENT: Final = 2
 """So many of a variable's statistics are offered as deviations too."""
 REDUNDANT: Final = 0.98
 """Two statistics with this correlation say the same."""
+STRAIGHT: Final = 0.995
+"""A deviation with this correlation to its feature adds nothing to it."""
 _SPREADS: Final = ("recent_std", "std")
 _FEWEST_CASES: Final = 30
 """A correlation of fewer cases makes no statistic redundant."""
@@ -91,7 +94,8 @@ def offers_of(
             rank=rank,
             is_redundant=repeats and rank != _FIRST_SPREAD_RANK,  # every variable keeps one spread
         )
-        if has_deviations and len(before) < BENT and feature.scale in (Scale.MEASUREMENT, Scale.SCORE):
+        may_bend = len(before) < BENT and feature.scale in (Scale.MEASUREMENT, Scale.SCORE)
+        if has_deviations and may_bend and not _is_straight(column, values):
             yield Offer(
                 column=replace(column, shape=Shape.DEVIATION),
                 group=(encoding.name, Shape.DEVIATION),
@@ -140,6 +144,15 @@ def within_width(
         return taken, []
     remedy = "choose `variables` or `statistics` to have others"
     return taken, [f"to stay within {most} columns, statistics are left out: {left_out}; {remedy}"]
+
+
+def _is_straight(column: Column, values: Floats) -> bool:
+    """Return whether the deviations of these standardised values follow from them, as with only two."""
+    known = values[~np.isnan(values)]
+    if len(known) < _FEWEST_CASES or not np.ptp(known):
+        return False
+    sizes = np.abs(known - known.mean() if column.coarse else known)  # the totals move a range's centre
+    return len(np.unique(known)) == 2 or bool(abs(np.corrcoef(known, sizes)[0, 1]) > STRAIGHT)
 
 
 def _repeats_statistic(values: Floats, earlier: Floats) -> bool:
