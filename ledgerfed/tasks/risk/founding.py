@@ -87,8 +87,9 @@ def ranges_in_words(basis: RiskBasis, *, summed: int = 0) -> Iterator[str]:
         f"members also learn which features you have {FEWEST_VALUES} or more values of, not all equal; the "
         "names of variables and categories, and whether less than a quarter or more than three quarters of "
         f"your cases are in each category; and which features are skewed ({len(logarithms)}, which enter by "
-        "their logarithm), with the median of each to a factor of two. `units` by hand for every variable "
-        "disclose only the names"
+        "their logarithm), with the median of each to a factor of two; and which mostly have one value, "
+        "with the reach of the others to a factor of two. `units` by hand for every variable disclose only "
+        "the names"
     )
     if basis.points:
         yield (

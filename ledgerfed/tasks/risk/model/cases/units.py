@@ -26,7 +26,7 @@ SKEWED: Final = 1.0
 MOSTLY: Final = 0.6
 """A feature is *inflated* if this share of its values are the same, as with a count that is mostly zero."""
 REACHED: Final = 0.9
-"""This quantile of an inflated feature's other values lies at most two scales from its usual one."""
+"""This quantile of an inflated feature's other values lies within the limit of four scales."""
 LEAST_RELATIVE_SPREAD: Final = 1e-9
 """A spread below this share of the values is an error of rounding."""
 
@@ -90,7 +90,8 @@ def column_of(
     scale = float(winsorised.std())
     distances = np.abs(known - np.median(known))
     if is_inflated(known) and distances.any():
-        scale = max(scale, float(np.quantile(distances[distances > 0], REACHED, method="lower")) / 2)
+        reach = float(np.quantile(distances[distances > 0], REACHED, method="lower"))
+        scale = max(scale, reach / (2 if coarse else 3))  # rounding to a range may halve it
     if scale <= LEAST_RELATIVE_SPREAD * np.abs(winsorised).max():
         return None
     unscaled = Column(modality, feature.name, "0", "1", log_shift)

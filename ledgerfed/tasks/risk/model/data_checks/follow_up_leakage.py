@@ -44,7 +44,7 @@ pure tails, and young patients seldom die."""
 FEWEST_TIMES: Final = 15
 """Events with fewer different values show no marks of censoring; scores such as the GCS have so few."""
 AT_THE_END: Final = 0.95
-"""If follow-up has one end, so many of those without the event reach it, and so many events precede it."""
+"""If follow-up has one end, so many of those without the event reach it."""
 EARLY: Final = 0.85
 """With staggered entry, the times of events are shorter by at least this AUROC."""
 EVEN: Final = 0.25
