@@ -88,8 +88,9 @@ def test_survival_times_with_gaps_give_the_observed_risk_and_are_no_feature(tmp_
 @pytest.mark.slow
 @pytest.mark.parametrize(("time_col", "horizon", "more"), [("ds", "", ["TD"]), ("TD", 180, [])])
 def test_follow_up_columns_are_named_and_baseline_columns_are_not(time_col, horizon, more):
-    _, notes = founded(TRIAL.drop(columns="SITE"), time_col, horizon)
-    line = " ".join(line for line in notes.splitlines() if "known only after the outcome" in line)
+    named = [*BASELINE, *FOLLOW_UP, *more]  # or they are refused
+    _, notes = founded(TRIAL.drop(columns="SITE"), time_col, horizon, predictors=named)
+    line = " ".join(line for line in notes.splitlines() if "as known before the outcome" in line)
     assert {name for name in TRIAL if repr(name) in line} == {*FOLLOW_UP, *more}
 
 
