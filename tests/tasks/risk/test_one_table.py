@@ -216,6 +216,8 @@ def test_sites_with_too_few_events_are_refused_with_the_flag_that_lets_the_comma
         "DIED",
         "--member-col",
         "SITE",
+        "--privacy",
+        "open",
     )
     (refusal,) = called(*line).err.splitlines()
     assert "too few are at 'C', 'D'. Use --privacy secure-sum" in refusal

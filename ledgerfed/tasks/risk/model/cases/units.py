@@ -63,7 +63,7 @@ def column_of(
     A skewed measurement enters by its logarithm, unless the model is `plain` or it has only a few grades.
     The scale has two significant digits, and the centre is rounded to a tenth of it or less. For a `coarse`
     column, the shift of the logarithm is a power of four; `as_range` does the rest. An inflated feature
-    has a scale that is wide enough for its other values, however few they are.
+    has a scale that is wide enough for its other values; if these are few, for a count's first step.
     """
     known = values[~np.isnan(values)]
     if len(known) < FEWEST_VALUES or known.min() == known.max():
@@ -77,12 +77,13 @@ def column_of(
         winsorised = known
 
     log_shift = None
+    is_count = not (known % 1).any()
     is_measured = feature.scale is Scale.MEASUREMENT and len(np.unique(known)) >= FEWEST_VALUES
     may_take_logarithm = is_measured and not plain and winsorised.min() >= 0
     if may_take_logarithm and _measure_skewness(winsorised) > SKEWED:
         # The shift keeps the logarithm of 0 finite. It is published, so it is rounded.
         shift = float(np.median(winsorised[winsorised > 0])) / 10
-        if is_inflated(known) and not (known % 1).any():  # or the step from 0 to 1 would dwarf all others
+        if is_inflated(known) and is_count:  # or the step from 0 to 1 would dwarf all others
             shift = max(shift, 1.0)
         log_shift = decimal(_round_to_power_of_four(shift)) if coarse else f"{shift:.1g}"
         winsorised, known = (np.log(np.maximum(x, 0) + float(log_shift)) for x in (winsorised, known))
@@ -90,7 +91,11 @@ def column_of(
     scale = float(winsorised.std())
     distances = np.abs(known - np.median(known))
     if is_inflated(known) and distances.any():
-        reach = float(np.quantile(distances[distances > 0], REACHED, method="lower"))
+        others = distances[distances > 0]
+        if len(others) >= FEWEST_VALUES:
+            reach = float(np.quantile(others, REACHED, method="lower"))
+        else:  # the scale would tell a single subject's value
+            reach = float(is_count)
         scale = max(scale, reach / (2 if coarse else 3))  # rounding to a range may halve it
     if scale <= LEAST_RELATIVE_SPREAD * np.abs(winsorised).max():
         return None
