@@ -25,9 +25,11 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
+from ledgerfed.data.modalities.patients.likely_roles import BAD, GOOD
 from ledgerfed.data.modalities.reading.column_proposal import FEW_NUMBERS
 from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.layout.headings import is_called
 from ledgerfed.data.tables.layout.keys import distinct
 from ledgerfed.data.tables.values.answers import answers_of
 from ledgerfed.errors import InvalidValueError
@@ -268,6 +270,7 @@ def _guess_levels(column: Column) -> dict[str, Any]:
             f"{_quote_some(column.values)}, and a category has at most {MAX_LEVELS}; merge them, or if they "
             "are numbers, use them as such"
         )
+    _require_one_spelling(column)
     # A node reads values with the same label as one level, which is spelled as the first of them.
     spelling_by_label: dict[str, str] = {}
     for value in column.values:
@@ -345,7 +348,7 @@ def _require_events(column: Column) -> None:
     if len(answers_of(texts)) == len(texts):
         return
     if len(column.values) == 2:
-        example = {column.name: {"levels": column.values}}
+        example = {column.name: {"levels": _order_by_event(column.values)}}
         remedy = f"name both with the event second, as in columns={example}"
     else:
         remedy = "make a column that is 1 for the event and else 0"
@@ -353,6 +356,30 @@ def _require_events(column: Column) -> None:
         f"the column {column.name!r} holds {_quote_some(column.values)}, which does not say what the event "
         f"is; {remedy}"
     )
+
+
+def _order_by_event(values: list[Any]) -> list[Any]:
+    """Return two values with the event second if their words say which it is, and otherwise placeholders."""
+    for no_event, event in (values, values[::-1]):
+        if is_called(str(no_event), GOOD) and is_called(str(event), BAD):
+            return [no_event, event]
+    return ["NO_EVENT", "EVENT"]
+
+
+def _require_one_spelling(column: Column) -> None:
+    """Raise InvalidValueError if levels are written both in full and by their initials."""
+    texts = {str(value).strip().casefold(): value for value in column.values}
+    words = {text[0]: text for text in texts if len(text) > 1 and text.isalpha()}
+    doubled = [text for text in texts if text in words]
+    are_all_doubled = len(doubled) > 1 and len(texts) == 2 * len(doubled)
+    for letter in doubled:
+        if are_all_doubled or words[letter] in ("male", "female", "yes", "no"):
+            short, long = texts[letter], texts[words[letter]]
+            raise InvalidValueError(
+                f"the column {column.name!r} has both {short!r} and {long!r}; spell each level in one way, "
+                f'as with the column setting values = {{{short} = "{long}"}}, or if they differ, list the '
+                "column's levels"
+            )
 
 
 def _sort_values(series: nw.Series[Any], values: list[Any]) -> list[Any]:

@@ -22,6 +22,7 @@ import numpy as np
 from ledgerfed.data.modalities.durations import DAY
 from ledgerfed.data.modalities.encoder import Clock
 from ledgerfed.data.modalities.reading.clocks import read_clock
+from ledgerfed.data.modalities.reading.field_codes import FIELD_CODES
 from ledgerfed.data.modalities.reading.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.modalities.reading.other_names import as_missing
 from ledgerfed.data.modalities.table_encoders.cells import MARKS, NO_LEVEL, Cells, read_cells
@@ -228,13 +229,20 @@ def _read_numbers(column: SiteColumn, cells: Cells) -> tuple[Floats, list[str]]:
     low, high = range_as_floats(column.variable)
     outside = (values < low) | (values > high)
     if outside.any():
-        first_outside = values[outside.argmax()]
-        remedy = _CORRECT
-        if is_code(CODES, first_outside).any() and np.isfinite(first_outside):
-            remedy = "if it stands for a missing value, empty the cell; else correct it, or"
+        remedy = _suggest_remedy(values[outside.argmax()])
         problem = f"is outside the range {written_range(column.variable)}"
         _refuse(column, outside, problem, f"{remedy} make the plan with a wider range", _range_error(column))
     return values, notes
+
+
+def _suggest_remedy(number: float) -> str:
+    """Return the beginning of the remedy for a number that the codebook does not allow."""
+    if not np.isfinite(number) or not (is_code(CODES, number).any() or number in FIELD_CODES):
+        return _CORRECT
+    return (
+        f"if it stands for a missing value, empty the cell or write the column setting missing = "
+        f"[{label(number)}]; else correct it, or"
+    )
 
 
 def _read_spelled_numbers(column: SiteColumn, cells: Cells) -> tuple[Floats, list[str]]:
@@ -314,7 +322,7 @@ def _read_levels(column: SiteColumn, cells: Cells) -> tuple[Floats, list[str]]:
             continue
         says_unknown = text in answers and isnan(answers[text])
         if not _is_missing(text, levels) and not says_unknown:
-            remedy = f"{_CORRECT} make the plan with this level"
+            remedy = f"{_suggest_remedy(number)} make the plan with this level"
             _refuse(column, codes == code, f"is none of the levels {listed(levels)}", remedy)
 
     # 3. Note the texts that were not read as they stand, and the levels without a row.

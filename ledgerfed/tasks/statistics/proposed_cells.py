@@ -7,7 +7,10 @@ Rules:
    other values to tell it by.
 3. It is a value if the plan names it, as a level or as an end of the range.
 4. Inside the range it may be a rare value. There a site's confirmed codebook decides. Without one, it is
-   missing if it repeats beside many values, and refused otherwise.
+   missing if it repeats beside many values, and refused otherwise. A short code such as 9 or 99 is never
+   missing there, since one site's gap would part it from the others: it is refused if it fills 3 rows beside
+   many values, and a value otherwise.
+5. A number that may be a code or a value is refused, unless the column has a range or levels.
 """
 
 from __future__ import annotations
@@ -17,7 +20,12 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.reading.column_proposal import FEWEST_BESIDE_CODE, propose_column
+from ledgerfed.data.modalities.reading.column_proposal import (
+    FEWEST_BESIDE_CODE,
+    propose_codes,
+    propose_column,
+)
+from ledgerfed.data.modalities.reading.field_codes import FIELD_CODES, lies_far
 from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.series.arrays import Floats
@@ -31,22 +39,32 @@ if TYPE_CHECKING:
 
 _MANY_VALUES: Final = 30
 """Fewer values can all lie far from a real 999 or -1 by chance."""
+_SHORT_CODES: Final = FIELD_CODES[(FIELD_CODES > 0) & (FIELD_CODES < 100)]
+_HEAPED: Final = 3
 
 
 def as_proposed(
     cells: pd.Series, entry: object, place: str, *, is_confirmed: bool = False
 ) -> tuple[pd.Series, list[str]]:
-    """Return a column, the same object if nothing changes, and notes; InvalidValueError: by rule 4.
+    """Return a column, the same object if nothing changes, and notes; InvalidValueError: by rule 4 or 5.
 
     `entry` is its part of `[columns]`. It `is_confirmed` if a codebook has taken out its missing codes.
     """
     levels, ends = _list_named(entry, "levels"), np.array([*map(number_of, _list_named(entry, "range"))])
     read = read_cells(cells)
     far = [] if read.labelled else _find_far_codes(read.numbers, np.array([*ends, *map(number_of, levels)]))
+    proposed, doubtful = propose_codes(read.numbers)
+    if doubtful and not (levels or len(ends) or read.labelled or cells.dtype == "category"):
+        codes_text = ", ".join(map(label, doubtful))
+        raise InvalidValueError(
+            f"{place}: {codes_text} may be a value or a code for a missing one; if it is a value, give the "
+            f"column a range or levels that hold it; if not, empty those cells, or write the column setting "
+            f"missing = [{codes_text}]"
+        )
 
     # 1. Find which of the different texts seem missing. Of numbers, only the codes need a text.
     if read.codes is None or read.texts is None or read.limits is None:
-        found = sorted({*codes_among(read.numbers, FEWEST_BESIDE_CODE), *far})
+        found = sorted({*proposed, *far})
         if not found:
             return cells, []
         texts, missing = [*map(label, found), "a number"], {*map(label, found)}
@@ -69,6 +87,9 @@ def as_proposed(
         others = np.count_nonzero(~np.isnan(read.numbers)) - len(numbers)
         if is_code(ends, numbers[0]).any() or (is_inside and is_confirmed):
             as_values[at] = True
+        elif is_inside and numbers[0] in _SHORT_CODES:
+            if len(numbers) >= _HEAPED and others >= _MANY_VALUES:
+                raise _ambiguous(text, str(cells.name), place)
         elif is_inside and (len(numbers) == 1 or others < _MANY_VALUES):
             raise _ambiguous(text, str(cells.name), place)
         else:
@@ -104,7 +125,8 @@ def _find_far_codes(numbers: Floats, allowed: Floats) -> list[float]:
     outside = numbers[(numbers < allowed.min()) | (numbers > allowed.max())]
     possible = np.linspace(allowed.min(), allowed.max(), _MANY_VALUES)
     present = (float(code) for code in CODES if is_code(outside, code).any())
-    return [code for code in present if codes_among(np.append(possible, code), FEWEST_BESIDE_CODE)]
+    far = [code for code in present if codes_among(np.append(possible, code), FEWEST_BESIDE_CODE)]
+    return far + [code for code in np.intersect1d(outside, FIELD_CODES).tolist() if lies_far(code, allowed)]
 
 
 def _ambiguous(code: str, column: str, place: str) -> InvalidValueError:

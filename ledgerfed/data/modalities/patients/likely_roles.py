@@ -44,11 +44,11 @@ _BASELINE: Final = (
     r"age\w*|sexo?|gender|male|female|geschlecht|race|marital|married|smok\w*|treat\w*|trt\w*|rx|arm"
 )
 _DEAD: Final = r"dead|died|death|deceased|expired|failed|(machine )?failure|broken"
-_BAD: Final = (
+BAD: Final = (
     r"dead|died|death|deceased|expired|fail\w*|fault\w*|broken|malignant|pos(itive)?|presen(t|ce)|poor|bad|"
     r"sick|ill|event|relapse\w?|recurr\w*|abnormal|impaired"
 )
-_GOOD: Final = (
+GOOD: Final = (
     r"(no|not|non) .*|no|none|alive|living|lived?|surviv\w*|censored|benign|neg(ative)?|absen(t|ce)|good|"
     r"healthy|normal|ok|recover\w*"
 )
@@ -152,10 +152,10 @@ class LikelyRoles:
         affirmed = [
             v for v, negation in zip(values, negations, strict=True) if negation in map(words_of, values)
         ]
-        if len(values) == 2 and affirmed and not is_called(affirmed[0], _GOOD):  # such as cad and no cad
+        if len(values) == 2 and affirmed and not is_called(affirmed[0], GOOD):  # such as cad and no cad
             return affirmed
-        good = [value for value in values if is_called(value, _GOOD)]
-        bad = [value for value in values if value not in good and has_word(value, _BAD)]
+        good = [value for value in values if is_called(value, GOOD)]
+        bad = [value for value in values if value not in good and has_word(value, BAD)]
         return bad if bad and good and len(bad) + len(good) == len(values) else None
 
     def answering(self, outcome: str, answer: int) -> list[str]:

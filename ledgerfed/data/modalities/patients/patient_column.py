@@ -7,7 +7,11 @@ It is found by the first of these rules that applies:
 4. the way in which rows nest, under any heading but that of a time or a place. A *visit* is a column that
    never repeats within a group of rows, where chance would often repeat it. The groups are patients if
    - they are the first column, and the second is their visit; or
-   - another column is constant in each, and they have a visit or are blocks of one size;
+   - another column is constant in each, and they have a visit or are blocks of one size; or
+   - they have two *traits*, such as age and sex. A trait is constant in each group far beyond chance, and
+     does not follow from the size of the group's number, as an age class does from an age; or
+   - they are all of one size, and have a visit that is headed as one, such as `Days`.
+   The last two ways do not depend on the order of the rows, and leave out families and classes;
 5. a heading of rule 3 anywhere else. That is only a hint, since `PT` is also a laboratory value.
 
 Rules 3 to 5 look only for repeats.
@@ -54,9 +58,15 @@ _CHANCE_REPEATS: Final = 14
 """Where chance would give so many repeats, it gives none once in a million tables."""
 _ONE_SIZE: Final = 0.8
 """The share of the blocks that must be equally long; some patients miss a visit."""
+_CHANCE: Final = 1e-6
+_FEWEST_TRAITS: Final = 2
+_FEWEST_TURNS: Final = 4
+"""Along the sorted ids, a trait goes back so often to a value that it had before."""
 _NO_PATIENT: Final = (
     "age|sample|country|state|province|region|county|district|city|school|site|cent(re|er)|hospital|clinic"
 )
+_OF_SEVERAL: Final = r"family|fam(id)?|household|hh(id)?|class(room)?"
+_VISITS: Final = r"visit\w*|occasion|session|wave|period|days?|weeks?|months?|time(point)?"
 
 
 class Evidence(Enum):
@@ -147,6 +157,7 @@ def _find_nesting(frame: pd.DataFrame, member: str | None) -> Iterator[str]:
     kinds = {name: pd.api.types.infer_dtype(frame[name]) for name in names}
     names = [name for name in names if not kinds[name].startswith("mixed")]  # such as lists
     columns: dict[str, Codes] = {}
+    unordered: dict[str, int] = {}
     for name in names:
         if role_of(name) is not None or has_word(name, _NO_PATIENT) or not may_be_ids(frame[name]):
             continue
@@ -163,6 +174,46 @@ def _find_nesting(frame: pd.DataFrame, member: str | None) -> Iterator[str]:
         members = np.zeros_like(own) if member is None else value_codes(frame[member])
         if leads_visits or (_has_constant(others, groups, members) and _are_visits(others, groups)):
             yield name
+        elif has_word(name, _OF_SEVERAL):
+            continue
+        elif _has_traits(frame[name], others, groups, members) or _is_balanced(others, groups):
+            unordered[name] = _count(groups)
+    # A baseline value nests rows nearly as well as the ids do, but some patients share it.
+    yield from sorted(unordered, key=lambda name: -unordered[name])
+
+
+def is_constant_within(patient: Codes, codes: Codes, strata: Codes) -> bool:
+    """Return whether each patient has one value, which a shuffle within the strata would hardly ever give."""
+    patient, strata, codes = patient[codes >= 0], strata[codes >= 0], codes[codes >= 0]
+    first = np.unique(patient, return_index=True)[1]
+    if not len(first) or int(combined([patient, codes]).max()) + 1 > len(first):
+        return False
+    cells = combined([strata, codes])
+    shares = np.bincount(cells)[cells] / np.bincount(strata)[strata]
+    return bool(np.log(np.delete(shares, first)).sum() < np.log(_CHANCE))
+
+
+def _has_traits(ids: pd.Series, columns: Mapping[str, Codes], groups: Codes, members: Codes) -> bool:
+    first_rows = np.unique(groups, return_index=True)[1]
+    first_row = first_rows[groups]
+    constant = [values for values in columns.values() if (values == values[first_row]).all()]
+    if len(constant) < _FEWEST_TRAITS:
+        return False
+    sizes = ids.iloc[first_rows].to_numpy(str if ids.dtype.kind == "O" else np.float64, na_value=np.nan)
+    by_size = first_rows[np.argsort(sizes, kind="stable")]
+    traits = 0
+    for values in constant:
+        turns = np.count_nonzero(np.diff(values[by_size])) + 1 - len(np.unique(values))
+        traits += int(turns >= _FEWEST_TURNS and is_constant_within(groups, values - 1, members + 1))
+    return traits >= _FEWEST_TRAITS
+
+
+def _is_balanced(columns: Mapping[str, Codes], groups: Codes) -> bool:
+    sizes = np.bincount(groups)
+    if sizes.min() < sizes.max():
+        return False
+    visits = (values for name, values in columns.items() if has_word(name, _VISITS))
+    return any(_is_visit(values, groups) for values in visits if len(np.unique(values)) == sizes[0])
 
 
 def _are_visits(columns: Mapping[str, Codes], groups: Codes) -> bool:
@@ -173,7 +224,7 @@ def _is_visit(values: Codes, groups: Codes) -> bool:
     sizes, shares = np.bincount(groups), np.bincount(values) / len(values)
     chance_of_repeat = (shares**2).sum() - 1 / len(values)
     by_chance = chance_of_repeat * (sizes * (sizes - 1) / 2).sum()
-    are_few = _count(values) <= len(sizes) / 2 or _is_in_blocks(groups)
+    are_few = _count(values) <= max(len(sizes) / 2, sizes.min() + 1) or _is_in_blocks(groups)
     return are_few and by_chance >= _CHANCE_REPEATS and _count(combined([groups, values])) == len(values)
 
 

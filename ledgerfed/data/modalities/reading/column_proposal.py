@@ -5,9 +5,9 @@ cell (`cells`), without it.
 
 Rules:
 1. Missing are NA, dots, marks such as ?, and usual codes far from the other numbers, such as 999
-   (`missing_codes`). So are rare words among numbers (`missing_words`). Beside a +, a dash is a result,
-   and among the codes of states, ND is one. Among grades with an open end, a word in 5 rows is an answer,
-   such as "never", unless it is an abbreviation or says "unknown".
+   (`missing_codes`) or a 9 beside 0 and 1 (`field_codes`). So are rare words among numbers (`missing_words`).
+   Beside a +, a dash is a result, and among the codes of states, ND is one. Among grades with an open end, a
+   word in 5 rows is an answer, such as "never", unless it is an abbreviation or says "unknown".
 2. Value labels and a column that is typed as a category are one. Labelled codes are never missing here.
 3. Whole numbers up to 12 with an open end are ordered levels: 0, 1, 2, 3+. A split such as 0 and >0 is not.
 4. Other texts are a category if:
@@ -30,8 +30,10 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.modalities.reading.field_codes import find_field_codes
 from ledgerfed.data.modalities.reading.labels import Codes, label
 from ledgerfed.data.modalities.table_encoders.cells import MARKS, NO_LEVEL, OPEN_END, Cells, with_open_ends
+from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.formats.value_labels import says_unknown
 from ledgerfed.data.tables.values.missing_codes import codes_among, is_code
 
@@ -65,12 +67,14 @@ class ColumnProposal:
         levels: the spellings of each level, by its name; none for numbers, unless they are few.
         codes: the numbers that stand for a missing value.
         missing: these as text, and the words that do.
+        doubtful: the numbers that may be codes or values; the proposal has them as values.
     """
 
     kind: Holds
     levels: Mapping[str, tuple[str, ...]]
     codes: tuple[float, ...]
     missing: tuple[str, ...]
+    doubtful: tuple[float, ...]
 
 
 def propose_column(
@@ -79,7 +83,7 @@ def propose_column(
     """Return the proposal for some rows of a column; it `is_category` if its type says so."""
     cells = with_open_ends(cells)
     numbers = cells.numbers[rows]
-    codes = () if cells.labelled else tuple(codes_among(numbers, FEWEST_BESIDE_CODE))
+    codes, doubtful = map(tuple, ([], []) if cells.labelled else propose_codes(numbers))
     is_value = ~np.isnan(numbers)
     for code in codes:
         is_value &= ~is_code(numbers, code)
@@ -92,7 +96,7 @@ def propose_column(
         kind = Holds.CATEGORY if is_category else Holds.NUMBERS
         has_levels = is_category or len(different) <= FEW_NUMBERS
         return ColumnProposal(
-            kind, _merge_spellings(map(label, different)) if has_levels else {}, codes, (*missing,)
+            kind, _merge_spellings(map(label, different)) if has_levels else {}, codes, (*missing,), doubtful
         )
 
     # Rule 1. Each mask has an entry for each of the different texts.
@@ -140,7 +144,18 @@ def propose_column(
     if kind is Holds.NUMBERS and not is_counted:
         levels = {}
     missing += texts[is_used & ~is_kept].tolist()
-    return ColumnProposal(kind, levels, codes, tuple(dict.fromkeys(missing)))
+    return ColumnProposal(kind, levels, codes, tuple(dict.fromkeys(missing)), doubtful)
+
+
+def propose_codes(numbers: Floats) -> tuple[list[float], list[float]]:
+    """Return a column's codes for a missing value, ascending; and the numbers that may be codes or values."""
+    codes = codes_among(numbers, FEWEST_BESIDE_CODE)
+    for code in codes:
+        numbers = numbers[~is_code(numbers, code)]
+    of_field, doubtful = find_field_codes(numbers)
+    if of_field:  # a 998 hides a 999 from the first search
+        codes += codes_among(numbers[~np.isin(numbers, of_field)], FEWEST_BESIDE_CODE)
+    return sorted([*codes, *of_field]), doubtful
 
 
 def _says_missing(word: str) -> bool:

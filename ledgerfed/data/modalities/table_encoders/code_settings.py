@@ -23,6 +23,7 @@ from ledgerfed.data.modalities.table_encoders.variables import Variable, Variabl
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.values.missing_codes import CODES, codes_among, is_code
 from ledgerfed.display.notes import Note, Weight, weight_of_loss
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import BOUNDS
 
 CODES_AS_VALUES: Final = "codes used as values"
@@ -32,7 +33,8 @@ def pin_codes(found: Variables, numbers: Sequence[str], options: Options) -> dic
     """Return the setting for the variables `numbers`; nothing if there is no code, as in earlier releases.
 
     Raises:
-        InvalidValueError: the chosen setting is malformed, or names another variable.
+        InvalidValueError: the chosen setting is malformed, or names another variable; or it does not decide
+            on a number that may be a code or a value.
     """
     chosen = chosen_codes(options)
     if strangers := [name for name in chosen if name not in numbers]:
@@ -40,8 +42,18 @@ def pin_codes(found: Variables, numbers: Sequence[str], options: Options) -> dic
     pinned = dict(chosen)
     for name in numbers:
         variable = None if name in chosen else found.find(name)
-        if variable is not None and (codes := [*variable.proposal().codes]):
-            pinned[name] = codes
+        if variable is None:
+            continue
+        proposal = variable.proposal()
+        if proposal.doubtful:
+            codes = ", ".join(map(label, sorted([*proposal.codes, *proposal.doubtful])))
+            raise InvalidValueError(
+                f"{variable.table.origin}, {name!r}: {label(proposal.doubtful[0])} may be a value or a code "
+                f"for a missing one; give the setting missing = {{{toml_key(name)} = [{codes}]}}, or "
+                "without it in the list if it is a value"
+            )
+        if proposal.codes:
+            pinned[name] = [*proposal.codes]
     return {"missing": {name: [*map(label, codes)] for name, codes in pinned.items()}} if pinned else {}
 
 
