@@ -39,7 +39,7 @@ def test_no_hundred_per_cent_stands_beside_a_redacted_cell():
 
 
 def test_a_large_curve_with_a_thin_tail_says_up_to_when_rounding_hardly_matters():
-    rng, rows = np.random.default_rng(0), cohort(2, 2000)
+    rng, rows = np.random.default_rng(0), cohort(2, 2000).drop(columns="start")
     rows = rows.assign(days=rng.exponential(100, len(rows)).round(), dead=rng.binomial(1, 0.2, len(rows)))
     exact = study_of(rows, columns={"days": {"range": [0, 2000]}}).kaplan_meier("days", "dead")
     released = exact.release()

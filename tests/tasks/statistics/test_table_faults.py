@@ -32,7 +32,7 @@ def table():
 @pytest.fixture
 def at_site(tmp_path):
     def read(rows, columns, analysis=None, **controls):
-        pd.DataFrame(rows).to_csv(tmp_path / "s.csv", index=False)
+        pd.DataFrame(rows).assign(ward="a").to_csv(tmp_path / "s.csv", index=False)
         plan = make_plan([analysis or {"kind": "describe", "columns": [*columns]}], columns, **controls)
         return read_rows(Source(str(tmp_path / "s.csv")), plan)
 
@@ -118,6 +118,11 @@ def test_an_event_that_says_there_was_none_is_refused(table, heading):
         lf.simulate_statistics(table, "site").cox("stop ~ age", event=heading)
     study = lf.simulate_statistics(table, "site", columns={"had_event": f"{heading} == 0"})
     assert study.cox("stop ~ age", event="had_event").nobs == 120
+
+
+def test_ages_at_exit_do_not_say_what_cens_means(table):
+    late = table.assign(cens=1 * (table.stop > 400), entry=table.stop // 2)
+    assert lf.simulate_statistics(late, "site").cox("stop ~ age", event="cens", entry="entry").nobs == 120
 
 
 def test_initials_beside_their_words_are_refused(table):

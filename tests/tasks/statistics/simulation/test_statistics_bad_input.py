@@ -57,7 +57,10 @@ MISTAKES = [
     ),
     (lambda: study_of().glm("dead ~ age", family="logit"), "or \"poisson\", got 'logit'"),
     (lambda: study_of().glm("sex ~ age"), "'female', 'male', where the analysis needs numbers; convert"),
-    (lambda: logistic(having(dead=ROWS.dead + 1)), "as in columns={'dead': {'levels': [1, 2]}}"),
+    (
+        lambda: logistic(having(dead=ROWS.dead + 1)),
+        "as in columns={'dead': {'levels': ['NO_EVENT', 'EVENT']}}",
+    ),
     (lambda: logistic(having(dead=ROWS.stage)), "holds 1, 2, 3, which does not say what the event is; make"),
     (lambda: logistic(study_of(), "np.log(visits)"), "use np.log1p"),
     (lambda: logistic(study_of(), "__import__('os')"), "cannot have '__import__'"),
