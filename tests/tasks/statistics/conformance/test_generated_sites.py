@@ -74,6 +74,8 @@ def complete(rows, *formulas):
 
 
 def require_agreement(case, rows, answer):
+    if not case.arguments.get("entry"):  # otherwise the table is refused for its delayed entry
+        rows = rows.drop(columns="entry", errors="ignore")
     for twin in case.twins():
         missed = misses(twin, rows, answer)
         assert not missed, "\n".join([twin.label, *missed[:20]])
