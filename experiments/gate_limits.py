@@ -93,7 +93,7 @@ def _train(scenario: DemoScenario, rng: np.random.Generator) -> tuple[list[Prepa
 
 def _draw(scenario: DemoScenario, rng: np.random.Generator) -> list[Panel]:
     panels = _PANELS[scenario.name]()
-    chosen = [panels[i] for i in rng.permutation(len(panels))[:NODES]]
+    chosen = [panels[i] for i in rng.permutation(len(panels))[:NODES].tolist()]
     if scenario is not TRANSIT:
         return chosen
     stop = len(panels[0]) - int(rng.integers(FIRST_BACK, LAST_BACK))

@@ -77,7 +77,7 @@ def counts(rng: Generator) -> Floats:
     n = 400
     weekend = np.arange(n) % 7 >= 5
     mean = rng.uniform(1.5, 25) * np.exp(0.2 * noise(rng, n, 0.9) - rng.uniform(0, 0.6) * weekend)
-    return rng.poisson(mean * rng.gamma(8, 1 / 8, n)).astype(np.float64)
+    return np.asarray(rng.poisson(mean * rng.gamma(8, 1 / 8, n)).astype(np.float64))
 
 
 def uneven(rng: Generator, noises: Sequence[float]) -> Floats:
@@ -174,7 +174,9 @@ def panels(
 
 
 def _some(found: Sequence[Panel], rng: Generator, members: int) -> list[Panel]:
-    return [until(replace(found[i], modalities=()), 1) for i in rng.permutation(len(found))[:members]]
+    return [
+        until(replace(found[i], modalities=()), 1) for i in rng.permutation(len(found))[:members].tolist()
+    ]
 
 
 def stations(rng: Generator, members: int) -> list[Panel]:

@@ -217,7 +217,7 @@ def told_apart(people: Sequence[Person], crowd: int, base: GlobalModel, rng: np.
     outside: list[float] = []
     for _ in range(60):
         chosen = rng.permutation(len(people))[: crowd + 1]
-        group = dequantise(sent([people[i] for i in chosen[:-1]], base)).precision()
+        group = dequantise(sent([people[i] for i in chosen[:-1].tolist()], base)).precision()
         half = np.linalg.inv(np.linalg.cholesky(group))
         for place, found in ((chosen[0], inside), (chosen[-1], outside)):
             found.append(float(np.linalg.eigvalsh(half @ each[place] @ half.T)[-1]))
@@ -292,7 +292,7 @@ def read_in_rounds(people: Sequence[Person], rng: np.random.Generator) -> tuple[
     the mean of the hours that a validator with one patient holds out, from its scores and from blurred ones;
     then the standard deviation of these scores.
     """
-    chosen = [people[i] for i in rng.permutation(len(people))[: CROWD * (MEMBERS + 1)]]
+    chosen = [people[i] for i in rng.permutation(len(people))[: CROWD * (MEMBERS + 1)].tolist()]
     *wards, new = (chosen[CROWD * i : CROWD * (i + 1)] for i in range(MEMBERS + 1))
     heard = overheard(wards, listened_to=0)
     last = products(sent(wards[0], heard.bases[ROUNDS - 1]))

@@ -84,7 +84,7 @@ def _make(wheel: bytes) -> tuple[Arrays, list[str]]:
 
 def _scaled(columns: Any) -> np.ndarray[Any, Any]:
     values = columns.to_numpy(np.float64)
-    return np.where(np.isnan(values), MISSING, np.rint(values * SCALE)).astype(np.int32)
+    return np.asarray(np.where(np.isnan(values), MISSING, np.rint(values * SCALE)).astype(np.int32))
 
 
 if __name__ == "__main__":

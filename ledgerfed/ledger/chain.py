@@ -58,11 +58,11 @@ def read_header(rpc: JsonRpc, block: int | bytes) -> BlockHeader:
 
 def read_block(rpc: JsonRpc, block: int | bytes | str) -> dict[str, Any] | None:
     """Return the JSON object of a block by number, hash or tag; None if the endpoint has none."""
-    answer: dict[str, Any] | None
     if isinstance(block, bytes):
-        answer = rpc.call("eth_getBlockByHash", to_hex(block), False)
+        method, name = "eth_getBlockByHash", to_hex(block)
     else:
-        answer = rpc.call("eth_getBlockByNumber", block if isinstance(block, str) else hex(block), False)
+        method, name = "eth_getBlockByNumber", block if isinstance(block, str) else hex(block)
+    answer: dict[str, Any] | None = rpc.call(method, name, False)
     return answer
 
 

@@ -36,7 +36,7 @@ def get_network(desk: DeskOf, federation: FederationId) -> Response:
         newest_epoch = len(view.state.epochs) - 1  # an epoch is a run of rounds with the same configuration
         design = design_of(view, newest_epoch)
         pinned = design.basis.pinned and to_hex(design.basis.pinned)  # the hash of frozen weights, if any
-        network = Network(**design.document() | {"pinned": pinned})
+        network = Network.model_validate(design.document() | {"pinned": pinned})
         finish = None
         if (ended := training_finish(view)) is not None:
             finish = NetworkFinish(round=ended.round, best_round=ended.best_round, reason=ended.words)

@@ -175,4 +175,4 @@ def _present_withheld(term: Term) -> WithheldTerm:
 
 
 def _present_validation(view: View, reported: dict[str, Any]) -> Validation:
-    return Validation(**reported | {"members": [*map(view.named, reported["members"])]})
+    return Validation.model_validate(reported | {"members": [*map(view.named, reported["members"])]})

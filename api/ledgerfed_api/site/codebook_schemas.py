@@ -38,7 +38,7 @@ class ListedEntry(Schema):
     def of(cls, entry: Entry) -> Self:
         """Return what an entry lists."""
         fields = {name: getattr(entry, name) for name in cls.model_fields}
-        return cls(**fields | {"kind": entry.kind.value})
+        return cls.model_validate(fields | {"kind": entry.kind.value})
 
 
 class OwnEntry(BaseModel):

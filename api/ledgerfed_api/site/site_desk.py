@@ -223,7 +223,7 @@ class SiteDesk:
             fits=review.problem is None,
             problem=review.problem and self._with_names(plain_of(review.problem)),
             columns=[
-                schemas.ColumnCounts(**asdict(count) | {"levels": dict(count.levels)})
+                schemas.ColumnCounts.model_validate(asdict(count) | {"levels": dict(count.levels)})
                 for count in review.columns
             ],
             notes=[*dict.fromkeys(map(self._with_names, notes))],

@@ -210,7 +210,7 @@ def _unmatched(table: ModalityTable, cases: Cases) -> Iterator[str]:
     if strangers.any():
         rows, example = counted(int(strangers.sum()), "row"), table.units[strangers.argmax()]
         text = f"{table.origin}: left out {rows} whose ids have no case, such as {example!r}"
-        yield Note(text, "ids without a case", weight_of_loss(strangers.sum(), len(strangers)))
+        yield Note(text, "ids without a case", weight_of_loss(int(strangers.sum()), len(strangers)))
 
 
 def _timing(table: ModalityTable, cases: Cases, found: Encoded) -> Iterator[str]:

@@ -131,7 +131,7 @@ def sha256_of(file: Path) -> str:
 
 def _digest(file: Path, begun: Any) -> str:
     with file.open("rb") as data:
-        return hashlib.file_digest(data, lambda: begun).hexdigest()
+        return str(hashlib.file_digest(data, lambda: begun).hexdigest())
 
 
 def _verify(etag: str, check: Check | None, file: Path) -> None:

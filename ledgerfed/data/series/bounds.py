@@ -36,6 +36,6 @@ def bounds(values: Floats) -> tuple[float, float]:
         return bool(count >= max(_FEWEST, _PILED * beside) and occasions >= _OCCASIONS)
 
     low, high = float(levels[0]), float(levels[-1])
-    below = stands(low, counts[0], counts[1 : 1 + _NEXT].max(), whole=False)
-    above = stands(high, counts[-1], counts[-1 - _NEXT : -1].max(), whole=high in WHOLES)
+    below = stands(low, counts[0], int(counts[1 : 1 + _NEXT].max()), whole=False)
+    above = stands(high, counts[-1], int(counts[-1 - _NEXT : -1].max()), whole=high in WHOLES)
     return low if below else -np.inf, high if above else np.inf

@@ -49,7 +49,9 @@ class Zone:
     def ahead(self, instants: Times) -> Integers:
         """Return how many seconds the clock is ahead of UTC at each instant, int64 [n]."""
         if not self.name:
-            return np.array(self.offsets)[np.searchsorted(self.changes, instants.astype(np.int64), "right")]
+            return np.asarray(
+                np.array(self.offsets)[np.searchsorted(self.changes, instants.astype(np.int64), "right")]
+            )
         import pandas as pd
 
         local = pd.DatetimeIndex(instants, tz=UTC).tz_convert(ZoneInfo(self.name)).tz_localize(None)
@@ -63,7 +65,9 @@ class Zone:
         """Return the instant of each wall time: the later of two, and for a skipped one that before it."""
         after = walls - self.ahead(walls + ONE_DAY) * ONE_SECOND
         before = walls - self.ahead(walls - ONE_DAY) * ONE_SECOND
-        return np.where((self.walls(after) != walls) & (self.walls(before) == walls), before, after)
+        return np.asarray(
+            np.where((self.walls(after) != walls) & (self.walls(before) == walls), before, after)
+        )
 
     def occurrences(self, walls: Times) -> Times:
         """Return all instants at which the clock shows one of these times, in order."""

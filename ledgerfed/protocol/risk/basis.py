@@ -133,7 +133,9 @@ class Column(Record):
     def from_document(cls, document: object) -> Column:
         """Read the JSON object; InvalidValueError: it is malformed."""
         is_coarse = isinstance(document, dict) and document.get("coarse") is True
-        absent = unset(document, ("point", "rule")) | ({} if is_coarse else {"coarse": False})
+        absent = unset(document, ("point", "rule"))
+        if not is_coarse:
+            absent["coarse"] = False
         return cls.completed(document, **absent)
 
     @property

@@ -162,7 +162,7 @@ def own_notes(defences: Defences, node: int | None, cases: int, hidden: Counts, 
     for all_counts, verb, cause in ((hidden, "masks", too_rare), (cut, "cuts", too_extreme)):
         counts = _in_used_columns(defences, all_counts)
         if counts.any():
-            values, columns = _pluralize(counts.sum(), "value"), _list_columns_by_count(defences, counts)
+            values, columns = _pluralize(int(counts.sum()), "value"), _list_columns_by_count(defences, counts)
             yield compose("this member {} {} of {}, {}", verb, values, columns, cause)
 
 
@@ -448,7 +448,7 @@ def _note_masking(defences: Defences) -> Iterator[str]:
             "{}: {}{} of {}. That is at most a tenth of a column's cases, so the odds ratios are still given",
             lead,
             "" if facts.is_exact else "at most ",
-            _pluralize(facts.hidden[is_slightly_masked].sum(), "value"),
+            _pluralize(int(facts.hidden[is_slightly_masked].sum()), "value"),
             _list_columns(defences, is_slightly_masked),
         )
 
@@ -538,7 +538,7 @@ def _note_cut_values(defences: Defences) -> Iterator[str]:
     if not cut.any():
         return
     # Unless the facts are exact, they count the members that have cut values, and not the values.
-    values = _pluralize(cut.sum(), "value") if defences.columns.is_exact else "values"
+    values = _pluralize(int(cut.sum()), "value") if defences.columns.is_exact else "values"
     limit = f"{defences.basis.limit} standard deviations from the mean"
     line = compose("the fit has cut {} at {}, in {}", values, limit, _list_columns_by_count(defences, cut))
     is_withheld = defences.findings.reasons[CUT]

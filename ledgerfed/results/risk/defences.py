@@ -165,7 +165,7 @@ class Defences:
         total_weight = sum(verdict.weight for verdict in self.manifest.verdicts) / ONE
         floor = JITTER * total_weight + self.config.prior / 2**self.config.precision_scale
         ridge = np.r_[penalties(self.basis, self.fit), np.zeros(self.basis.intervals)]
-        return precision_of(self.model) - np.diag(ridge + floor)
+        return np.asarray(precision_of(self.model) - np.diag(ridge + floor))
 
     @property
     def informing_cases(self) -> Floats:

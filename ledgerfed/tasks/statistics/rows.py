@@ -239,7 +239,9 @@ def _as_cells(found: Value) -> NDArray[Any]:
     """Return a derived column as a table would have it: numbers and NaN, or texts and None."""
     if not found.levels:
         return found.numbers
-    return np.array([*found.levels, None], object)[np.nan_to_num(found.numbers, nan=-1).astype(np.intp)]
+    return np.asarray(
+        np.array([*found.levels, None], object)[np.nan_to_num(found.numbers, nan=-1).astype(np.intp)]
+    )
 
 
 def _own_names(names: Iterable[str], wanted: Sequence[str], place: str) -> list[str]:

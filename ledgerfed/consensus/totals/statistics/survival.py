@@ -57,7 +57,7 @@ def survival_steps(plan: AnalysisPlan, analysis: Curves, index: int) -> Steps:
         Counting(index, groups),
         ("left_out", "members", "patients") if plan.rule_set.counts_sites else ("left_out",),
     )
-    by_member = []
+    by_member: list[Quantity] = []
     if analysis.has_tests:
         by_member += Quantity(REAL, groups, 2), Quantity(REAL, triangle_size(groups))
     if analysis.site_effects:

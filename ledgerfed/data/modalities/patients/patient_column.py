@@ -223,8 +223,8 @@ def _are_visits(columns: Mapping[str, Codes], groups: Codes) -> bool:
 def _is_visit(values: Codes, groups: Codes) -> bool:
     sizes, shares = np.bincount(groups), np.bincount(values) / len(values)
     chance_of_repeat = (shares**2).sum() - 1 / len(values)
-    by_chance = chance_of_repeat * (sizes * (sizes - 1) / 2).sum()
-    are_few = _count(values) <= max(len(sizes) / 2, sizes.min() + 1) or _is_in_blocks(groups)
+    by_chance = float(chance_of_repeat * (sizes * (sizes - 1) / 2).sum())
+    are_few = _count(values) <= max(len(sizes) / 2, int(sizes.min()) + 1) or _is_in_blocks(groups)
     return are_few and by_chance >= _CHANCE_REPEATS and _count(combined([groups, values])) == len(values)
 
 
@@ -241,7 +241,7 @@ def _has_constant(columns: Mapping[str, Codes], groups: Codes, members: Codes) -
 
 def _has_one_size(groups: Codes) -> bool:
     groups_by_size = np.bincount(np.bincount(groups))
-    return _is_in_blocks(groups) and groups_by_size[2:].max() >= _ONE_SIZE * _count(groups)
+    return _is_in_blocks(groups) and int(groups_by_size[2:].max()) >= _ONE_SIZE * _count(groups)
 
 
 def _is_in_blocks(groups: Codes) -> bool:

@@ -40,7 +40,7 @@ def features_at(
 
     length = _length(recording, settings)
     before = np.maximum(ends // length - 1, 0)
-    spans = (np.arange(max(count - settings.past, 0), count) for count in np.unique(before))
+    spans = (np.arange(max(count - settings.past, 0), count) for count in np.unique(before).tolist())
     grid = np.unique(np.concatenate(list(spans)))
     wanted = np.concatenate([ends, (grid + 1) * length])
     rows = cache.rows(recording.files, wanted, partial(_measured, recording, settings))

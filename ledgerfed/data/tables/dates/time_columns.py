@@ -55,7 +55,7 @@ def times_of(name: str, values: np.ndarray[Any, Any] | Sequence[object]) -> Colu
 def left_out(column: Column) -> str | None:
     """Return a note on the rows of a data frame that have no time, None if all have one."""
     rows = np.flatnonzero(np.isnat(column.values))
-    named = "; ".join(no_time(column.cells[row], f"row {row + 1}") for row in rows[:NAMED])
+    named = "; ".join(no_time(column.cells[row], f"row {row + 1}") for row in rows[:NAMED].tolist())
     more = f"; and {len(rows) - NAMED} more" if len(rows) > NAMED else ""
     return f"left out: {named}{more}" if len(rows) else None
 

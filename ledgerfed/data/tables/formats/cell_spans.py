@@ -82,7 +82,7 @@ class CellSpans:
         windows = from_each_byte[np.minimum(starts, last)].view(np.uint8).reshape(len(starts), size)
         for row in np.flatnonzero(starts > last):
             windows[row] = list(self.data[starts[row] :].ljust(size, b"\0"))
-        return windows
+        return np.asarray(windows)
 
     def _padded(self, starts: Integers, lengths: Integers) -> npt.NDArray[np.bytes_]:
         """Return cells as an array of bytes of one length."""
@@ -189,7 +189,7 @@ def find_spans(data: bytes, encoding: str, separator: str, *, skipped: int = 0) 
             n_quotes += len(quotes)
         if not len(signs):
             continue
-        ends = (offset + signs).astype(index)
+        ends = np.asarray(offset + signs, index)
         if max(ends[0] - last_bound, np.diff(ends).max(initial=0)) > csv.field_size_limit():
             return None
         bounds.append(ends)

@@ -154,7 +154,7 @@ def _register_size(readings: Floats, largest: float) -> Floats:
     """Return for each reading the power of ten or of two that it is just below; infinite if there is none."""
     size = np.full(len(readings), np.inf)
     for base in (2.0, 10.0):
-        power = base ** np.ceil(np.emath.logn(base, max(largest, _SMALLEST_REGISTER)))
+        power = base ** np.ceil(np.log(max(largest, _SMALLEST_REGISTER)) / np.log(base))
         size = np.where(readings >= _RESTART * power, np.minimum(size, power), size)
     return size
 

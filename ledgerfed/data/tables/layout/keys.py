@@ -60,7 +60,7 @@ def row_names(columns: Sequence[Cells | None]) -> NDArray[np.object_]:
     """Return the name of each row's series from its key columns; None is a column that the table lacks."""
     coded = [None if cells is None else distinct(cells) for cells in columns]
     if len(coded) == 1 and coded[0] is not None:
-        return np.array([str(value) for value in coded[0][1]], dtype=object)[coded[0][0]]
+        return np.asarray(np.array([str(value) for value in coded[0][1]], dtype=object)[coded[0][0]])
     keys = np.zeros(1, np.int64)
     for codes, values in filter(None, coded):
         _, first, keys = np.unique(keys * len(values) + codes, return_index=True, return_inverse=True)

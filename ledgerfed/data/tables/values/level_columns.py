@@ -20,7 +20,7 @@ from ledgerfed.data.tables.values.levels import Levels, levels_of
 def own_levels(table: Table, layout: Layout, texts: Iterable[str]) -> list[Levels]:
     """Return those of a founder's columns of text that have a few levels, and change within a series."""
     targets = [table.values(name, Kind.NUMBER) for name in layout.targets]
-    valued: Booleans = np.asarray(~np.isnan(targets).all(axis=0))
+    valued: Booleans = np.asarray(~np.isnan(np.array(targets)).all(axis=0))
     keys = [table.columns[key].cells for key in layout.keys]
     series = max(1, len({*zip(*keys, strict=True)}))
     changing = (name for name in texts if len({*zip(table.columns[name].cells, *keys, strict=True)}) > series)

@@ -80,7 +80,7 @@ def _far_below(code: float, count: int, real: Floats) -> bool:
         return count > 1 and len(real) >= _FEWEST and _well_below(code, real)
     if code > -_SMALL:
         sizes = real[real != 0]
-        return len(sizes) >= _FEWEST and sizes.min() >= _SMALL and _apart(code, sizes)
+        return len(sizes) >= _FEWEST and float(sizes.min()) >= _SMALL and _apart(code, sizes)
     if not real.size or real.min() >= 0:
         return True
     return _well_below(code, real)

@@ -42,7 +42,7 @@ def stuck_runs(rows: SeriesRows, frequency: Frequency) -> Iterator[Integers]:
     for k in np.flatnonzero(is_long).tolist():
         start, length = int(starts[k]), int(lengths[k])
         run = known[start : start + length]
-        is_unheard_of = start >= FEWEST_BEFORE and length >= LONGER * max(longest, shorter[k])
+        is_unheard_of = start >= FEWEST_BEFORE and length >= LONGER * max(int(longest), int(shorter[k]))
         if is_unheard_of and _varies(values[:start], values[start]) and not _is_closure(rows, run):
             yield run
         else:

@@ -82,7 +82,7 @@ def seasonal_indices(values: Floats, cycle: int, final: Floats | None = None) ->
     ages = by_cycle(np.arange(len(values))[::-1] / cycle, cycle)
     weights = np.where(there, _CYCLE_STAYS ** np.minimum(ages, _OLDEST), 0.0)
     misfits = np.array([_misfit(distances, 1 + tried * above, weights) for tried in _GROWTHS])
-    (growth,) = rounded(np.array([likelihood_weights(misfits, max(1, there.sum() - cycle)) @ _GROWTHS]))
+    (growth,) = rounded(np.array([likelihood_weights(misfits, max(1, int(there.sum()) - cycle)) @ _GROWTHS]))
     table = distances / (1 + growth * above)
     indices, total = np.nan_to_num(weighted_mean(table, weights)), weights.sum(axis=0)
     others = (indices * total - weights * np.nan_to_num(table)) / np.maximum(total - weights, TINY)

@@ -66,7 +66,7 @@ def own_profile(
 def has_few_years(values: Floats, frequency: Frequency) -> bool:
     """Return whether a series is too short, or too full of gaps, for a profile of its own."""
     known = np.flatnonzero(~np.isnan(values))
-    return bool(min(2 * len(known), known[-1] - known[0] + 1) < FEWEST_YEARS * frequency.year)
+    return bool(min(2 * len(known), int(known[-1] - known[0]) + 1) < FEWEST_YEARS * frequency.year)
 
 
 def _without_gaps(values: Floats, times: Times, frequency: Frequency) -> Floats:

@@ -62,7 +62,7 @@ class Readings:
         """Return the rows whose one-step forecast had all the readings that the next one has, bool [T]."""
         terms = [(_channel(term), term.lag) for term in self.rows.basis.observed.values()]
         needed = [back(self.values[channel], max(lag, 1 + self.late[channel])) for channel, lag in terms]
-        return np.asarray(~np.isnan(needed).any(axis=0))
+        return np.asarray(~np.isnan(np.array(needed)).any(axis=0))
 
     def _forecasts(self, channel: Channel, farthest: int) -> list[Floats]:
         """Return each reading as expected from those 0, 1, 2, ... rows before it, float64 [T] each."""

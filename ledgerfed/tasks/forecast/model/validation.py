@@ -75,7 +75,7 @@ def _support(losses: Floats, counts: Integers, horizons: Integers, steps: int) -
     logs = np.log(losses @ near.T)
     worse = logs - logs.min(axis=0)
     evidence = -EVIDENCE * (near @ (counts / np.sqrt(horizons))) * worse * (1 + worse)
-    return np.exp([np.interp(np.log(np.arange(1, steps + 1)), asked, one) for one in evidence])
+    return np.asarray(np.exp([np.interp(np.log(np.arange(1, steps + 1)), asked, one) for one in evidence]))
 
 
 def stacked(own: Floats, other: Floats, prior: float, spread: float = SPREAD) -> Floats:

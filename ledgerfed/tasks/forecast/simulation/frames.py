@@ -151,7 +151,8 @@ class Frames:
             cells = self.key_cells[key]
             rows = {text: row for row, text in enumerate(names_in(self.key_cells, key).tolist())}
             if rows.keys() >= set(texts):
-                return nw.maybe_reset_index(cells[[rows[text] for text in texts]])
+                chosen: nw.Series[Any] = cells[[rows[text] for text in texts]]
+                return nw.maybe_reset_index(chosen)
             numbered = not kind.is_numeric() and all(type(cell) is int for cell in cells.to_list())
             if numbered and all(text.removeprefix("-").isdecimal() for text in texts):
                 values = list(map(int, texts))

@@ -75,7 +75,7 @@ def _draw_series(chart: Axes, panel: Panel, forecast: Forecast, *, together: boo
     ahead = _places(panel, times[order] if panel.zone is None else panel.zone.walls(times[order]))
 
     def with_gaps(values: Floats) -> Floats:
-        return np.concatenate([values, np.full(len(forecast.closed), np.nan)])[order]
+        return np.asarray(np.concatenate([values, np.full(len(forecast.closed), np.nan)])[order])
 
     now = max(0, int(panel.rows_at(forecast.times[:1])[0]))
     mean = with_gaps(forecast.mean)

@@ -74,15 +74,13 @@ class TimeStyle:
                 name, numbers, kind if fits or kind == nw.Float64 else nw.Int64, backend=backend
             )
         if (frequency := period_frequency(self.example)) is not None:
-            return nw.from_native(pd.Series(self._walls(cells).to_period(frequency)), series_only=True)
+            return _as_series(pd.Series(self._walls(cells).to_period(frequency)))
         if kind in (nw.Datetime, nw.Date) or isinstance(getattr(native, "dtype", None), pd.DatetimeTZDtype):
             return self._typed(name, cells, backend)
         times = self._datetimes(cells, series)
         if isinstance(first, date | np.datetime64):
             times = times if isinstance(first, datetime | np.datetime64) else [time.date() for time in times]
-            return nw.from_native(
-                pd.Series(times, dtype=object if kind == nw.Object else None), series_only=True
-            )
+            return _as_series(pd.Series(times, dtype=object if kind == nw.Object else None))
         return nw.new_series(name, self._written(times), backend=backend)
 
     def _typed(self, name: str, cells: Sequence[Any], backend: Any) -> nw.Series[Any]:
@@ -93,7 +91,7 @@ class TimeStyle:
         times = self._walls(cells) if self.read.tz is None else self._instants(cells)
         if isinstance(native, pd.Series):
             own = times if self.read.tz is None else times.tz_convert(self.read.tz)
-            return nw.from_native(pd.Series(own).astype(native.dtype), series_only=True)
+            return _as_series(pd.Series(own).astype(native.dtype))
         column = nw.new_series(name, times.tz_localize(None).to_numpy("datetime64[us]"), backend=backend)
         if isinstance(kind, nw.Datetime) and kind.time_zone is not None:
             column = column.dt.replace_time_zone("UTC").dt.convert_time_zone(kind.time_zone)
@@ -162,3 +160,8 @@ def _seen(read: FrameTimes, series: NDArray[np.object_], dated: NDArray[np.intp]
     offsets = (read.walls - read.times).astype(np.int64)
     places = pd.Series(order).groupby(series[order]).indices
     return {name: Zone.seen(read.times[order[own]], offsets[order[own]]) for name, own in places.items()}
+
+
+def _as_series(native: Any) -> nw.Series[Any]:
+    series: nw.Series[Any] = nw.from_native(native, series_only=True)
+    return series

@@ -69,7 +69,7 @@ class MeanDifference:
     @property
     def shrunk(self) -> Floats:
         """The posterior mean [directions]."""
-        return self.shrinkage @ self.value
+        return np.asarray(self.shrinkage @ self.value)
 
 
 def class_sizes(totals: NoisyTotals) -> tuple[float, float]:

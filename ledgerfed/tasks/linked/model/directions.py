@@ -70,7 +70,7 @@ class Directions:
 
     def rows(self, columns: Floats) -> Floats:
         """Return the cases in the unit ball [n, directions]."""
-        return (columns - self.centre) @ self.vectors / self.divisors(columns)[:, None]
+        return np.asarray((columns - self.centre) @ self.vectors / self.divisors(columns)[:, None])
 
     def integer_rows(self, columns: Floats) -> npt.NDArray[np.int64]:
         """Return `rows` times RADIUS [n, DIRECTIONS], with zeros for the directions that are lacking.

@@ -67,7 +67,7 @@ class LinkedModel:
 
     def log_odds(self, columns: Floats) -> Floats:
         """Return the scores [n] of cases in the basis' columns [n, features]."""
-        return self.directions.rows(columns) @ self.weights + self.intercept
+        return np.asarray(self.directions.rows(columns) @ self.weights + self.intercept)
 
     def predict(
         self, cases: Source | Data | None, modalities: Mapping[str, Source | Data] | None = None

@@ -180,7 +180,7 @@ def read_users(
             f"time, such as {cases.units[is_unknown.argmax()]!r}; if they have some, write ids and times "
             "alike in all your tables"
         )
-        notes.append(Note(text, "users without signals", weight_of_loss(is_unknown.sum(), len(cases))))
+        notes.append(Note(text, "users without signals", weight_of_loss(int(is_unknown.sum()), len(cases))))
     users = Users(
         ids=tuple(cases.units),
         names=names_of(cases),

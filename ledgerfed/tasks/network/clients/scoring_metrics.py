@@ -116,7 +116,7 @@ def masked_agreement_metric(predicted: Array, targets: Array, is_known: Array) -
 
     def centre(table: Array) -> Array:
         means = table.sum(0, dtype=float, where=is_known) / is_known.sum(0).clip(1)
-        return np.where(is_known, table - means, 0)
+        return np.asarray(np.where(is_known, table - means, 0))
 
     return agreement_metric(centre(predicted), centre(targets)) if np.isfinite(predicted).all() else {}
 

@@ -58,7 +58,8 @@ def _first_by_id(subjects: Texts, members: Texts, ranks: list[Codes]) -> Codes:
 
     # The distances are those to the namesake, and to the rows before and after it.
     rows = np.array([later, np.roll(later, 1), np.roll(later, -1)])
-    own, before, after = sum(np.abs(rank[rows] - rank[first[later]]) / (rank.max() + 1) for rank in ranks)
+    distances = (np.abs(rank[rows] - rank[first[later]]) / (rank.max() + 1) for rank in ranks)
+    own, before, after = np.asarray(sum(distances))
     closest = int(np.sum(own < np.minimum(before, after)))
     are_shared = closest > len(later) / 2 and bdtrc(closest - 1, len(later), 1 / 3) < _CHANCE
     return first if are_shared else np.arange(len(ids))

@@ -195,7 +195,7 @@ def _facts(
     with_ones = np.c_[np.vstack(parts), np.ones(len(design.X))]
     return ColumnFacts(
         is_exact=True,
-        hidden=hidden.sum(0),
+        hidden=np.asarray(hidden.sum(0)),
         masking=np.count_nonzero(hidden, axis=0),
         shown=shown,
         cut=at_limit(design.X, basis)[counted].sum(0),
@@ -215,7 +215,7 @@ def _hidden(
         if len(fitted) < len(cohort):
             is_rare = masked_design(cohort, basis).X != cohort.design.X
             recoded = np.maximum(recoded, is_rare[measured_cases(basis, cohort)].sum(0))
-        yield recoded
+        yield np.asarray(recoded)
 
 
 def _pooled(

@@ -261,7 +261,7 @@ class _CompleteRows:
 
     def count_in_interaction(self, cell: Guard) -> int:
         """Return a cell's patients; a number's only two values stand for the ends of its range."""
-        spans = []
+        spans: list[tuple[str, float, float]] = []
         for name, start, end in cell.spans:
             numbers = numbers_of(self.values[name], self.codebook[name])
             lowest, highest = numbers.min(initial=inf), numbers.max(initial=-inf)

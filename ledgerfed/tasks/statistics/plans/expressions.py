@@ -281,7 +281,7 @@ class _Evaluation:
         operands = [*map(self.evaluate_number, nodes)]
         result = operation(*operands)
         is_finite = np.isfinite(result)
-        lacks_operand = np.isnan(operands).any(axis=0)
+        lacks_operand = np.isnan(np.array(operands)).any(axis=0)
         self.undefined |= ~is_finite & ~lacks_operand
         if self._is_like_pandas:
             return Value(np.where(is_finite, result, nan))
@@ -435,7 +435,7 @@ def _read_text_as_number(text: str) -> float:
 
 def _propagate_missing(result: Any, *operands: Floats) -> Floats:
     """Return the result, but NaN in each row in which an operand is missing."""
-    return np.where(np.isnan(operands).any(axis=0), nan, result)
+    return np.where(np.isnan(np.array(operands)).any(axis=0), nan, result)
 
 
 def _join_conditions(parts: Sequence[Floats], *, by_and: bool) -> Floats:

@@ -40,7 +40,7 @@ class _Conditional:
     covariance: Floats
 
     def gradient(self) -> Floats:
-        return self.z.T @ self.residuals
+        return np.asarray(self.z.T @ self.residuals)
 
     def information(self) -> Floats:
         return self.covariance

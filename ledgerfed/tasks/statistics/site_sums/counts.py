@@ -172,5 +172,4 @@ def in_windows(counts: _Indices) -> list[float]:
     """Return each group's rows in each window of bins, from their `counts` [groups, bins]."""
     before = np.pad(counts.cumsum(axis=1), ((0, 0), (1, 0)))
     starts, ends = np.array(windows(counts.shape[1])).T
-    window_counts: list[float] = (before[:, ends] - before[:, starts]).ravel().tolist()
-    return window_counts
+    return [*(before[:, ends] - before[:, starts]).ravel().tolist()]

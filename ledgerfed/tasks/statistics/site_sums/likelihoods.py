@@ -66,7 +66,7 @@ class LinearPredictor:
     def gradient(self) -> Floats:
         weighted_residuals = self.weights * self.residuals
         if self.centre is None:
-            return self.z.T @ weighted_residuals
+            return np.asarray(self.z.T @ weighted_residuals)
         parts = (
             weighted_residuals[rows] @ (self.z[rows] - self.centre) for rows in _slice_rows(len(self.weights))
         )

@@ -157,7 +157,9 @@ class PartialLikelihood:
         if self._has_no_events:
             return np.zeros(self._z.shape[1])
         events = self._sets.event_rows
-        return (g * self._sets.cases.weights[events]) @ self._z[events] - (g * self._weights) @ self._means
+        return np.asarray(
+            (g * self._sets.cases.weights[events]) @ self._z[events] - (g * self._weights) @ self._means
+        )
 
     def _weigh_information(self, g: Floats | float) -> Floats:
         """Return the information in which each event's part is multiplied by g [events]."""

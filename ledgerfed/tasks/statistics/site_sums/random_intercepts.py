@@ -67,7 +67,7 @@ def own_mode(family: str, cases: Cases, theta: Floats) -> Floats:
     """Return the linear predictor [n] with the site's most likely intercept; the model is not linear."""
     predictor = cases.design.z @ theta[:-1] + cases.offset
     precision = 1 / max(theta[-1], _LEAST_PRIOR_VARIANCE)
-    return predictor + intercept_of(family, cases.design.y, cases.weights, predictor, precision)
+    return np.asarray(predictor + intercept_of(family, cases.design.y, cases.weights, predictor, precision))
 
 
 def _differentiate_linear_model(cases: Cases, theta: Floats) -> Marginal:
@@ -92,7 +92,7 @@ def _differentiate_linear_model(cases: Cases, theta: Floats) -> Marginal:
     of_within = np.array([1 / within, 0])
 
     def information_of_variances(inner: float, outer: float) -> Floats:
-        return (inner * np.outer(of_within, of_within) + outer * np.outer(of_total, of_total)) / 2
+        return np.asarray((inner * np.outer(of_within, of_within) + outer * np.outer(of_total, of_total)) / 2)
 
     means = z.mean(axis=0)
     centred = z - means

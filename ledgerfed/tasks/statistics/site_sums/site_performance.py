@@ -78,7 +78,8 @@ def _rank_cases(cases: ValidationCases, score: Floats) -> tuple[float, Floats]:
 def _estimate_logit_auroc(cases: ValidationCases) -> Estimate | None:
     """Return the logit of the AUROC with DeLong's variance, by the delta method."""
     area, placements = _rank_cases(cases, cases.risk)
-    outcome_weight = np.where(cases.y == 1, cases.weights @ cases.y, cases.weights @ (1 - cases.y))
+    events, non_events = float(cases.weights @ cases.y), float(cases.weights @ (1 - cases.y))
+    outcome_weight = np.where(cases.y == 1, events, non_events)
     deviations = (placements - area) / np.sqrt(outcome_weight * (outcome_weight - 1))
     error = float(np.linalg.norm(cases.sum_by_patient(deviations)))
     if error < _ROUNDING:  # as with an AUROC of 0 or 1, which has no finite logit

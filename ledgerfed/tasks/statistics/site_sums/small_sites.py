@@ -107,7 +107,7 @@ def _blend_information(model: SiteModel, derivatives: Derivatives) -> Floats:
         )
     else:
         return derivatives.information()
-    return (1 - share) * derivatives.information() + share * residuals.T @ residuals
+    return np.asarray((1 - share) * derivatives.information() + share * residuals.T @ residuals)
 
 
 def _count_patients(model: SiteModel) -> float:

@@ -42,8 +42,7 @@ class Subdistribution:
             self._event_residuals.append(residuals)
 
     def gradient(self) -> Floats:
-        gradient: Floats = self._scores.sum(axis=0)
-        return gradient
+        return np.asarray(self._scores.sum(axis=0))
 
     def information(self) -> Floats:
         return self._information

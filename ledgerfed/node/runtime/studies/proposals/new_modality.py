@@ -113,7 +113,7 @@ def _proposal(
 def _files(site: Site) -> Iterator[str]:
     """Yield the arguments that name a site's files, and say how they are read."""
     options = asdict(site.source) | {"family": site.options.get("family"), "python": site.client.python}
-    yield options.pop("place")
+    yield str(options.pop("place"))
     for name, place in site.modalities.items():
         yield from ("--modality", f"{name}={place}")
     for key, value in options.items():

@@ -191,6 +191,6 @@ def _find_best_split(tree: _Tree, rows: Places) -> tuple[float, _Binned, int] | 
     return best_split
 
 
-def _score_leaf(gradient: Floats, curvature: Floats) -> Floats:
+def _score_leaf(gradient: Floats | float, curvature: Floats | float) -> Floats:
     """Return twice the penalised log likelihood that a Newton step gains in a leaf with these sums."""
-    return gradient**2 / (curvature + RIDGE)
+    return np.asarray(gradient**2 / (curvature + RIDGE))

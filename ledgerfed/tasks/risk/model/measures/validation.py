@@ -138,7 +138,7 @@ def _make_bins(y: Floats, risk: Floats, weights: Floats, minimum: Minimum) -> tu
     def count_by_bin(outcome: Floats) -> Floats:
         # The running totals are rounded, so that the errors of rounding do not add up.
         counts = [scaled[cases] @ outcome[cases] for cases in cases_by_bin]
-        return np.diff(np.rint(np.cumsum([0, *counts])))
+        return np.asarray(np.diff(np.rint(np.cumsum([0, *counts]))))
 
     bins = []
     for cases, events, non_events in zip(cases_by_bin, count_by_bin(y), count_by_bin(non_event), strict=True):

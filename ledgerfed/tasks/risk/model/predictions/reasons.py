@@ -78,7 +78,9 @@ def reasons(
             texts.append("no data")
             continue
         shown = [group for group in top_groups if sums[group, case] >= LEAST]
-        texts.append("; ".join(f"{name_variable(case, group)} ({sums[group, case]:+.2f})" for group in shown))
+        texts.append(
+            "; ".join(f"{name_variable(case, group)} ({sums[group, case]:+.2f})" for group in shown.tolist())
+        )
     return texts
 
 

@@ -157,4 +157,4 @@ def in_whitened(values: Floats, whitening: Whitening | None) -> Floats:
         # This multiplies by the inverse square root of I + axis axis'.
         length = np.sqrt(1 + axis @ axis)
         whitened -= np.multiply.outer(whitened @ axis, axis / (length * (length + 1)))
-    return whitened
+    return np.asarray(whitened)
