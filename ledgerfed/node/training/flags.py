@@ -41,7 +41,7 @@ def flags_of(counts: NDArray[np.int64], *, least: int, members: int, seed: bytes
         return flags
     # Rule 2, by inverting the distribution function.
     noise = np.searchsorted(_polya_cdf(NOISE_SHAPE / members, least), for_noise, side="right")
-    return flags - noise
+    return np.asarray(flags - noise)
 
 
 def _polya_cdf(shape: float, odds: int) -> NDArray[np.float64]:

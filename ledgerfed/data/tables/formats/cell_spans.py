@@ -198,7 +198,7 @@ def find_spans(data: bytes, encoding: str, separator: str, *, skipped: int = 0) 
         n_cells, last_bound = n_cells + len(signs), int(ends[-1])
     if n_quotes % 2:
         return None
-    firsts = np.concatenate(row_ends)
+    firsts: np.ndarray = np.concatenate(row_ends)
     return CellSpans(
         data=data,
         encoding=_ENCODINGS[encoding],

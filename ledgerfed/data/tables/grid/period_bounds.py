@@ -16,7 +16,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import ArrayLike
 
-from ledgerfed.data.series.arrays import ONE_DAY, ONE_MONTH, ONE_SECOND, Integers, Times
+from ledgerfed.data.series.arrays import ONE_DAY, ONE_MONTH, Integers, Times
 from ledgerfed.data.series.closed_hours import weekdays
 from ledgerfed.data.series.frequency import WEEK, Frequency, Rule
 
@@ -41,7 +41,7 @@ class Periods:
             return Periods(frequency, np.datetime64(opening, "s"), closing)
         if _in_weeks(frequency) and weekdays(np.array([day]))[0] >= _FRIDAY:
             end = np.datetime64(day + ONE_DAY, "s")
-            return Periods(frequency, end - frequency.count * ONE_SECOND, closing=True)
+            return Periods(frequency, end + np.timedelta64(-frequency.count, "s"), closing=True)
         return Periods(frequency, time)
 
     @staticmethod

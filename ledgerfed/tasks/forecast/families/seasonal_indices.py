@@ -112,4 +112,5 @@ def _centred_mean(values: Floats, cycle: int) -> Floats:
     trailing = moving_mean(held(values, cycle), cycle)
     trailing[: np.argmax(~np.isnan(values)) + cycle - 1] = np.nan
     padded = np.concatenate([trailing, np.full(cycle, np.nan)])
-    return np.asarray(padded[cycle // 2 :][: len(values)] + padded[(cycle - 1) // 2 :][: len(values)]) / 2
+    later, earlier = padded[cycle // 2 :][: len(values)], padded[(cycle - 1) // 2 :][: len(values)]
+    return np.asarray((later + earlier) / 2)

@@ -85,7 +85,7 @@ def patterns(design: Design, basis: RiskBasis, precision: Floats) -> Iterator[Pa
     is_incomplete = ~design.present.all(1)
     for present in np.unique(design.present[is_incomplete], axis=0):
         missing = ~present[modality_of_column]
-        regressors = [*np.flatnonzero(~missing), basis.width - 1]  # with the common intercept
+        regressors = np.append(np.flatnonzero(~missing), basis.width - 1)  # with the common intercept
         coefficients = np.linalg.solve(
             precision[np.ix_(regressors, regressors)], precision[np.ix_(regressors, np.flatnonzero(missing))]
         )

@@ -98,7 +98,7 @@ class Cases:
         by_patient = np.lexsort((self.design.response, *self.design.z.T, self.patient))
         first_rows = row_counts.cumsum() - row_counts
         scattered = np.arange(len(row_counts)) * _SCATTER % _PRIME
-        return by_patient[first_rows + scattered % row_counts]
+        return np.asarray(by_patient[first_rows + scattered % row_counts])
 
 
 def propensity_weights(treatment: Cases, theta: Floats, estimand: str) -> tuple[Floats, int]:

@@ -79,7 +79,7 @@ def reasons(
             continue
         shown = [group for group in top_groups if sums[group, case] >= LEAST]
         texts.append(
-            "; ".join(f"{name_variable(case, group)} ({sums[group, case]:+.2f})" for group in shown.tolist())
+            "; ".join(f"{name_variable(case, group)} ({sums[group, case]:+.2f})" for group in map(int, shown))
         )
     return texts
 
