@@ -16,6 +16,7 @@ from collections.abc import Iterator
 import numpy as np
 import pandas as pd
 from scipy.special import expit
+from statsmodels.formula.api import ols
 
 import ledgerfed as lf
 from benchmarks.limits import Check, exit_status, head, say
@@ -72,6 +73,18 @@ def cover_by_reference(sites: int, patients: int, model: str, seeds: range) -> f
     return float(np.mean([abs(params["drug"] - EFFECT) <= 1.959964 * bse["drug"] for params, bse in fits]))
 
 
+def reject_by_f_test(sites: int, patients: int, seeds: range) -> float:
+    """Return how often the exact F test of the linear model rejects one effect, on the pooled rows."""
+    p_values = []
+    for seed in seeds:
+        table = draw(sites, patients, seed)
+        one, each = (
+            ols(f"gaussian ~ C(site) + x + {term}", table).fit() for term in ("drug", "C(site):drug")
+        )
+        p_values.append(each.compare_f_test(one)[1])
+    return float(np.mean(np.array(p_values) < 0.05))
+
+
 def checks(layout: str, model: str, privacy: str, draws: int) -> Iterator[Check]:
     """Write a row of the table, and yield its checks."""
     sites, patients = map(int, layout.split("x"))
@@ -91,17 +104,14 @@ def checks(layout: str, model: str, privacy: str, draws: int) -> Iterator[Check]
     if coverage < least and model in FAMILIES:
         least = min(least, reference := cover_by_reference(sites, patients, model, seeds))
         shown += f" (statsmodels: {reference:.1%})"
-    say(
-        layout,
-        model,
-        refused,
-        shown,
-        len(p_values),
-        "" if rejected is None else f"{rejected:.1%}",
-    )
+    most, tested = MOST_REJECTED, "" if rejected is None else f"{rejected:.1%}"
+    if rejected is not None and rejected > most and model == "gaussian":
+        most = max(most, reference := reject_by_f_test(sites, patients, seeds))
+        tested += f" (F test: {reference:.1%})"
+    say(layout, model, refused, shown, len(p_values), tested)
     yield Check(f"{layout}, {model}, coverage", coverage, least, is_least=True)
     if rejected is not None:
-        yield Check(f"{layout}, {model}, heterogeneity", rejected, MOST_REJECTED)
+        yield Check(f"{layout}, {model}, heterogeneity", rejected, most)
 
 
 def main() -> int:
