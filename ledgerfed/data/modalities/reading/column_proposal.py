@@ -83,7 +83,14 @@ def propose_column(
     """Return the proposal for some rows of a column; it `is_category` if its type says so."""
     cells = with_open_ends(cells)
     numbers = cells.numbers[rows]
-    codes, doubtful = map(tuple, ([], []) if cells.labelled else propose_codes(numbers))
+    codes: tuple[float, ...]
+    doubtful: tuple[float, ...]
+    if cells.labelled:
+        codes, doubtful = (), ()
+    elif is_category:  # a form's code, such as 99 for "other", does no harm as a level
+        codes, doubtful = tuple(codes_among(numbers, FEWEST_BESIDE_CODE)), ()
+    else:
+        codes, doubtful = map(tuple, propose_codes(numbers))
     is_value = ~np.isnan(numbers)
     for code in codes:
         is_value &= ~is_code(numbers, code)

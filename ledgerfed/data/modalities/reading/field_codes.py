@@ -28,6 +28,8 @@ _LONGEST_SCALE: Final = 5
 _APART, _FAR, _VERY_FAR = 1.5, 2.5, 5
 _REPEATED, _HEAPED = 3, 5
 """So many equal values after a gap are no tail of a distribution; the second holds for a narrow gap."""
+_FEWEST_ROWS: Final = 10
+"""Among fewer values, one that is a few times as large is no surprise."""
 _FULL_END: Final = 0.1
 """A scale's highest grade has this share of the rows, and a count's highest value has less."""
 
@@ -105,4 +107,6 @@ def _read_by_distance(size: float, rows: int, real: Floats, counts: Codes) -> _R
     if size < _FAR * largest:
         return _Reading.DOUBT if rows >= _HEAPED and len(real) > _LONGEST_SCALE else _Reading.VALUE
     is_clear = rows >= _REPEATED or size >= _VERY_FAR * largest
+    if not is_clear and counts.sum() < _FEWEST_ROWS:
+        return _Reading.VALUE
     return _Reading.CODE if is_clear and rows < counts.sum() else _Reading.DOUBT
