@@ -35,18 +35,17 @@ class LocalGrid:
     def send_and_receive(self, messages: Iterable[Any], *, timeout: float | None = None) -> list[Any]:
         """Return no replies: the strategy gets them when it aggregates."""
         del timeout
+        self.push_messages(messages)
+        return []
+
+    def push_messages(self, messages: Iterable[Any]) -> list[str]:
+        """Return no ids, so that nobody waits for a reply."""
         for one in messages:
             if one.metadata.message_type != self.configured:
                 _refuse(one.metadata.message_type)
         return []
 
-    def push_messages(self, messages: Iterable[Any]) -> list[str]:
-        for one in messages:
-            _refuse(one.metadata.message_type)
-        return []
-
-    def pull_messages(self, message_ids: Iterable[str]) -> list[Any]:
-        del message_ids
+    def pull_messages(self, *_ids: Any, **_named_ids: Any) -> list[Any]:
         return []
 
 
