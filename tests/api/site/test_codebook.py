@@ -333,7 +333,7 @@ def test_a_unit_without_its_column_is_refused(office):
 
 @pytest.mark.ci
 def test_a_validation_has_the_units_of_its_models_study(office):
-    office.write(followed().rename(columns={"DEAD": "y"}))
+    office.write(followed().drop(columns="FU").rename(columns={"DEAD": "y"}))
     site = lf.consortium(office.sites.home("south"))
     site.propose("study", office.table, purpose="Why", task="risk", measured_in=["BP=mmHg"])
     office.sites.share()
