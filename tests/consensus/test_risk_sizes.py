@@ -24,14 +24,15 @@ from ledgerfed.tasks.risk.model.task import RiskTask
 TRUTH = np.array([0.8, -0.6, 0.4])
 
 
-def hospitals(sizes, seed=0, shift=0.0):
+def hospitals(sizes, seed=0, shift=0.0, **options):
     """Return their honest tasks; the log odds of the first hospital are higher by `shift`."""
     random, member = np.random.default_rng(seed), np.repeat(range(len(sizes)), sizes)
     X = random.uniform(-2, 2, (len(member), 3))
     y = random.random(len(member)) < expit(X @ TRUTH - 0.8 + shift * (member == 0))
     table = pd.DataFrame(X, columns=[*"abc"]).rename_axis("unique_id").reset_index()
     outcomes = table[["unique_id"]].assign(y=y.astype(int), member=[f"m{k:02}" for k in member])
-    return [*lf.simulate_risk(outcomes, {"t": table}, nonlinear=False, privacy="open").trained.tasks.values()]
+    fed = lf.simulate_risk(outcomes, {"t": table}, nonlinear=False, privacy="open", **options)
+    return [*fed.trained.tasks.values()]
 
 
 def played(tasks, rounds=4, **changes):
@@ -58,7 +59,7 @@ def test_the_rows_of_large_honest_sites_count_and_did_not_before(sizes):
 
 @pytest.mark.ci
 def test_a_large_site_with_another_event_rate_keeps_its_reputation_and_lost_it_before():
-    tasks = hospitals((4000, *[150] * 9), shift=0.8)
+    tasks = hospitals((4000, *[150] * 9), shift=0.8, site_intercepts=False)
     now, before = played(tasks, 6), played(tasks, 6, rules=None)
     assert now.reputations[0].trainer == now.reputations[1].trainer
     assert before.reputations[0].trainer.value < before.reputations[1].trainer.value
