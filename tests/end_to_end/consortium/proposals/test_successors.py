@@ -81,8 +81,8 @@ def test_a_plan_comes_back_whole_and_takes_one_more_variable(sites, pair):
     shown = north.studies["more"].show()
     assert shown.summary.predecessor == "same"
     assert shown.differences == (
-        "changes analysis odds to binomial regression DIED ~ AGE + WEIGHT; "
-        "it was binomial regression DIED ~ AGE",
+        "changes analysis odds to binomial regression DIED ~ AGE + WEIGHT, an intercept for each member; "
+        "it was binomial regression DIED ~ AGE, an intercept for each member",
         "adds column WEIGHT: 20 to 200",
     )
 

@@ -83,14 +83,14 @@ def column_of(
     if may_take_logarithm and _measure_skewness(winsorised) > SKEWED:
         # The shift keeps the logarithm of 0 finite. It is published, so it is rounded.
         shift = float(np.median(winsorised[winsorised > 0])) / 10
-        if is_inflated(known) and is_count:  # or the step from 0 to 1 would dwarf all others
+        if is_inflated(feature, known) and is_count:  # or the step from 0 to 1 would dwarf all others
             shift = max(shift, 1.0)
         log_shift = decimal(_round_to_power_of_four(shift)) if coarse else f"{shift:.1g}"
         winsorised, known = (np.log(np.maximum(x, 0) + float(log_shift)) for x in (winsorised, known))
 
     scale = float(winsorised.std())
     distances = np.abs(known - np.median(known))
-    if is_inflated(known) and distances.any():
+    if is_inflated(feature, known) and distances.any():
         others = distances[distances > 0]
         if len(others) >= FEWEST_VALUES:
             reach = float(np.quantile(others, REACHED, method="lower"))
@@ -103,10 +103,13 @@ def column_of(
     return rounded_units(unscaled, centre=float(winsorised.mean()), scale=scale)
 
 
-def is_inflated(values: Floats) -> bool:
-    """Return whether the known ones of these values [n], at least one, are MOSTLY the same."""
+def is_inflated(feature: Feature, values: Floats) -> bool:
+    """Return whether an attribute's known values [n], at least one, are MOSTLY the same.
+
+    A statistic of a log never is: its change or spread is zero in every case with one row.
+    """
     known = values[~np.isnan(values)]
-    return bool(np.mean(known == np.median(known)) >= MOSTLY)
+    return feature.name == feature.variable and bool(np.mean(known == np.median(known)) >= MOSTLY)
 
 
 def rounded_units(column: Column, centre: float, scale: float) -> Column:

@@ -479,7 +479,7 @@ def _make_columns(
             column = column_of(name, feature, values, plain=options.is_plain, coarse=coarse)
             if column is not None:
                 columns[feature.name] = column
-                if is_inflated(values):
+                if is_inflated(feature, values):
                     inflated.add(feature.name)
                 break
 
