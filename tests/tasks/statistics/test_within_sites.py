@@ -4,6 +4,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from scipy.special import expit
+from scipy.stats import chi2_contingency
 
 import ledgerfed as lf
 from benchmarks.statistics.statistics_reference import fit_errors, pooled_glm
@@ -119,3 +120,9 @@ def test_effects_that_differ_between_small_sites_are_found():
 def test_heterogeneity_among_small_sites_keeps_its_level(model):
     p_values = [judge(draw(20, 10, seed), model, "open")[1] for seed in range(1000, 1040)]
     assert (np.array(p_values) < 0.05).sum() <= 5
+
+
+def test_curves_are_standardised_where_many_tiny_sites_hide_their_unlike_shares_from_a_test():
+    rows = draw(60, 4, seed=16)
+    assert chi2_contingency(pd.crosstab(rows.site, rows.drug)).pvalue > 0.1
+    assert "standardised by site" in study_of(rows).kaplan_meier("time", "event", by="drug").summary()

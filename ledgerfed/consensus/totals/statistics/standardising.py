@@ -2,7 +2,7 @@
 
 Rules:
 1. the groups' shares differ between members if Pearson's chi-square of members by groups exceeds its degrees
-   of freedom f by more than 1 + sqrt(5f), which is close to the test at 5 %;
+   of freedom by more than EXCESS;
 2. a member that lacks a group compares nothing, and its rows get no weight. So the curves are standardised
    only if two or more members have all groups, and these have at least half of the rows.
 """
@@ -10,11 +10,16 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Generator
+from typing import Final
 
 from ledgerfed.consensus.totals.statistics.figures import Table
 from ledgerfed.consensus.totals.statistics.linear import ONE, Vector
 from ledgerfed.consensus.totals.steps import Reply
 from ledgerfed.protocol.totals import COUNT, Ask, Quantity
+
+EXCESS: Final = 4
+"""The bias of pooled curves, in standard errors, grows with the root of this excess, whatever the number of
+members. Among a few it is close to the test at 5 %; among many small ones that test would miss much bias."""
 
 
 def shares_differ(sizes: Vector, members: int, squares: Vector) -> bool:
@@ -25,8 +30,7 @@ def shares_differ(sizes: Vector, members: int, squares: Vector) -> bool:
         return False
     rows = sum(sizes)
     chi_square = sum(rows * square // size for size, square in filled) - rows * ONE
-    excess = chi_square - (freedom + 1) * ONE
-    return excess > 0 and excess * excess > 5 * freedom * ONE * ONE
+    return chi_square > (freedom + EXCESS) * ONE
 
 
 def overlap_steps(index: int, sizes: Vector) -> Generator[Ask, Reply, tuple[Table, tuple[str, ...]]]:
