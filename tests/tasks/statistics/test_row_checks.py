@@ -194,3 +194,10 @@ def test_a_simulation_refuses_a_sites_row_of_means():
     table = pd.DataFrame({"name": ["Ada", "Ben", "Cem"], "age": [40, 60, 50]})
     with pytest.raises(lf.InvalidValueError, match="north: the last row begins with 'Mean'"):
         lf.simulate_statistics({"north": table.replace("Cem", "Mean"), "south": table})
+
+
+def test_intervals_are_found_also_if_recurrent_events_leave_some_empty(at_site):
+    table = intervals()
+    again = table[table.dead == 1].head(40).assign(a=lambda rows: rows.stop)
+    with pytest.raises(lf.InvalidValueError, match="intervals from 'a' to 'stop'"):
+        at_site(pd.concat([table, again]), COX, cluster_col="who")

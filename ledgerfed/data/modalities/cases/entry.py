@@ -9,22 +9,26 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.modalities.cases.delayed_entry import NEVER_ABOVE, is_delayed_entry
 from ledgerfed.data.modalities.cases.outcomes import observed
 from ledgerfed.data.modalities.encoder import Cases, Clock, ModalityTable
 from ledgerfed.data.modalities.reading.clocks import Timed, require_same_clock, time_text
 from ledgerfed.data.modalities.reading.labels import labels
-from ledgerfed.data.modalities.reading.source import Data, open_with_ids
+from ledgerfed.data.modalities.reading.source import Data, Source, open_with_ids
+from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 
 ENTRY: Final = "entry"
 Entries = Mapping[str, float]
 """The entries that a table states, by unit."""
+_STRAY_ROWS: Final = 2
+"""So many rows may end before they begin by a slip; they are left out, with a note."""
 
 
 def read_entries(name: str, data: Data, id_col: str, time_col: str, timed: Timed | None = None) -> Entries:
@@ -49,6 +53,28 @@ def read_entries(name: str, data: Data, id_col: str, time_col: str, timed: Timed
                 f"{time_text(time, times)}; a subject enters once, so keep one"
             )
     return found
+
+
+def entry_faults(source: Source, time: str) -> Iterator[str]:
+    """Yield why the survival times in `time`, one for each patient, would count from a wrong entry."""
+    numbers = source.frame.select_dtypes("number")
+    ends = read_cells(source.frame[time]).numbers
+    entry = source.find(ENTRY)
+    for name in numbers.columns.drop(time, errors="ignore"):
+        starts = numbers[name].to_numpy(np.float64, na_value=np.nan)
+        known = ~np.isnan(starts) & ~np.isnan(ends)
+        too_early = int(np.sum(ends[known] < starts[known]))
+        if name == entry and too_early > max(_STRAY_ROWS, (1 - NEVER_ABOVE) * known.sum()):
+            yield (
+                f"{source.origin}: follow-up counts from the column {name!r}, and in {too_early:,} rows "
+                f"{time!r} is before it; if {time!r} is a duration, or {name!r} an age, rename {name!r}"
+            )
+        if entry is None and is_delayed_entry(name, time, starts[known], ends[known]):
+            yield (
+                f"{source.origin}: by {name!r}, patients come under observation after time 0; call that "
+                f"column {ENTRY!r}, so that risks count from it, or if it is no time of entry, rename or "
+                "drop it"
+            )
 
 
 def time_since_entry(cases: Cases, tables: Iterable[ModalityTable], entries: Entries) -> Floats:

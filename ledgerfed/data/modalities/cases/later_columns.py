@@ -4,6 +4,7 @@ Rules:
 - a heading such as `cause of death` or `follow-up` says so. One such as `status` or `discharge` counts only
   if the column is associated with the outcome, and one such as `days` if events have the shorter times;
 - so does a heading that contains the outcome's, and a column that is 1 or filled in only with the event;
+- so does a number with shorter values for events, if the outcome is called its status, as `srvstat` is;
 - so do the end of follow-up, from which a start is subtracted, and an event beside its `time to`;
 - headings of a history or a score, such as `prior failure` or `mortality score`, never count;
 - ADaM names such columns by its standard, and REDCap by the event at which they are first filled in.
@@ -30,7 +31,7 @@ from ledgerfed.data.modalities.reading.labels import Codes, coded
 from ledgerfed.data.modalities.reading.redcap import follow_up_fields, is_own
 from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.data.tables.layout.headings import has_word, is_called, words_of
+from ledgerfed.data.tables.layout.headings import has_word, is_called, plain, words_of
 from ledgerfed.data.tables.values.answers import answers_of
 
 if TYPE_CHECKING:
@@ -59,6 +60,7 @@ _FOLLOW_UP_TIMES: Final = (
 _MAY_BE_ANYTHING: Final = r"times?|zeit|tempo|tiempo|temps"
 """Such a heading may also be that of a loan's term, or of a count."""
 _PERIODS: Final = r"(n )?(days|weeks|months|years|hours)|t|duration|[a-z]{1,2} ?time"
+_STATUS: Final = r"s|stat(us)?|event|cens"
 _AFTERWARDS: Final = rf"{DEATH}|cens(or(ed|ing)?)?|cnsr|[fd]u?stat(us)?|followup|autopsy|rul|after"
 _PERHAPS_AFTERWARDS: Final = (
     rf"{FAILURE}|outcome|discharge\w*|disch|los|stay|readmi\w*|relapse\w?|recur\w*|progression|"
@@ -93,7 +95,7 @@ def find_later_columns(
     names = [name for name in frame.columns if name not in (outcome, id_col, *taken) and not is_own(name)]
     names = [name for name in names if frame[name].dtype.kind != "M" and not has_word(name, BEFORE)]
     y = np.full(len(frame), np.nan) if outcome is None else events_in(frame[outcome])
-    times = [name for name in names if _is_follow_up_time(frame, name, y)]
+    times = [name for name in names if _is_follow_up_time(frame, name, outcome, y)]
     by_layout = [*adam.columns_after_baseline(frame.columns), *_parts_of_event(frame, names, y)]
     by_layout += [*_ends_of_follow_up(frame, names, [*times, *filter(None, taken)]), *_timed_events(names)]
     if (end := end_of_intervals(frame)) is not None:
@@ -148,10 +150,12 @@ def is_surely_follow_up(name: str, times: Floats, y: Floats) -> bool:
     return has_shorter_times(times, 1 - y) and auroc(y[known], times[known]) >= TELLING
 
 
-def _is_follow_up_time(frame: pd.DataFrame, name: str, y: Floats) -> bool:
+def _is_follow_up_time(frame: pd.DataFrame, name: str, outcome: str | None, y: Floats) -> bool:
     is_standard = name.upper() == adam.TIME and any(other.upper() == adam.CENSORING for other in frame)
     is_named = is_standard or names_follow_up(name)
-    if not is_named and not is_called(name, _PERIODS):
+    its_status = f"{re.escape(plain(name))}[._]?({_STATUS})"
+    has_status = re.fullmatch(its_status, plain(outcome or "")) is not None
+    if not is_named and not has_status and not is_called(name, _PERIODS):
         return False
     times = read_cells(frame[name]).numbers
     known = times[~np.isnan(times)]

@@ -20,6 +20,7 @@ from ledgerfed.data.modalities.reading.source import Data, Source, open_with_ids
 from ledgerfed.data.modalities.reading.standard_headings import MEDS_LABEL
 from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.layout.headings import ROWS
 from ledgerfed.data.tables.values.answers import answers_of
 from ledgerfed.display.notes import Note, weight_of_loss
 from ledgerfed.errors import InvalidValueError
@@ -190,7 +191,7 @@ def _answers(source: Source, outcome: str) -> tuple[Floats, list[str]]:
         raise InvalidValueError(
             f"{source.origin}, row {wrong.argmax() + 1}: {outcome!r} holds {listed(others)}; write 1 for an "
             "event and 0 for none (or true and false, yes and no), and leave an unknown outcome empty; or "
-            f"say which is the event with --event (in `simulate`), or in {_settings_for(source, outcome)}"
+            f"say which is the event with --event (`event` in Python), or in {_settings_for(source, outcome)}"
         )
     if np.isnan(y).all():
         raise InvalidValueError(f"{source.origin}: {outcome!r} is empty in every row; fill in 1 or 0")
@@ -272,7 +273,8 @@ def _once(outcomes: Outcomes, *, log: bool) -> Outcomes:
         when = "" if cases.clock is Clock.NONE else f" at {time_text(cases.times[at], cases)}"
         raise InvalidValueError(
             f"{outcomes.origin}: {cases.units[at]!r} has both the outcomes 0 and 1{when}; keep the right "
-            "row, by hand or with --keep (`keep`)"
+            "row, by hand or with --keep (`keep`), or if each row has its own predictors, make it a case "
+            f"with --series {ROWS} (`id_col`)"
         )
     if not repeated.any():
         return outcomes

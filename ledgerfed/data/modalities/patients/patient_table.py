@@ -19,7 +19,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.cases.entry import ENTRY
+from ledgerfed.data.modalities.cases.entry import ENTRY, entry_faults
 from ledgerfed.data.modalities.cases.later_columns import LaterColumns, find_later_columns
 from ledgerfed.data.modalities.cases.outcome_checks import outcome_faults
 from ledgerfed.data.modalities.encoder import Clock
@@ -141,7 +141,10 @@ class PatientTable:
         source, roles = self.source, self.roles
         outcome = source.require(roles.outcome, "the outcome")
         time = source.find(roles.time_col) if roles.survival else None
-        return tuple(outcome_faults(source, outcome, time, is_recoded=plain(outcome) in recoded))
+        faults = [*outcome_faults(source, outcome, time, is_recoded=plain(outcome) in recoded)]
+        if time is not None and self.has_one_row_each:
+            faults += entry_faults(source, time)
+        return tuple(faults)
 
     def with_ids_by_member(self) -> PatientTable:
         """Return the table with each member's name before its ids, if two members use the same id."""

@@ -187,10 +187,15 @@ def for_test(basis: RiskBasis, data: RiskData, member_col: str) -> RiskData:
 
 
 def predictors_of(
-    table: ModalityTable, chosen: Mapping[str, Any]
+    table: ModalityTable, chosen: Mapping[str, Any], owner_column: str | None = None
 ) -> tuple[ModalityTable, dict[str, Any], list[str]]:
-    """Return the founder's table without what is ignored or no predictor, its settings, and notes."""
+    """Return the founder's table without what is ignored or no predictor, its settings, and notes.
+
+    The `owner_column` tells which rows are one subject's, and is a predictor only if it is chosen.
+    """
     table, settings = chosen_columns(table, {key: chosen[key] for key in chosen if key != NAMED})
+    if owner_column is not None and not settings.get("variables"):
+        table = without_columns(table, [owner_column])
     notes = unusable(table, settings)
     return without_columns(table, [*notes]), settings, [*notes.values()]
 

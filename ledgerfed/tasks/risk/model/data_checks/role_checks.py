@@ -52,7 +52,8 @@ class RoleChecks:
         faults: why its outcome is wrong as it stands.
         later: the columns that seem to be known only after the outcome.
         owners: the subject of each row's id, if some have several rows.
-        has_named_owners: whether a column of ids says so, and not only the likeness of rows.
+        has_named_owners: whether ids say so, and not only the likeness of rows.
+        owner_column: the table's column of those ids, if it has one.
         notes: how such rows were told.
         log: the refusal of a table that is a machine's log.
     """
@@ -61,6 +62,7 @@ class RoleChecks:
     later: LaterColumns = field(default_factory=LaterColumns)
     owners: Mapping[str, str] = field(default_factory=dict)
     has_named_owners: bool = False
+    owner_column: str | None = None
     notes: tuple[str, ...] = ()
     log: LogError | None = None
 
@@ -81,7 +83,10 @@ class RoleChecks:
         _, first_rows = np.unique(repeated.patient, return_index=True)
         owners = dict(zip(ids, ids[first_rows][repeated.patient], strict=True))
         note = decisive(f"{table.source.origin}: {repeated.in_words}", REPEATED)
-        return replace(checks, owners=owners, has_named_owners=repeated.is_id, notes=(note,))
+        owner_column = repeated.column if repeated.is_id else None
+        return replace(
+            checks, owners=owners, has_named_owners=repeated.is_id, owner_column=owner_column, notes=(note,)
+        )
 
     def require_no_fault(self) -> None:
         """Raise InvalidValueError with the first fault, if there is one."""

@@ -168,7 +168,9 @@ def survey(
     notes: list[str] = []
     if attributes is not None:
         table = with_kept_predictors(attributes, tables[attributes], options)
-        tables[attributes], chosen[attributes], notes = predictors_of(table, chosen[attributes])
+        tables[attributes], chosen[attributes], notes = predictors_of(
+            table, chosen[attributes], data.checks.owner_column
+        )
     require_known([*options.encoders, *options.units], [*tables, *options.described])
     horizon = duration_text(options.horizon) if options.horizon else ""
     every = duration_text(options.every) if options.every else ""
