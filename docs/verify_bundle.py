@@ -857,7 +857,7 @@ def spreads_off(figures, voters, effect, middle=median_high):
     return [value / max(sqrt(effect), 1.48 * median(abs(off[i]) for i in voters)) for value in off]
 
 
-def calibrated_shares(steps, weights, penalty, intervals, effect, excused, caps, lenient):
+def calibrated_shares(steps, weights, penalty, intervals, effect, excused, caps, lenient, supporters):
     """Return the places of the steps that contradict the others, and the shares that calibration allows."""
     refused, at_first = set(), [i for i, weight in enumerate(weights) if weight > 0]
     while True:
@@ -871,6 +871,7 @@ def calibrated_shares(steps, weights, penalty, intervals, effect, excused, caps,
         judged = (
             i for i in range(len(steps)) if i not in refused and not (excused[i] and abs(levels[i][0]) > 1)
         )
+        judged = (i for i in judged if i not in supporters)
         if lenient:
             judged = (i for i in judged if (1 - slopes[i][0]) * sqrt(slopes[i][1]) > 3)
         worst = min(
@@ -947,8 +948,18 @@ def step_scores(
         ]
 
     first, excused = filtered(clipped), [is_trusted and not is_penalised for is_trusted in trusted]
+    at_base = (calibration(one, base, basis["intervals"])[0] for one in steps if rules >= 13)
+    supporters = {i for i, (slope, precision) in enumerate(at_base) if precision > 0 and slope >= 1}
     refused, agreed = calibrated_shares(
-        steps, [*map(mul, prior, first)], penalty, basis["intervals"], effect, excused, caps, rules >= 11
+        steps,
+        [*map(mul, prior, first)],
+        penalty,
+        basis["intervals"],
+        effect,
+        excused,
+        caps,
+        rules >= 11,
+        supporters,
     )
     agreed = [1.0 if i in spared else share for i, share in enumerate(agreed)]
     kept = [0 if i in refused else share for i, share in enumerate(map(mul, clipped, agreed))]
@@ -2060,10 +2071,10 @@ def new_fit(number, name):
     return fit | {key: [] for key in lists} | dict.fromkeys(zeros, 0)
 
 
-def failing(levels):
+def failing(levels, rules):
     """Return those who fail the test, the worst first; `levels` are by index."""
     others, middle = len(levels) - 1, median_high(levels.values())
-    least = (64 if len(levels) < 8 else 80) * others
+    least = (160 if rules >= 13 else 64) * (4 if len(levels) < 8 else 5) // 4 * others
     against = {i: low for i, low in levels.items() if low < -4 and -low * (middle * others - low) >= least}
     worst = min(against.values(), default=0)
     return sorted((i for i in against if 2 * against[i] <= worst), key=lambda i: (against[i], i))
@@ -2122,6 +2133,9 @@ class Descent:
         ]
         self.cells += [[int(j + 1 == k) for j in range(self.q)] for k in range(own + 1) if own]
         self.has_excess = config["rules"] >= 9 and self.fit["steps"] + 1 == config["privacy"]["steps"]
+        self.modalities = [encoding["name"] for encoding in self.basis["encodings"]]
+        has_means = config["rules"] >= 13 and self.basis["site_intercepts"] and len(self.modalities) > 1
+        self.mean_numbers = 3 * len(self.modalities) if self.has_excess and has_means else 0
         self.kinds, self.ridge = 2 if own else 1, 19660 * self.p
         if self.basis["ridge"] != "auto":
             self.ridge = min(1 << 46, int(Fraction(self.basis["ridge"]) * ONE))
@@ -2144,7 +2158,10 @@ class Descent:
         gradient = (isqrt(self.p * (45875 * 256 * reach) ** 2) >> 32) + 1
         by_cell = [(c, 3 * reach + ONE >> 8), (c, 2 * middle)]
         excess = [(1, min(cases, self.fit["usual"]) << 7)] * self.has_excess
-        return [(self.p, gradient), *by_cell, (1, middle), (1, middle), (1, 1 << 30), *excess]
+        means = [(self.mean_numbers, min(1 << 30, 2 * middle * len(self.modalities)))] * bool(
+            self.mean_numbers
+        )
+        return [(self.p, gradient), *by_cell, (1, middle), (1, middle), (1, 1 << 30), *excess, *means]
 
     def check_declared(self, member, cases, votes):
         """Check that a member may be in the sum with these cases and votes."""
@@ -2168,7 +2185,8 @@ class Descent:
         total, members = self.fit["directions"], self.fit["members"]
         square = dot(total, total)
         length = max(square, len(members) * ((12 << 36) // 25))
-        unit = isqrt((length * self.fit["curvature"] << 24) // (25 * self.p))
+        numbers = max(self.p, 9) if self.config["rules"] >= 13 else self.p
+        unit = isqrt((length * self.fit["curvature"] << 24) // (25 * numbers))
         radius = isqrt(square) + 1 + (1 << 19) if level == -64 else isqrt(max(0, square - level * unit // 2))
         blocks = [(self.p, radius), (self.q + 1, (1 << 31) - 1)]
         return self.fit["commitments"][members.index(member)], total, blocks
@@ -2181,7 +2199,7 @@ class Descent:
         if self.stage == "sketch":
             return self.base["hash"], None, fit | self.sketched(fit, total) | {"stage": "directions"}
         if self.stage == "test":
-            failed = failing({member: level for member, (level,) in votes.items()})
+            failed = failing({member: level for member, (level,) in votes.items()}, self.config["rules"])
             is_whole = fit["members"] == self.fit["members"]
             out = failed[: len(cases) - self.config["min_updates"]] if is_whole else []
             if out or (failed and not is_whole):
@@ -2253,6 +2271,8 @@ class Descent:
     def stepped(self, fit, total):
         p, c, scale = self.p, len(self.cells), self.config["theta_scale"]
         counts, _, middles = map(sum, turned([*map(self.allowance, fit["cases"])]))
+        end = len(total) - self.mean_numbers
+        total, of_modalities = total[:end], total[end:]
         total, excess = (total[:-1], total[-1] << 8) if self.has_excess else (total, 0)
         values = [value << 8 for value in total]
         whole = max(1, values[-3] + (middles << 8))
@@ -2295,9 +2315,9 @@ class Descent:
         }
         if fit["steps"] < planned:
             return self.base["hash"], None, fit
-        return self.finished(fit, total[-1], whole, excess)
+        return self.finished(fit, total[-1], whole, excess, of_modalities)
 
-    def finished(self, fit, events, whole, excess):
+    def finished(self, fit, events, whole, excess, of_modalities):
         averaged, cases = (fit["steps"] + 1) // 2, min(LARGEST, sum(fit["cases"]))
         theta = [value // averaged for value in fit["later"]]
         groups, slope = [column["group"] for column in self.basis["columns"]], fit.get("slope", [])
@@ -2316,6 +2336,12 @@ class Descent:
         if excess**2 > 4 * whole * fit["design_effect"]:
             below = max(whole, 2 * whole + (excess if theta[-1] < 0 else -excess))
             told["offset"] = within(2 * excess * ONE // below, 6 * ONE)
+        for name, (having, moment, lacking) in zip(self.modalities, chunks(of_modalities, 3), strict=False):
+            mean = within(moment * ONE // having, 4 * ONE) if having > 0 else 0
+            told["means"] = [*told.get("means", []), mean]
+            own = [theta[j] for j, column in enumerate(self.basis["columns"]) if column["modality"] == name]
+            if having > 0 and lacking > 0:
+                theta[-1] -= mean * isqrt(dot(own, own)) * lacking // (ONE * (having + lacking))
         fit = {key: value for key, value in fit.items() if key not in ("slope", "unexplained", "axes")}
         model = model_hash(self.config, len(fit["members"]), theta, self.base["precision"])
         return model, told, fit | {"stage": "done", "theta": [], "move": [], "later": []}
@@ -3324,8 +3350,7 @@ def shares_differ(sizes, members, squares):
     """Return whether Pearson's chi-square of members by groups calls for standardised curves."""
     n, f = sum(sizes), (members - 1) * (sum(map(bool, sizes)) - 1)
     chi2 = sum(n * square // size for size, square in zip(sizes, squares, strict=True) if size) - n * FINE
-    beyond = chi2 - (f + 1) * FINE
-    return f > 0 and beyond > 0 and beyond**2 > 5 * f * FINE**2
+    return f > 0 and chi2 > (f + 4) * FINE
 
 
 def kaplan_meier(at_risk, cells):

@@ -175,9 +175,11 @@ class AdaptivePoisoner:
         pull = self._pull(basis, descent, theta, np.array(own.values[: gradient.size], np.float64))
         rest = own.values[gradient.size :]
         if self.claims != "true":
-            excess = (block.radius for block in excess_block(start.before, own.cases))
+            excess = [block.radius for block in excess_block(start.before, own.cases)]
+            of_modalities = rest[5 + len(excess) :]
             claimed = whole.radius if self.claims == "most" else -whole.radius
             rest = (residuals.radius, whole.radius + claimed, claimed, claimed, rest[4], *excess)
+            rest += of_modalities
         return replace(own, values=(*(unit(pull) * (gradient.radius - 1)).astype(int).tolist(), *rest))
 
     def _declared(self, own: Summand, start: SumStart) -> Summand:

@@ -24,6 +24,7 @@ from ledgerfed.node.training.spent import Span
 from ledgerfed.node.training.sum_task import Summand, SumStart
 from ledgerfed.protocol.risk.descent import Descent, Stage
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.versions import rules_of
 from ledgerfed.tasks.risk.model.secure import gradients
 
 
@@ -46,7 +47,8 @@ class Sum:
             intercept = total[features] / (reading.members * ONE)
             theta, clip = np.r_[np.zeros(features), intercept], gradients.DIRECTION_CLIP
             reach = spread = np.sqrt(cases) / (2 * np.cosh(intercept / 2))
-            unit = spread * agreement.LENGTH * np.sqrt(features) / (agreement.RADIUS * ONE)
+            numbers = agreement.dimensions(features, rules_of(before.config))
+            unit = spread * agreement.LENGTH * np.sqrt(numbers) / (agreement.RADIUS * ONE)
         else:
             theta, clip = np.ldexp(np.array(descent.theta, float), -before.base.theta.scale), gradients.CLIP
             allowed, unit = Allowance.of(descent, cases), 2.0**-BITS

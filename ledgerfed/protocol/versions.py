@@ -105,6 +105,10 @@ class CohortRules:
         frees_site_intercepts: a risk model's site intercepts have a wide prior and no bias at small sites,
             and results withhold the odds ratios and risks that its fit cannot give; otherwise the prior is
             standard normal, and they give them.
+        spares_honest_sites: a descent's test of directions needs more evidence, and an open update that fully
+            supports the base model does not contradict the others; otherwise chance rejects some honest ones.
+        groups_errors_by_patient: rows that are known to be one patient's err alike, also if each has an id of
+            its own; otherwise only those with one id.
     """
 
     fits_unlike_sites: bool = False
@@ -113,6 +117,8 @@ class CohortRules:
     fits_between_sites: bool = False
     steadies_own_model: bool = False
     frees_site_intercepts: bool = False
+    spares_honest_sites: bool = False
+    groups_errors_by_patient: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -367,6 +373,8 @@ RULES_13: Final = replace(
     sums_whole_years=True,
     starts_without_echo=True,
     frees_site_intercepts=True,
+    spares_honest_sites=True,
+    groups_errors_by_patient=True,
     guards_pairs=True,
     screens_cells=True,
     compares_within_sites=True,

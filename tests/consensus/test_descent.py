@@ -24,8 +24,10 @@ from ledgerfed.protocol.risk.descent import DEEPEST, FINEST_SCALE, Descent, Stag
 from ledgerfed.protocol.risk.newton import MAX_DESIGN_EFFECT
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.sums import Sums
+from ledgerfed.protocol.versions import NEWEST_RULES, RULES_12
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.secure.descent_task import agreement_level
+from ledgerfed.tasks.risk.model.secure.gradients import NOISE
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 from ledgerfed.tasks.risk.simulation.sums import Hidden
 
@@ -140,7 +142,7 @@ def test_every_level_of_the_largest_federation_can_be_proved():
     members = tuple(range(1 << DEEPEST))
     longest = (len(members) * agreement.RADIUS,)
     descent = Descent(1, EMPTY, members=members, curvature=MOST_CURVATURE, directions=longest)
-    assert max(agreement.radius_at(descent, agreement.LOWEST + k) for k in (0, 1)) <= MAX_RADIUS
+    assert max(agreement.radius_at(descent, agreement.LOWEST + k, NEWEST_RULES) for k in (0, 1)) <= MAX_RADIUS
 
 
 @pytest.mark.parametrize(
@@ -227,8 +229,23 @@ def test_another_configuration_begins_another_fit():
         "too little among eight",
     ],
 )
+def test_who_fails_the_test_of_earlier_rules(levels, failing):
+    assert agreement.failing(dict(enumerate(levels)), RULES_12) == failing
+
+
+@pytest.mark.parametrize(
+    ("levels", "failing"),
+    [
+        ((4, 4, 4, -12), ()),
+        ((10, 10, 10, -12), (3,)),
+        ((*[12] * 6, -12), (6,)),
+        ((*[12] * 7, -12), ()),
+        ((16, 16, 16, 16, 16, -10, -24), (6,)),
+    ],
+    ids=["chance", "reversed", "enough among seven", "too little among eight", "the worst goes first"],
+)
 def test_who_fails_the_test(levels, failing):
-    assert agreement.failing(dict(enumerate(levels))) == failing
+    assert agreement.failing(dict(enumerate(levels)), NEWEST_RULES) == failing
 
 
 @pytest.mark.threat("H11")
@@ -237,25 +254,45 @@ def test_h11_members_that_understate_their_levels_make_nobody_else_fail():
     for _ in range(500):
         levels = {index: random.randint(-24, 32) for index in range(random.randint(4, 20))}
         liars = {index: random.randint(agreement.LOWEST, levels[index]) for index in range(len(levels) // 3)}
-        assert {*agreement.failing(levels | liars)} <= {*agreement.failing(levels), *liars}
+        assert {*agreement.failing(levels | liars, NEWEST_RULES)} <= {
+            *agreement.failing(levels, NEWEST_RULES),
+            *liars,
+        }
 
 
-def share_failing(members, features, liars=0, trials=150):
-    """Return the share of honest members that fail on generated directions without signal.
+def failing_in_trials(members, features, trials, *, signal=0.0, liars=0, flippers=0):
+    """Yield who fails on generated directions, whose first feature has a `signal` in standard errors.
 
-    The `liars` all send the longest direction along one feature.
+    The first members are `liars`, which all send the longest direction along that feature, or `flippers`.
     """
-    rng, failed = np.random.default_rng(0), 0
+    rng, everybody = np.random.default_rng(0), tuple(range(members))
+    longest = agreement.LENGTH / ONE * np.sqrt(agreement.dimensions(features, NEWEST_RULES))
     for _ in range(trials):
-        directions = rng.normal(size=(members, features)) * ONE / (agreement.LENGTH * np.sqrt(features))
+        directions = rng.normal(size=(members, features))
+        directions[:, 0] += signal
+        directions[:flippers] *= -1
+        directions = (directions + rng.normal(0, NOISE, directions.shape)) / longest
         directions /= np.maximum(1, np.linalg.norm(directions, axis=1, keepdims=True))
         directions[:liars] = np.eye(features)[0]
         sent = (directions * agreement.RADIUS).astype(int)
-        total, everybody = tuple(sent.sum(0).tolist()), tuple(range(members))
-        descent = Descent(1, EMPTY, members=everybody, curvature=5 * ONE // 4, directions=total)
-        levels = {index: agreement_level(descent, own) for index, own in enumerate(sent.tolist())}
-        failed += sum(index >= liars for index in agreement.failing(levels))
-    return failed / (trials * (members - liars))
+        descent = Descent(1, EMPTY, members=everybody, curvature=ONE, directions=tuple(sent.sum(0).tolist()))
+        levels = [agreement_level(descent, own, NEWEST_RULES) for own in sent.tolist()]
+        yield agreement.failing(dict(enumerate(levels)), NEWEST_RULES)
+
+
+def share_failing(members, features, liars=0, trials=150, signal=0.0):
+    """Return the share of honest members that fail."""
+    trials_failed = failing_in_trials(members, features, trials, signal=signal, liars=liars)
+    return sum(index >= liars for failed in trials_failed for index in failed) / (trials * (members - liars))
+
+
+@pytest.mark.parametrize("features", [1, 3])
+def test_a_weak_signal_costs_hardly_any_federation_an_honest_member(features):
+    assert sum(map(bool, failing_in_trials(4, features, 300, signal=1.2))) <= 9
+
+
+def test_a_clearly_reversed_member_fails_with_a_single_feature():
+    assert {*failing_in_trials(4, 1, 50, signal=5, flippers=1)} == {(0,)}
 
 
 @pytest.mark.parametrize("members", [4, 7])
@@ -264,10 +301,14 @@ def test_few_fail_where_there_is_no_signal_and_directions_cancel(members):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("members", "percent"), [(4, [2.2, 2.6]), (7, [1.0, 4.1]), (20, [0.1, 2.5])])
+@pytest.mark.parametrize(("members", "percent"), [(4, [0.6, 1.0]), (7, [0.3, 1.6]), (20, [0.1, 0.5])])
 def test_honest_members_fail_as_often_as_the_protocol_says(members, percent):
     worst = [
-        max(share_failing(members, features, liars, trials=4000 // members) for features in (1, 3, 16))
+        max(
+            share_failing(members, features, liars, trials=4000 // members, signal=signal)
+            for features in (1, 3, 16)
+            for signal in (0, -1, -1.5)
+        )
         for liars in (0, (members - 1) // 3)
     ]
     assert [round(100 * share, 1) for share in worst] == percent

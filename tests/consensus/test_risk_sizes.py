@@ -139,3 +139,20 @@ def test_both_verifiers_bound_the_move_alike_and_cut_the_member_that_pulls(membe
     assert theirs == pytest.approx(ONE * ours, abs=1)
     assert caps[0] < ours[0] < 0.6
     assert ours[1] > 0.9
+
+
+@pytest.mark.parametrize(("own", "is_rejected"), [((-2, 6, 0, 0), False), ((-2, -1, 0, 0), True)])
+def test_a_step_that_supports_the_base_model_contradicts_nobody(own, is_rejected):
+    """The first member's slope on the others' model is -2. Only it informs the base model's second column."""
+    basis, base = hospitals([60] * 4)[0].basis, np.array([0.5, 1, 0, 0])
+    informations = [np.diag([20.0, 20, 20, 20]), *[np.diag([40, 0.01, 20, 20])] * 4]
+    optima = [own, *[(1, 0, 0, 0)] * 4]
+    steps = [Step(matrix, matrix @ optimum) for matrix, optimum in zip(informations, optima, strict=True)]
+    penalty, weights = penalty_matrix(basis, np.ones(basis.groups)), np.ones(5)
+    plain = [(step.information.tolist(), step.moment.tolist()) for step in steps]
+    told = [1.0] * 5, {"ridge": "auto", "intervals": 1}, base.tolist(), np.diag(penalty).tolist(), 1.0
+    for number, limits, expected in ((13, rules.LIMITS_13, is_rejected), (12, rules.LIMITS_11, True)):
+        ours = rules.shares(steps, weights, basis, base, penalty, 1.0, limits=limits)
+        assert (ours[0] < 0) == expected
+        theirs = second_verifier().step_scores(plain, *told, [False] * 5, rules=number)
+        assert theirs == pytest.approx(ONE * ours, abs=1)

@@ -62,9 +62,12 @@ def checks(name: str, results: Results) -> Iterator[Check]:
 
 
 def beside_lightgbm(sets: Sequence[Results]) -> Iterator[Check]:
-    """Yield the checks of the mean AUROC with rules over these sets."""
+    """Yield the checks of the mean AUROC within sites with rules, over these sets.
+
+    LightGBM has no site terms, so its pooled AUROC would also credit it for telling the sites apart.
+    """
     for mode, margin in BELOW_LIGHTGBM.items():
-        lead = mean([mean(one[f"{mode}, rules"].auroc - one[LIGHTGBM].auroc) for one in sets])
+        lead = mean([mean(one[f"{mode}, rules"].within - one[LIGHTGBM].within) for one in sets])
         yield Check(f"mean, {mode}: rules beside LightGBM", lead, -margin)
 
 

@@ -17,10 +17,14 @@ Measure = Callable[[pd.DataFrame, Floats, Floats], float]
 
 
 def measures(test: pd.DataFrame, risk: Floats) -> dict[str, float]:
-    """Return AUROC, log loss, McFadden's R², calibration slope, and the mean risk over the event rate."""
+    """Return AUROC, log loss, McFadden's R², calibration slope, and the mean risk over the event rate.
+
+    The AUROC `within` sites counts only pairs of test cases of one member.
+    """
     y = test.y.to_numpy(float)
     return {
         "auroc": area(test, risk),
+        "within": area(test, risk, within_sites if "member" in test else overall),
         "log_loss": log_loss(y, risk),
         "r2": 1 - log_loss(y, risk) / log_loss(y, np.full(len(y), y.mean())),
         "slope": calibration(y, risk)[1],
@@ -38,6 +42,18 @@ def by_member(test: pd.DataFrame, risk: Floats, counts: Floats) -> float:
     """Return the mean AUROC of the members whose test cases have both outcomes."""
     owners, members = pd.factorize(test.member)
     return float(np.nanmean([overall(test, risk, counts * (owners == k)) for k in range(len(members))]))
+
+
+def within_sites(test: pd.DataFrame, risk: Floats, counts: Floats) -> float:
+    """Return the mean of the members' AUROCs, weighted by their pairs of an event and a non-event."""
+    y = test.y.to_numpy(float)
+    areas, pairs = [], []
+    for member in test.member.unique():
+        own = counts * (test.member == member).to_numpy()
+        if own_pairs := (own @ y) * (own @ (1 - y)):
+            areas.append(overall(test, risk, own))
+            pairs.append(own_pairs)
+    return float(np.average(areas, weights=pairs)) if pairs else np.nan
 
 
 def area(test: pd.DataFrame, risk: Floats, measure: Measure = overall) -> float:

@@ -61,6 +61,7 @@ def _rules(results: Results) -> Cells:
     return {
         "no rules: secure, open": ", ".join(_cell(results[mode].auroc) for mode in MODES),
         **_accuracy(results, [*models, LIGHTGBM]),
+        "these three within sites": ", ".join(_cell(results[model].within) for model in [*models, LIGHTGBM]),
         "most rounds": ", ".join(str(results[model].rounds.max()) for model in models),
     }
 

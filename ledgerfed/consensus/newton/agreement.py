@@ -22,6 +22,7 @@ from typing import Final
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.risk.descent import LEVELS_A_UNIT, Descent
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.versions import CohortRules
 
 RADIUS: Final = 1 << 18
 LENGTH: Final = 5 * ONE // 4
@@ -29,29 +30,43 @@ LENGTH: Final = 5 * ONE // 4
 LOWEST: Final = -8 * LEVELS_A_UNIT
 HIGHEST: Final = 4 * LEVELS_A_UNIT
 AGAINST: Final = -LEVELS_A_UNIT // 2
-EVIDENCE: Final = LEVELS_A_UNIT**2
-"""The least product of a failing level's size and the others' level. It is half a log likelihood ratio."""
+EVIDENCE: Final = 5 * LEVELS_A_UNIT**2 // 2
+"""The least product of a failing level's size and the others' level. It is half a log likelihood ratio.
+Whatever the strength of the signal, chance gives so much in at most two of a hundred honest federations."""
+EARLIER_EVIDENCE: Final = LEVELS_A_UNIT**2
+"""The same before rules 13. Chance gives so much in up to one of four."""
+FEWEST_DIMENSIONS: Final = 9
+"""A direction may be as long as one of so many features. With less room, clipping would leave a clearly
+reversed site no more evidence against it than an honest one gets by chance."""
 MANY: Final = 8
 """Among so many members, chance has more tries, and a quarter more evidence is needed."""
 CHANCE: Final = 12 * RADIUS**2 // 25
 """Three quarters of the square of a direction whose numbers are one standard error each."""
 
 
-def radius_at(descent: Descent, level: int) -> int:
+def dimensions(features: int, rules: CohortRules) -> int:
+    """Return over how many numbers the root mean square of a direction is taken."""
+    return max(features, FEWEST_DIMENSIONS) if rules.spares_honest_sites else features
+
+
+def radius_at(descent: Descent, level: int, rules: CohortRules) -> int:
     """Return the bound on |2x - S| that proves a level; InvalidValueError: there is no such level."""
     require_range("a level of agreement", level, LOWEST, HIGHEST)
     square = sum(value * value for value in descent.directions)
     if level == LOWEST:
         return isqrt(square) + 1 + 2 * RADIUS
     length = max(square, len(descent.members) * CHANCE)
-    unit = isqrt(length * descent.curvature * RADIUS**2 * ONE // (len(descent.directions) * LENGTH**2))
+    numbers = dimensions(len(descent.directions), rules)
+    unit = isqrt(length * descent.curvature * RADIUS**2 * ONE // (numbers * LENGTH**2))
     return isqrt(max(0, square - 4 * level * unit // LEVELS_A_UNIT))
 
 
-def failing(levels: Mapping[int, int]) -> tuple[int, ...]:
+def failing(levels: Mapping[int, int], rules: CohortRules) -> tuple[int, ...]:
     """Return the members to reject, the worst first, from the levels of all that were in the sum."""
     others, usual = len(levels) - 1, sorted(levels.values())[len(levels) // 2]
-    evidence = EVIDENCE if len(levels) < MANY else 5 * EVIDENCE // 4
+    evidence = EVIDENCE if rules.spares_honest_sites else EARLIER_EVIDENCE
+    if len(levels) >= MANY:
+        evidence = 5 * evidence // 4
 
     def fails(level: int) -> bool:
         # a member lowers each other's level by its own part in it, which is given back

@@ -17,13 +17,15 @@ Rules:
   error of zero, in the mean square. Before, every fit says so;
 - from rules 9 on, the last sum also has the observed less the expected events under that mean. The bounds of
   a step cut the pull of a member with another event rate, so these give the global model an `offset`;
+- from rules 13 on, with site intercepts, it also tells where a case without a modality counts
+  (`modality_means`);
 - the sum after that begins the next fit, and so does one under another configuration. Members decide whether
   they take part (`risk.model.secure.fit_patients`).
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache
 from typing import Final
@@ -41,6 +43,7 @@ from ledgerfed.consensus.newton.gradient_steps import (
     ridge_of,
     weight_within,
 )
+from ledgerfed.consensus.newton.modality_means import means_and_shift, means_block
 from ledgerfed.consensus.newton.sums import usual_in
 from ledgerfed.consensus.newton.whitening import WHOLE, sketch_block, whitened
 from ledgerfed.consensus.secure.rules import BatchResult, BatchStart, OpenedTotal, SumRules
@@ -85,6 +88,15 @@ def excess_block(before: BatchStart, cases: int) -> tuple[Block, ...]:
     return (Block(1, min(cases, standing(before).usual) << BITS - 1),) if is_due else ()
 
 
+def modalities_block(before: BatchStart, cases: int) -> tuple[Block, ...]:
+    """Return the bound of a member's numbers for the modalities' means, if the next sum has them."""
+    basis = _basis(before)
+    has_free_intercepts = basis.site_intercepts and rules_of(before.config).frees_site_intercepts
+    if is_last_step(before) and has_free_intercepts and len(basis.modalities) > 1:
+        return (means_block(basis, 2 * Allowance.of(standing(before), cases).middle),)
+    return ()
+
+
 def asks_about_columns(before: BatchStart) -> bool:
     """Return whether the next sum has the votes on limit and correlation."""
     descent = standing(before)
@@ -100,6 +112,11 @@ def _direction_blocks(basis: RiskBasis) -> tuple[Block, ...]:
     return Block(len(basis.columns), agreement.RADIUS), Block(basis.intervals, START), Block(1, HALF_WEIGHT)
 
 
+def _step_blocks(before: BatchStart, cases: int) -> tuple[Block, ...]:
+    of_gradients = Allowance.of(standing(before), cases).blocks(_basis(before))
+    return of_gradients + excess_block(before, cases) + modalities_block(before, cases)
+
+
 def _blocks(before: BatchStart) -> tuple[Block, ...]:
     """Return the bounds that name the batch: those of a member of the usual size."""
     descent = standing(before)
@@ -107,7 +124,7 @@ def _blocks(before: BatchStart) -> tuple[Block, ...]:
         return _direction_blocks(_basis(before))
     if descent.stage is Stage.SKETCH:
         return (sketch_block(_basis(before), descent),)
-    return Allowance.of(descent, descent.usual).blocks(_basis(before)) + excess_block(before, descent.usual)
+    return _step_blocks(before, descent.usual)
 
 
 def _ranges_of_votes(before: BatchStart) -> dict[str, tuple[int, int]]:
@@ -129,8 +146,7 @@ def _own_blocks(before: BatchStart, index: int, votes: tuple[int, ...]) -> tuple
         require_range(name, vote, *ends)
     if descent.stage in (Stage.DIRECTIONS, Stage.SKETCH):
         return _blocks(before)
-    cases = descent.cases_of(index)
-    return Allowance.of(descent, cases).blocks(_basis(before)) + excess_block(before, cases)
+    return _step_blocks(before, descent.cases_of(index))
 
 
 def _refusal(before: BatchStart, index: int, cases: int) -> Reason | None:
@@ -152,7 +168,7 @@ def _nearness(before: BatchStart, index: int, votes: tuple[int, ...]) -> Nearnes
         commitment=descent.commitments[descent.members.index(index)],
         size=sum(block.size for block in _direction_blocks(_basis(before))),
         total=descent.directions,
-        radius=agreement.radius_at(descent, votes[0]),
+        radius=agreement.radius_at(descent, votes[0], rules_of(before.config)),
     )
 
 
@@ -237,7 +253,8 @@ def _sketched(before: BatchStart, descent: Descent, opened: OpenedTotal) -> Desc
 
 def _tested(before: BatchStart, descent: Descent, opened: OpenedTotal) -> BatchResult:
     levels = {index: votes[0] for index, votes in zip(opened.roster, opened.votes, strict=True)}
-    failed, have_all_answered = agreement.failing(levels), opened.roster == descent.members
+    failed = agreement.failing(levels, rules_of(before.config))
+    have_all_answered = opened.roster == descent.members
     rejected = failed[: opened.members - before.config.min_updates] if have_all_answered else ()
     if rejected or (failed and not have_all_answered):
         staying = tuple(index for index in opened.roster if index not in rejected)
@@ -271,6 +288,9 @@ def _verdicts(levels: Mapping[int, int], rejected: tuple[int, ...]) -> tuple[Ver
 def _stepped(before: BatchStart, descent: Descent, opened: OpenedTotal) -> BatchResult:
     basis, planned = _basis(before), before.privacy.steps or 1
     total, excess = opened.total, 0
+    of_modalities: Sequence[int] = ()
+    for block in modalities_block(before, descent.usual):  # one block or none
+        total, of_modalities = total[: -block.size], total[-block.size :]
     if excess_block(before, descent.usual):
         total, excess = total[:-1], total[-1] * ONE >> BITS
     found = Gradients.of(basis, total, [Allowance.of(descent, cases) for cases in opened.cases])
@@ -291,10 +311,14 @@ def _stepped(before: BatchStart, descent: Descent, opened: OpenedTotal) -> Batch
     if is_averaged and rules_of(before.config).fits_unlike_columns:
         slope = pull + exact(descent.slope or 0)
         after = replace(after, slope=tuple(clamped(slope, MAX_NUMBER).tolist()))
-    return _unfinished(before, after) if after.steps < planned else _finished(before, after, found, excess)
+    if after.steps < planned:
+        return _unfinished(before, after)
+    return _finished(before, after, found, excess, of_modalities)
 
 
-def _finished(before: BatchStart, descent: Descent, last: Gradients, excess: int) -> BatchResult:
+def _finished(
+    before: BatchStart, descent: Descent, last: Gradients, excess: int, of_modalities: Sequence[int]
+) -> BatchResult:
     basis, base, averaged = _basis(before), before.base, descent.steps - descent.steps // 2
     theta = FixedVector(tuple(value // averaged for value in descent.later), base.theta.scale)
     cases = min(MAX_NUMBER, sum(descent.cases))
@@ -312,6 +336,10 @@ def _finished(before: BatchStart, descent: Descent, last: Gradients, excess: int
         limit=descent.limit if descent.limit > basis.limit else None,
         offset=offset_after(excess, last.whole, descent.design_effect, is_rare=theta.values[-1] < 0),
     )
+    if of_modalities:
+        means, shift = means_and_shift(basis, of_modalities, theta.values)
+        fit = replace(fit, means=means)
+        theta = replace(theta, values=(*theta.values[:-1], theta.values[-1] + shift))
     done = replace(descent, stage=Stage.DONE, theta=(), move=(), later=(), slope=(), unexplained=(), axes=())
     model = replace(base, contributors=len(descent.members), theta=theta)
     return BatchResult(model, before.sums.totals, fit=fit, descent=done)

@@ -48,4 +48,5 @@ def score_inputs(given: RoundInput, candidates: Sequence[Candidate]) -> ScoreInp
         bridging=bridging(summaries, len(basis.encodings)) if given.rules.fits_unlike_members else (),
         allows_for_chance=given.rules.allows_for_chance,
         eliminated=tuple(eliminated),
+        spares_honest_sites=given.rules.spares_honest_sites,
     )

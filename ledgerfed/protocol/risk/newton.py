@@ -26,12 +26,14 @@ MAX_DESIGN_EFFECT: Final = 1024 * ONE
 WEIGHTED_FIGURES: Final = ("brier", "local_brier", "concordance", "local_concordance")
 OFFSETS: Final = range(-6 * ONE, 6 * ONE + 1, ONE // 2)
 """The changes of the intercept, Q16, at which a member declares the events that it expects."""
+FARTHEST_MEAN: Final = 4 * ONE
+"""A modality's mean is at most so many scales from its centre, Q16."""
 OWN_INTERCEPT: Final = "own_intercept"
 """The measure of a verdict whose update was made beside an intercept of its author's."""
 PATIENTS, EARLY_EVENTS = "patients", "early_events"
 """The measures of a verdict that repeat these keys of its update's summary."""
 _LATER_IN_SUMMARY: Final = ("marks", "limit", "calibration", PATIENTS, EARLY_EVENTS)
-_LATER_IN_FIT: Final = ("information", "limit", "offset", "apart")
+_LATER_IN_FIT: Final = ("information", "limit", "offset", "apart", "means")
 _HEADER: Final = struct.Struct("<4sH")
 _Count = Annotated[int, 0, MAX_SAMPLES]
 _Share = Annotated[int, 0, ONE]
@@ -39,6 +41,7 @@ _Loss = Annotated[int, 0, 64 * ONE]
 _Ridge = Annotated[int, 0, MAX_RIDGE]
 _Limit = Annotated[int, 1, WIDEST_LIMIT]
 _Offset = Annotated[int, OFFSETS[0], OFFSETS[-1]]
+_Mean = Annotated[int, -FARTHEST_MEAN, FARTHEST_MEAN]
 _DesignEffect = Annotated[int, ONE, MAX_DESIGN_EFFECT]
 
 
@@ -170,7 +173,8 @@ class Fit(Record):
     the widest at which its members have cut their columns, if that is not the basis's.
 
     Open rounds under rules 9 say which pairs of modalities are `apart`. They and descents may have an
-    `offset` to the global model's intercept, Q16 (`consensus.newton.calibration`).
+    `offset` to the global model's intercept, Q16 (`consensus.newton.calibration`). A descent with site
+    intercepts and several modalities has the `means` of these, Q16 (`consensus.newton.modality_means`).
     """
 
     ridge: tuple[_Ridge, ...]
@@ -183,6 +187,7 @@ class Fit(Record):
     limit: _Limit | None = None
     offset: _Offset | None = None
     apart: tuple[tuple[int, ...], ...] | None = None
+    means: tuple[_Mean, ...] | None = None
 
     def document(self) -> Any:
         """Return the JSON object; it has the keys of later rules only if they are set."""

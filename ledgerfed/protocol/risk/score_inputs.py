@@ -21,6 +21,7 @@ class ScoreInputs:
     (`consensus.newton.sizes`). From rules 9 on, some authors may be `tiny`, or `bridging`
     (`consensus.newton.calibration`). `allows_for_chance` is that of the rules. From rules 13 on, site
     intercepts take the information about the common one out of an update; `eliminated` estimates it, Q16.
+    `spares_honest_sites` is that of the rules.
     """
 
     basis: RiskBasis
@@ -38,3 +39,4 @@ class ScoreInputs:
     bridging: tuple[bool, ...] = ()
     allows_for_chance: bool = False
     eliminated: tuple[int, ...] = ()
+    spares_honest_sites: bool = False

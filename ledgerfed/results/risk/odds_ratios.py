@@ -47,10 +47,8 @@ FOR_EFFECTS: Final = Wording(
 )
 OWN_INTERVALS: Final = compose(
     "this fit publishes no information matrix, so intervals and {} are estimated from one member's cases, "
-    "and are missing for a column that too few of those inform; they are approximate, and to test an effect, "
-    "use {}",
+    "and are missing for a column that too few of those inform",
     Wording("`shrinkage`", "the ridge's share"),
-    FOR_EFFECTS,
 )
 _LARGEST_EXPONENT: Final = 700.0
 """`exp` overflows a float a little above 709."""

@@ -9,6 +9,8 @@ validators agree. A step passes five stages:
    weight until they do not (the spectral filter of Diakonikolas et al., ICML 2017).
 3. Reject: a step *contradicts* the others, and scores -1, if their model has a calibration slope below zero
    on it, further from the median than chance and the usual disagreement explain. Flipped labels do that.
+   A step is exact only near the round's base model, and the others' model may be far from that. So a step
+   on which the base model has a slope of 1 or more is spared.
 4. Calibrate: among MANY members, a calibration slope or intercept that is only unusual costs weight.
 5. Size: stages 1 to 4 use the *usual* weights, under which nobody counts more than twice the median number of
    cases. A large member keeps the same share of its *full* weight, unless that moves the model too far.
@@ -24,7 +26,7 @@ Shapes: m steps, d coefficients. The last coefficient is the common intercept.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import ldexp
 from typing import Final, Literal
 
@@ -75,6 +77,7 @@ class Limits:
         median: numpy's name for the median of an even number that stage 4 compares with.
         below_one: stage 3 rejects only a slope that is also so many standard errors below 1. A model without
             signal has slopes of any size, so that their median alone proves nothing.
+        spares_supporters: stage 3 spares a step that fully supports the base model.
     """
 
     slope: float
@@ -82,6 +85,7 @@ class Limits:
     edge: float = 1.0
     median: Median = "higher"
     below_one: float = 0.0
+    spares_supporters: bool = False
 
 
 LIMITS_4: Final = Limits(UNUSUAL, UNUSUAL)
@@ -89,6 +93,7 @@ LIMITS_7: Final = Limits(UNUSUAL, UNUSUAL_LEVEL)
 LIMITS_11: Final = Limits(3.5, 3.5, edge=1.5, median="midpoint", below_one=3.0)
 """Under the earlier limits, most consortia of alike sites lost weight somewhere: real rows have heavy tails,
 and an average eigenvalue is passed often. 3.5 is the usual limit of a z-score from a median and its MAD."""
+LIMITS_13: Final = replace(LIMITS_11, spares_supporters=True)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -136,6 +141,11 @@ def step_scores(given: ScoreInputs, steps: Sequence[Step] | None = None) -> tupl
     # Without a ridge no member has an intercept of its own, so an honest one with a far-off event rate can
     # seem to contradict. It is excused if it is trusted: its reputation has risen since the founding.
     excused = np.array(given.trusted) & (not basis.is_penalised)
+    limits = None
+    if given.spares_honest_sites:
+        limits = LIMITS_13
+    elif given.allows_for_chance:
+        limits = LIMITS_11
     kept_shares = shares(
         steps or [Step.of(update) for update in given.updates],
         prior=np.array(given.earned) / ONE,
@@ -145,7 +155,7 @@ def step_scores(given: ScoreInputs, steps: Sequence[Step] | None = None) -> tupl
         design_effect=given.design_effect / ONE,
         excused=excused,
         sizes=sizes,
-        limits=LIMITS_11 if given.allows_for_chance else None,
+        limits=limits,
     )
     for index, share in zip(given.authors, kept_shares, strict=True):
         scores[index] = round(ONE * share)
@@ -192,8 +202,9 @@ def shares(
     filtered = clipped * _filter_steps(H, moments, prior * clipped, penalty, sizes, limits)
 
     # 3. Reject, and 4. calibrate.
+    supporters = np.array([limits.spares_supporters and _supports(step, base, basis) for step in steps])
     rejected, calibrated = _judge_calibrations(
-        steps, prior * filtered, penalty, basis.intervals, design_effect, excused, sizes, limits
+        steps, prior * filtered, penalty, basis.intervals, design_effect, excused, supporters, sizes, limits
     )
     if not basis.is_penalised:
         return np.where(rejected, -1.0, 1.0)
@@ -272,6 +283,12 @@ def _limit_top_eigenvalue(gram: Floats, limit: float) -> Floats:
     return kept
 
 
+def _supports(step: Step, base: Floats, basis: RiskBasis) -> bool:
+    """Return whether a step's rows ask for the base model's coefficients, or for larger ones (stage 3)."""
+    slope, precision = along(step, base, basis.intervals)
+    return precision > 0 and slope >= 1
+
+
 def _judge_calibrations(
     steps: Sequence[Step],
     weights: Floats,
@@ -279,6 +296,7 @@ def _judge_calibrations(
     intercepts: int,
     design_effect: float,
     excused: Flags | bool,
+    supporters: Flags,
     sizes: Sizes | None,
     limits: Limits,
 ) -> tuple[Flags, Floats]:
@@ -292,7 +310,8 @@ def _judge_calibrations(
             steps, remaining_weights, penalty, intercepts
         ).T
         spreads_below = -_spreads_from_median(slopes, slope_precisions, remains, design_effect)
-        is_spared = excused & (np.abs(levels) > 1)  # an event rate that is off by more than 1 in log odds
+        has_far_event_rate = np.abs(levels) > 1  # in log odds
+        is_spared = supporters | (excused & has_far_event_rate)
         is_reversed = (slopes < 0) & ((1 - slopes) * np.sqrt(slope_precisions) > limits.below_one)
         contradicts = ~rejected & ~is_spared & is_reversed & (spreads_below > REFUSED)
         if not contradicts.any():

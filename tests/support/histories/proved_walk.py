@@ -19,6 +19,7 @@ from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.risk.descent import Stage
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.versions import rules_of
 from ledgerfed.tasks.risk.model.secure.descent_task import agreement_level
 from support.histories.sum_walk import CASES, SumWalk, of_risks
 
@@ -65,7 +66,7 @@ class ProvedWalk(SumWalk):
     def votes(self, node: int) -> tuple[int, ...]:
         descent = standing(self.before)
         if descent.stage is Stage.TEST:
-            return (agreement_level(descent, self.directions[node][0]),)
+            return (agreement_level(descent, self.directions[node][0], rules_of(self.before.config)),)
         of_columns = (self.before.config.risk.limit, 0) if asks_about_columns(self.before) else ()
         return (ONE + node, ONE, *of_columns) if descent.stage is Stage.DIRECTIONS else ()
 

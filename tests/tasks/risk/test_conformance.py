@@ -20,13 +20,13 @@ pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 
 SEED = 10
 KNOWN_MISSES = {
-    "disjoint/hospitals, secure: mean risk": -0.2241,
-    "one-complete/complete, secure: mean risk": -0.3076,
-    "three-kinds/complete, secure: log loss": -0.1599,
-    "three-kinds/complete, secure: mean risk": -0.5223,
+    "disjoint/hospitals, secure: mean risk": -0.1263,
+    "one-complete/complete, secure: mean risk": -0.1106,
+    "one-complete/hospitals, secure: mean risk": -0.1184,
 }
 """Those of the generated data here; a test fails if one grows, or holds."""
 GOOD = {"auroc": 0.8, "personal": 0.8, "log_loss": 0.3, "r2": 0.2, "slope": 1, "ratio": 1, "counted": 1}
+GOOD |= {"within": 0.8}
 GOOD |= {"rounds": 20, "converged": 1, "over_alone": 0, "over_single": 0, "over_scikit_learn": 1}
 MODELS = [mode + part for mode in fits.MODES for part in ("", ", rules", ", own kind")]
 HARMS = {
@@ -106,7 +106,7 @@ def test_no_check_is_left_untried():
 
 @pytest.mark.parametrize(("lightgbm", "code"), [(0.824, 0), (0.826, 1)])
 def test_the_mean_of_the_sets_with_rules_enters_the_exit_code(lightgbm, code):
-    assert judged([dict.fromkeys(RULE_SETS, made_up(fits.LIGHTGBM, {"auroc": lightgbm})["set"])], {}) == code
+    assert judged([dict.fromkeys(RULE_SETS, made_up(fits.LIGHTGBM, {"within": lightgbm})["set"])], {}) == code
 
 
 def test_a_refusal_fails_the_run(tmp_path, monkeypatch, capsys):

@@ -203,3 +203,40 @@ def test_values_in_another_unit_give_no_risk(fed):
     found = federation.predict(CASES[:20], tables | {"patients": patients})
     assert found.risk.notna().tolist() == [True] + [False] * 19
     assert "'age' seems to have another unit; convert it if it is in months" in found.doubts[1]
+
+
+@pytest.mark.parametrize("outcome", ["srvstat", "srv.s", "srv_status"])
+def test_a_time_is_known_by_the_heading_of_its_status(outcome):
+    table = TRIAL.assign(srv=FOLLOWED).rename(columns={"y": outcome})
+    assert find_later_columns(table, outcome).times == ("srv",)
+    assert find_later_columns(table.assign(srv=TRIAL.age), outcome).times == ()
+
+
+def survival_model(table):
+    return lf.simulate_risk(table, time_col="time", horizon=365, n_members=3, privacy="open")
+
+
+def test_an_age_at_entry_is_not_taken_for_the_origin_of_durations():
+    table = TRIAL.drop(columns="age").assign(time=FOLLOWED, entry=12 * TRIAL.age)
+    with pytest.raises(InvalidValueError, match=r"'time' is before it; .* rename 'entry'"):
+        survival_model(table)
+    assert survival_model(table.rename(columns={"entry": "age"})).cases().cases.sum() == N
+
+
+def test_delayed_entry_under_another_heading_is_refused_with_a_remedy_that_works():
+    table = TRIAL.assign(time=FOLLOWED + 10 * TRIAL.age, entry_time=10 * TRIAL.age)
+    with pytest.raises(InvalidValueError, match=r"by 'entry_time', .* call that column 'entry'"):
+        survival_model(table)
+    fed = survival_model(table.rename(columns={"entry_time": "entry"}))
+    assert fed.cases().events.sum() == (Y * (FOLLOWED <= 365)).sum()
+
+
+def test_members_at_another_operating_point_get_risks_though_a_power_of_ten_fits():
+    rng, is_large = np.random.default_rng(0), np.arange(N) % 3 > 0
+    level = np.where(is_large, 10, 1)
+    table = pd.DataFrame({"shake": level * rng.normal(20 + Y, 3), "y": Y, "member": np.arange(N) % 3})
+    table = table.assign(flow=rng.normal(50, 2, N) + 30 * is_large, heat=rng.normal(60, 2, N) + 25 * is_large)
+    units = {"attributes": {"shake": (20, 4), "flow": (50, 2), "heat": (60, 2)}}
+    fed = lf.simulate_risk(table, privacy="open", units=units)
+    assert fed.basis.limit > 4
+    assert fed.predict(table[is_large].drop(columns=["y", "member"])).risk.notna().all()

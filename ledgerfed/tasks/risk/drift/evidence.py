@@ -110,9 +110,9 @@ def _design_effect(cohort: Cohort, residuals: Floats) -> float:
     A few units cannot show that in their `residuals` [n]. So it is at least the mean length of a unit's runs
     of events: in an event log, so many overlapping cases share one event.
     """
-    if cohort.units == len(cohort):
+    if cohort.error_groups == len(cohort):
         return 1.0
-    by_unit = np.bincount(cohort.unit, residuals)
+    by_unit = np.bincount(cohort.error_group, residuals)
     order = np.lexsort((cohort.cases.times, cohort.unit))
     is_event, unit = cohort.y[order] == 1, cohort.unit[order]
     runs = cohort.events - int(np.sum(is_event[1:] & is_event[:-1] & (unit[1:] == unit[:-1])))

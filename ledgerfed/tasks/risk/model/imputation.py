@@ -2,7 +2,8 @@
 
 With zeros in its place, a member without laboratory values would pull the other coefficients towards a model
 without them. Rules:
-- a prediction takes the cross-products from the model's precision, and so did an update before rules 9;
+- a prediction takes the cross-products from the model's precision, and so did an update before rules 9. A
+  fit by descent has none, and offers only each modality's mean (`consensus.newton.modality_means`);
 - an update fills in from the member's own cases. A modality that the member lacks wholly comes from the open
   steps of its *donors*, which have that one and all of the member's. Without any, it stays at the centre.
   So no borrowed value is borrowed from again: invented correlations would grow from round to round.
@@ -19,6 +20,8 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.newton import Fit
+from ledgerfed.protocol.score import ONE
 from ledgerfed.results.risk.newton_steps import JITTER
 from ledgerfed.tasks.risk.model.cases.units import Design, modality_of_columns
 
@@ -64,14 +67,42 @@ class Pattern:
     intercepts: Floats
 
 
-def own_cross_products(design: Design, basis: RiskBasis) -> Floats:
-    """Return what `patterns` needs in place of a precision [d, d], from a member's cases alone."""
+def along_coefficients(basis: RiskBasis, theta: Floats) -> Floats:
+    """Return the features' coefficients [p], scaled to the length 1 within each modality."""
+    modality_of_column = modality_of_columns(basis)
+    coefficients = theta[: len(basis.columns)]
+    lengths = np.sqrt(np.bincount(modality_of_column, coefficients**2))
+    return np.asarray(coefficients / np.maximum(lengths, np.finfo(float).tiny)[modality_of_column])
+
+
+def stand_ins(basis: RiskBasis, theta: Floats, fit: Fit) -> Floats:
+    """Return the columns [p] at their modalities' means; at their centres, 0, if the fit has no means."""
+    if fit.means is None:
+        return np.zeros(len(basis.columns))
+    return np.asarray(
+        along_coefficients(basis, theta) * np.array(fit.means)[modality_of_columns(basis)] / ONE
+    )
+
+
+def constant_cross_products(basis: RiskBasis, values: Floats) -> Floats:
+    """Return cross-products [d, d] under which missing columns get these `values` [p], whatever the rest."""
+    means = np.r_[values, np.zeros(basis.intervals - 1), 1]
+    variances = np.r_[np.ones(basis.width - 1), 0]
+    return np.asarray(np.diag(variances) + np.outer(means, means))
+
+
+def own_cross_products(design: Design, basis: RiskBasis, lacking: Floats | float = 0.0) -> Floats:
+    """Return what `patterns` needs in place of a precision [d, d], from a member's cases alone.
+
+    The columns of a modality that none of the cases has get their values in `lacking` [p].
+    """
     cases, features = design.X.shape
     is_present = design.present[:, modality_of_columns(basis)]
     cases_with_column = is_present.sum(0) + PRIOR_CASES
     all_cases = cases + PRIOR_CASES
     # After the features come the intercepts, of which only the common one, the last, takes part.
-    means = np.r_[design.X.sum(0) / cases_with_column, np.zeros(basis.intervals - 1), 1]
+    of_features = np.where(is_present.any(0), design.X.sum(0) / cases_with_column, lacking)
+    means = np.r_[of_features, np.zeros(basis.intervals - 1), 1]
     # The cases that have a modality stand for all.
     centred = (design.X - means[:features]) * is_present * all_cases / cases_with_column
     products = all_cases * np.outer(means, means)

@@ -12,9 +12,11 @@ from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.regression import model_to_precision, model_to_theta
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.score import ONE
 from ledgerfed.results.risk.newton_steps import Step
+from ledgerfed.tasks.risk.model.imputation import constant_cross_products, stand_ins
 
 
 @dataclass(frozen=True, eq=False)
@@ -56,6 +58,14 @@ def total(steps: Sequence[Step]) -> Step:
 def in_floats(model: GlobalModel) -> SharedModel:
     """Return a certified model in floats; cached, since every member of a simulation asks."""
     return SharedModel(model_to_theta(model), model_to_precision(model))
+
+
+def with_means(basis: RiskBasis, model: GlobalModel, fit: Fit) -> SharedModel:
+    """Return a certified model in floats; a descent's "precision" fills in its modalities' means."""
+    shared = in_floats(model)
+    if fit.means is None:
+        return shared
+    return SharedModel(shared.theta, constant_cross_products(basis, stand_ins(basis, shared.theta, fit)))
 
 
 def calibrated(model: GlobalModel, fit: Fit) -> SharedModel:

@@ -155,6 +155,16 @@ class Cohort:
         """The number of different values of `cluster`."""
         return int(self.cluster.max(initial=-1)) + 1
 
+    @property
+    def error_group(self) -> npt.NDArray[np.intp]:
+        """The number of each case's group from 0, within which errors are not taken to be independent."""
+        return self.cluster if self.rules.groups_errors_by_patient else self.unit
+
+    @property
+    def error_groups(self) -> int:
+        """The number of different values of `error_group`."""
+        return int(self.error_group.max(initial=-1)) + 1
+
     @cached_property
     def originals(self) -> Texts:
         """Each case's patient or machine, under one id for all its `copies`."""

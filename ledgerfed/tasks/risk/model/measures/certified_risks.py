@@ -15,7 +15,7 @@ from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.measures.validation import held_out
 from ledgerfed.tasks.risk.model.personalisation.own_information import with_estimated_precision
 from ledgerfed.tasks.risk.model.predictions.overlap import Overlap
-from ledgerfed.tasks.risk.model.shared_model import SharedModel, global_theta, in_floats
+from ledgerfed.tasks.risk.model.shared_model import SharedModel, global_theta, in_floats, with_means
 
 
 def certified_log_odds(
@@ -31,7 +31,7 @@ def certified_log_odds(
         X = completed(cases.design, basis, shared.cross_products)
         return cases.rows(basis, X * overlap.factors(basis, cases.design))
 
-    certified = in_floats(model)
+    certified = in_floats(model) if fit is None else with_means(basis, model, fit)
     theta = certified.theta if fit is None else global_theta(model, fit)
     log_odds = make_rows(cohort, certified).log_odds(theta)
     if weight and trained.any():

@@ -54,11 +54,21 @@ def held_out(cohort: Cohort, rows: RiskRows, basis: RiskBasis, shared: SharedMod
     return log_odds
 
 
-def design_effect(cohort: Cohort, rows: RiskRows, shared: SharedModel) -> int:
+def design_effect(cohort: Cohort, rows: RiskRows, basis: RiskBasis, shared: SharedModel) -> int:
     """Return by how much the gradient varies more between units than between independent cases, Q16."""
-    if cohort.units == len(cohort):
+    if cohort.error_groups == len(cohort):
         return ONE
-    effect = design_effect_in(cohort, rows, shared.theta, shared.covariance)
+    theta, metric = shared.theta, shared.covariance
+    if basis.site_intercepts and cohort.rules.frees_site_intercepts:
+        # The member fits its own intercept, so only what the gradient tells beside that counts. Otherwise the
+        # common intercept, which is then hardly known, would outweigh all slopes.
+        theta = theta.copy()
+        theta[-1] += site_intercept(rows, basis, theta, cohort.units, rules=cohort.rules)[0]
+        _, weights = rows.residuals(rows.log_odds(theta))
+        centring = np.eye(rows.width)
+        centring[:, -1] -= rows.summed(weights) / (weights.sum() + _LEAST_WEIGHT)
+        metric = centring.T @ metric @ centring
+    effect = design_effect_in(cohort, rows, theta, metric)
     return int(np.clip(ONE * effect, ONE, MAX_DESIGN_EFFECT))
 
 
@@ -66,8 +76,8 @@ def design_effect_in(cohort: Cohort, rows: RiskRows, theta: Floats, metric: Floa
     """Return the variance of the gradient at `theta` between units over that between cases, in a metric."""
     residuals, _ = rows.residuals(rows.log_odds(theta))
     by_case = rows.by_case(residuals)
-    order = np.argsort(cohort.unit, kind="stable")
-    by_unit = np.add.reduceat(by_case[order], np.flatnonzero(np.diff(cohort.unit[order], prepend=-1)))
+    order = np.argsort(cohort.error_group, kind="stable")
+    by_unit = np.add.reduceat(by_case[order], np.flatnonzero(np.diff(cohort.error_group[order], prepend=-1)))
     between_units = np.vdot(by_unit.T @ by_unit, metric)
     between_cases = np.vdot(by_case.T @ by_case, metric)
     return float(between_units / max(between_cases, _LEAST_VARIANCE))

@@ -26,9 +26,9 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.results.risk.odds_ratios import OwnCovariance
 from ledgerfed.tasks.risk.model.cases.cohort import Cohort
 from ledgerfed.tasks.risk.model.cases.units import modality_of_columns
-from ledgerfed.tasks.risk.model.imputation import completed, own_cross_products
+from ledgerfed.tasks.risk.model.imputation import completed, own_cross_products, stand_ins
 from ledgerfed.tasks.risk.model.likelihood import INTERCEPT_RIDGE, RiskRows
-from ledgerfed.tasks.risk.model.newton import BASELINE_PRIOR
+from ledgerfed.tasks.risk.model.newton import BASELINE_PRIOR, site_intercept
 from ledgerfed.tasks.risk.model.shared_model import SharedModel, calibrated, in_floats
 
 FEWEST_CASES: Final = 20
@@ -77,14 +77,18 @@ class OwnEstimate(SharedModel):
 
 def with_estimated_precision(basis: RiskBasis, model: GlobalModel, fit: Fit, cohort: Cohort) -> SharedModel:
     """Return the model with its own precision, or else with that which a member's cases estimate."""
-    if fit.information is None and basis.site_intercepts and cohort.rules.frees_site_intercepts:
+    has_own_intercept = basis.site_intercepts and cohort.rules.frees_site_intercepts
+    if fit.information is None and has_own_intercept:
         return calibrated(model, fit)
     shared = in_floats(model)
     if fit.information is None or not len(cohort):
         return shared
-    products = own_cross_products(cohort.design, basis)
+    products = own_cross_products(cohort.design, basis, stand_ins(basis, shared.theta, fit))
     rows = cohort.rows(basis, completed(cohort.design, basis, products))
-    _, weights = rows.residuals(rows.log_odds(shared.theta))
+    log_odds = rows.log_odds(shared.theta)
+    if has_own_intercept:  # the fit has weighed the cases beside it
+        log_odds = log_odds + site_intercept(rows, basis, shared.theta, cohort.units)[0]
+    _, weights = rows.residuals(log_odds)
     weights = weights + np.finfo(float).eps * rows.at_risk  # a risk that rounds to 0 or 1 has no weight
     all_cases = np.ones(len(cohort), np.bool_)
     information = fit.information / ONE * _estimate_information(cohort, rows, weights, all_cases)
@@ -166,7 +170,7 @@ def _estimate_information(cohort: Cohort, rows: RiskRows, weights: Floats, chose
     shares = weights.sum(1)[chosen] / total_weight
     scaled = (rows.X[chosen] - means[:features]) * np.sqrt(shares)[:, None]
     scaled /= np.maximum(np.linalg.norm(scaled, axis=0), _LEAST_NORM)
-    reliability = _estimate_reliability(scaled, cohort.unit[chosen])
+    reliability = _estimate_reliability(scaled, cohort.error_group[chosen])
     correlation = reliability * scaled.T @ scaled
     np.fill_diagonal(correlation, 1)
     covariance[:features, :features] = correlation * np.outer(spreads, spreads)

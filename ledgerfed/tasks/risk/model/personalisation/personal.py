@@ -108,7 +108,7 @@ def _estimate_share(cohort: Cohort, losses: Floats, design_effect: float) -> flo
         fewest_units = FEWEST_UNITS
         log_odds_against = EARLIER_EVENTS / events
         prior = np.ones(len(PRIOR))
-    if cohort.units < fewest_units:
+    if cohort.error_groups < fewest_units:
         return 0.0
 
     # Costs are negative log probabilities, relative to the prior of the share 0.
@@ -124,10 +124,14 @@ def _estimate_design_effect(cohort: Cohort, gains: Floats, shared: float) -> flo
     A few units estimate their own poorly. The shared one is too large where members differ, since all cases
     of a member then err alike under the global model.
     """
-    if not 1 < cohort.units < len(cohort):
+    if not 1 < cohort.error_groups < len(cohort):
         return shared
     centred = gains - gains.mean()
-    between_units = float(np.sum(np.bincount(cohort.unit, centred) ** 2)) * cohort.units / (cohort.units - 1)
+    between_units = (
+        float(np.sum(np.bincount(cohort.error_group, centred) ** 2))
+        * cohort.error_groups
+        / (cohort.error_groups - 1)
+    )
     between_cases = max(float(centred @ centred), _LEAST_DIVISOR)
     own_effect = max(1.0, between_units / between_cases)
     return float(np.sqrt(shared * own_effect))
@@ -196,7 +200,7 @@ def own_offset(
 
     # Cases of one unit err alike, and few units cannot show how much.
     residuals, _ = rows.residuals(log_odds + offset)
-    unit_residuals = np.bincount(cohort.unit, residuals.sum(1))
+    unit_residuals = np.bincount(cohort.error_group, residuals.sum(1))
     units = len(unit_residuals)
     if units < len(cohort):
         sandwich_variance = float(unit_residuals @ unit_residuals) / precision**2

@@ -26,7 +26,7 @@ from ledgerfed.tasks.risk.model.likelihood import intercepts
 from ledgerfed.tasks.risk.model.personalisation.model_kinds import CERTIFIED, KIND
 from ledgerfed.tasks.risk.model.predictions.needed_history import Need, history_in_words, needs_of
 from ledgerfed.tasks.risk.model.predictions.overlap import DISCOUNT
-from ledgerfed.tasks.risk.model.shared_model import global_theta, in_floats
+from ledgerfed.tasks.risk.model.shared_model import global_theta, with_means
 
 FORMAT: Final = "ledgerfed-risk-model"
 VERSION: Final = 5
@@ -50,6 +50,10 @@ _NO_PRECISION: Final = (
     "This {} no information matrix. `precision` is the identity, so that a missing modality "
     "counts as being at its centre; compute no confidence interval from it."
 )
+_ONLY_MEANS: Final = (
+    "This fit publishes no information matrix. `precision` only makes a missing modality count as being at "
+    "its mean; compute no confidence interval from it."
+)
 _UNFINISHED: Final = "The fit had not converged in this round."
 
 
@@ -67,7 +71,7 @@ def export_model(
     The precision holds cross-products of patients' rows, so only `with_precision` is it included.
     `unlearned` are the positions of the columns whose rare values get no risk (`withholding`).
     """
-    shared = in_floats(model)
+    shared = with_means(basis, model, fit)
     features = len(basis.columns)
 
     # After the features come the later intervals, the changes from knot to knot, and the common intercept.
@@ -79,10 +83,13 @@ def export_model(
     # The document has the precision of the features and the common intercept alone.
     kept = [*range(features), basis.width - 1]
     has_precision = with_precision and fit.information is None
-    precision = shared.precision[np.ix_(kept, kept)] if has_precision else np.eye(len(kept))
+    has_means = fit.means is not None
+    precision = shared.precision[np.ix_(kept, kept)] if has_precision or has_means else np.eye(len(kept))
 
     notes = [*NOTES]
-    if not has_precision:
+    if has_means:
+        notes.append(_ONLY_MEANS)
+    elif not has_precision:
         notes.append(_NO_PRECISION.format("fit publishes" if with_precision else "file has"))
     if basis.site_intercepts:
         notes.append(_OWN_BASE_RATES)

@@ -51,7 +51,7 @@ from ledgerfed.tasks.risk.model.predictions.reasons import reasons
 from ledgerfed.tasks.risk.model.predictions.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.predictions.since_entry import TrainingEntries, shown_since_entry, with_entry
 from ledgerfed.tasks.risk.model.predictions.withholding import unit_suspects, withhold
-from ledgerfed.tasks.risk.model.shared_model import SharedModel, global_theta, in_floats
+from ledgerfed.tasks.risk.model.shared_model import SharedModel, global_theta, with_means
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -127,7 +127,7 @@ class Predictor:
 
         # Without cases there is nothing to adapt the global model to.
         if own is None or not len(own):
-            shared = in_floats(model)
+            shared = with_means(basis, model, fit)
             return cls(
                 basis=basis,
                 shared=shared,

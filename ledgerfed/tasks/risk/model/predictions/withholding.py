@@ -2,7 +2,8 @@
 
 A case gets no risk if
 - it has no data by its time, or its rows stand under another spelling of its id;
-- it has a value of a variable that a conversion shows to be in another unit;
+- it has a value of a variable that a conversion shows to be in another unit. A mere power of
+  ten shows nothing if the model has widened its limit so far, for members at other operating points;
 - its log was cut, or nothing tells its entry (`short_history`, `since_entry`);
 - it has a rare value of an *unlearned* column (`results.risk.estimable`). With open updates, a member sends a
   value that few of its subjects have as the usual one. If most do, a grave finding looks harmless.
@@ -21,7 +22,7 @@ from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.display.labels import Labels
 from ledgerfed.display.notes import decisive
 from ledgerfed.display.wording import plain_of
-from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.risk.basis import USUAL_LIMIT, RiskBasis
 from ledgerfed.results.risk.feature_words import column_words
 from ledgerfed.tasks.risk.model.cases.data import Tables
 from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES, design_of
@@ -144,9 +145,12 @@ def _find_faults(
             yield is_misspelt, f"{name!r} spells its id otherwise; write the ids alike in both tables"
 
     for level in unit_suspects(basis, cases, encoded, confirmed):
-        # Some factor fits any one subject's values, and a failing machine's are far out too.
         conversion = level.conversion
-        if conversion is not None and (conversion.is_named or level.units >= FEWEST_VALUES):
+        if conversion is None:
+            continue
+        # Some factor fits any one subject's values, and a failing machine's are far out too.
+        is_trained_there = basis.limit > USUAL_LIMIT and level.locate().distance <= basis.limit
+        if conversion.is_named or (level.units >= FEWEST_VALUES and not is_trained_there):
             modality = encoded[level.modality]
             position = next(at for at, feature in leading(modality) if feature.variable == level.name)
             has_value = ~np.isnan(modality.values[:, position])

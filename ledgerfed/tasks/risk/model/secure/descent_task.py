@@ -19,7 +19,13 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from ledgerfed.consensus.newton import agreement
-from ledgerfed.consensus.newton.descent import asks_about_columns, excess_block, is_last_step, standing
+from ledgerfed.consensus.newton.descent import (
+    asks_about_columns,
+    excess_block,
+    is_last_step,
+    modalities_block,
+    standing,
+)
 from ledgerfed.consensus.newton.gradient_steps import Allowance
 from ledgerfed.consensus.newton.totals import refined, totals_are_due
 from ledgerfed.consensus.newton.whitening import Whitening
@@ -31,6 +37,7 @@ from ledgerfed.node.training.task import Awaited
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.risk.descent import Descent, Stage
+from ledgerfed.protocol.versions import CohortRules, rules_of
 from ledgerfed.tasks.risk.model.cases.clipping_limit import with_needed_limit
 from ledgerfed.tasks.risk.model.cases.cohort import Cohort
 from ledgerfed.tasks.risk.model.imputation import impute_locally
@@ -40,6 +47,7 @@ from ledgerfed.tasks.risk.model.secure.gradients import (
     event_count,
     excess_events,
     gradient_of,
+    modality_numbers,
     sketch_numbers,
 )
 from ledgerfed.tasks.risk.model.secure.sketch import is_correlated
@@ -144,7 +152,7 @@ class DescentSums:
         values = _answer_step(in_fit, basis, start, descent, seed)
         agreement_votes: tuple[int, ...] = ()
         if descent.stage is Stage.TEST and start.tested:
-            agreement_votes = (agreement_level(descent, start.tested),)
+            agreement_votes = (agreement_level(descent, start.tested, rules_of(before.config)),)
         return Summand(values=values, cases=declared_cases, spends=patients.spends(), votes=agreement_votes)
 
     def everything(self) -> tuple[Span, ...]:
@@ -188,7 +196,7 @@ def _prepare_cases(
 def _answer_step(
     cohort: Cohort, basis: RiskBasis, start: SumStart, descent: Descent, seed: bytes
 ) -> tuple[int, ...]:
-    """Return a member's numbers in a step of the descent: gradient, events, and any excess of events."""
+    """Return a member's numbers in a step of the descent: gradient, events, and those of a last step."""
     before = start.before
     rows = cohort.rows(basis)
     declared_cases = descent.cases_of(start.index)
@@ -219,13 +227,17 @@ def _answer_step(
         events = round(event_count(cohort, noise_seed) * declared_cases / true_cases)
     values = [*gradient, events]
 
-    # The model will be the mean of the later half of the steps, so the excess is taken at that mean so far.
+    # The model will be the mean of the later half of the steps, so the rest is taken at that mean so far.
     averaged_steps = descent.steps - (before.privacy.steps or 1) // 2
     if averaged_steps > 0:
         theta = np.ldexp(np.array(descent.later, np.float64), -before.base.theta.scale) / averaged_steps
     for block in excess_block(before, declared_cases):  # one block or none
         excess = excess_events(cohort, rows, basis, theta=theta, share=share, radius=block.radius, seed=seed)
         values.append(excess)
+    for block in modalities_block(before, declared_cases):
+        values += modality_numbers(
+            cohort, rows, basis, theta=theta, share=share, radius=block.radius, seed=seed
+        )
     return tuple(values)
 
 
@@ -236,12 +248,12 @@ def _vote_on_columns(cohort: Cohort, basis: RiskBasis) -> tuple[int, int]:
     return basis.limit, int(is_correlated(X, basis))
 
 
-def agreement_level(descent: Descent, values: Sequence[int]) -> int:
+def agreement_level(descent: Descent, values: Sequence[int], rules: CohortRules) -> int:
     """Return the highest level of agreement that a member with these values in the last sum can prove."""
     # The direction is the first block of the values. Twice it less the total is it less the others' sum.
     pairs = zip(values, descent.directions, strict=False)
     squared_distance = sum((2 * value - total) ** 2 for value, total in pairs)
     for level in range(agreement.HIGHEST, agreement.LOWEST, -1):
-        if squared_distance <= agreement.radius_at(descent, level) ** 2:
+        if squared_distance <= agreement.radius_at(descent, level, rules) ** 2:
             return level
     return agreement.LOWEST

@@ -39,8 +39,8 @@ from ledgerfed.protocol.risk.newton import MAX_DESIGN_EFFECT
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model.baseline import shares_of_knots
 from ledgerfed.tasks.risk.model.cases.cohort import Cohort
-from ledgerfed.tasks.risk.model.cases.units import Design, first_statistic_columns
-from ledgerfed.tasks.risk.model.imputation import impute_locally
+from ledgerfed.tasks.risk.model.cases.units import Design, first_statistic_columns, modality_of_columns
+from ledgerfed.tasks.risk.model.imputation import absent_modalities, along_coefficients, impute_locally
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.measures.validation import design_effect_in
 from ledgerfed.tasks.risk.model.newton import profile_residuals, site_intercept
@@ -71,7 +71,7 @@ def direction_of(
     """Return a member's numbers in the sum of directions, and its votes; `seed` is secret and new."""
     rows = _impute_rows(cohort, rows, basis)
     rows = replace(rows, X=in_whitened(rows.X, whitening))
-    root_of_features = np.sqrt(len(basis.columns))
+    root_of_features = np.sqrt(agreement.dimensions(len(basis.columns), cohort.rules))
 
     # 1. Fit the member's own intercepts, without any feature.
     null_rows = replace(rows, X=rows.X[:, :0])
@@ -86,6 +86,10 @@ def direction_of(
     centred_residuals = residuals - weights * residuals.sum() / total_weight
     scores = centred_residuals @ rows.X / np.sqrt(total_weight)
     features = len(scores)
+    null_theta = np.concatenate([np.zeros(features), intercepts])
+    design_effect = _estimate_design_effect(cohort, rows, null_theta)
+    if cohort.rules.spares_honest_sites:  # a patient's cases err alike, and are less evidence
+        scores /= np.sqrt(max(1.0, design_effect))
 
     # 3. Clip the scores, and add noise to them and to the intercepts.
     noise = NOISE * _draw_normal(seed, features + len(intercepts))
@@ -110,8 +114,6 @@ def direction_of(
     # 6. Vote on the curvature, the largest eigenvalue of the mean information, and on the design effect.
     weighted_X = rows.X * np.sqrt(weights / total_weight)[:, None]
     curvature = float(np.linalg.norm(weighted_X, 2)) ** 2
-    null_theta = np.concatenate([np.zeros(features), intercepts])
-    design_effect = _estimate_design_effect(cohort, rows, null_theta)
     votes = (
         _round_vote(curvature, least=_LEAST_CURVATURE, most=MOST_CURVATURE),
         _round_vote(design_effect, least=ONE, most=MAX_DESIGN_EFFECT),
@@ -214,6 +216,30 @@ def excess_events(
     return _clip_to_integers(np.ldexp(excess + noise, BITS), radius)[0]
 
 
+def modality_numbers(
+    cohort: Cohort, rows: RiskRows, basis: RiskBasis, *, theta: Floats, share: float, radius: int, seed: bytes
+) -> list[int]:
+    """Return a member's numbers for the modalities' means at `theta` (`consensus.newton.modality_means`)."""
+    rows = _impute_rows(cohort, rows, basis)
+    _, weights = rows.residuals(rows.log_odds(theta))
+    case_information = share * weights.sum(1)
+    information = float(case_information.sum())
+    by_column = case_information @ rows.X * along_coefficients(basis, theta)
+    modalities = len(basis.modalities)
+    positions = np.bincount(modality_of_columns(basis), by_column, minlength=modalities)
+
+    # A member may be alone in having or lacking a modality, so its own numbers have noise.
+    absent = absent_modalities(cohort.design)
+    draws = _draw_normal(b"modalities" + seed, 2 * modalities).reshape(modalities, 2)
+    numbers: list[float] = []
+    for modality, noise in enumerate(NOISE * np.sqrt(share * information) * draws):
+        if modality in absent:
+            numbers += [0, 0, information + noise[0]]
+        else:
+            numbers += [information + noise[0], positions[modality] + noise[1], 0]
+    return _clip_to_integers(np.ldexp(numbers, BITS), radius)
+
+
 def _impute_rows(cohort: Cohort, rows: RiskRows, basis: RiskBasis) -> RiskRows:
     return replace(rows, X=impute_locally(Design(rows.X, cohort.design.present), basis))
 
@@ -241,7 +267,7 @@ def _assign_cells(rows: RiskRows, basis: RiskBasis) -> Floats:
 
 
 def _estimate_design_effect(cohort: Cohort, rows: RiskRows, theta: Floats) -> float:
-    if cohort.units == len(cohort):
+    if cohort.error_groups == len(cohort):
         return 1.0
     return design_effect_in(cohort, rows, theta, np.eye(rows.width))
 
