@@ -238,5 +238,6 @@ def test_members_at_another_operating_point_get_risks_though_a_power_of_ten_fits
     table = table.assign(flow=rng.normal(50, 2, N) + 30 * is_large, heat=rng.normal(60, 2, N) + 25 * is_large)
     units = {"attributes": {"shake": (20, 4), "flow": (50, 2), "heat": (60, 2)}}
     fed = lf.simulate_risk(table, privacy="open", units=units)
-    assert fed.basis.limit > 4
-    assert fed.predict(table[is_large].drop(columns=["y", "member"])).risk.notna().all()
+    cases = table[is_large].drop(columns=["y", "member"])
+    assert fed.predict(cases).risk.notna().all()
+    assert fed.predict(cases.assign(flow=cases.flow - 30, heat=cases.heat - 25)).risk.isna().all()

@@ -3,7 +3,7 @@
 A case gets no risk if
 - it has no data by its time, or its rows stand under another spelling of its id;
 - it has a value of a variable that a conversion shows to be in another unit. A mere power of
-  ten shows nothing if the model has widened its limit so far, for members at other operating points;
+  ten shows that only where training would leave the variable out too: not at another operating point;
 - its log was cut, or nothing tells its entry (`short_history`, `since_entry`);
 - it has a rare value of an *unlearned* column (`results.risk.estimable`). With open updates, a member sends a
   value that few of its subjects have as the usual one. If most do, a grave finding looks harmless.
@@ -22,7 +22,8 @@ from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.display.labels import Labels
 from ledgerfed.display.notes import decisive
 from ledgerfed.display.wording import plain_of
-from ledgerfed.protocol.risk.basis import USUAL_LIMIT, RiskBasis
+from ledgerfed.protocol.risk.basis import RiskBasis
+from ledgerfed.protocol.versions import NEWEST_RULES
 from ledgerfed.results.risk.feature_words import column_words
 from ledgerfed.tasks.risk.model.cases.data import Tables
 from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES, design_of
@@ -30,6 +31,7 @@ from ledgerfed.tasks.risk.model.data_checks.checks import Variable, leading, wit
 from ledgerfed.tasks.risk.model.data_checks.confirmed_units import Confirmed
 from ledgerfed.tasks.risk.model.data_checks.other_units import (
     VariableValues,
+    counted_as_missing,
     in_wrong_units,
     measured_variables,
 )
@@ -144,13 +146,17 @@ def _find_faults(
             is_misspelt = np.array([compact(unit) in spellings for unit in cases.units], np.bool_)
             yield is_misspelt, f"{name!r} spells its id otherwise; write the ids alike in both tables"
 
-    for level in unit_suspects(basis, cases, encoded, confirmed):
+    suspects = unit_suspects(basis, cases, encoded, confirmed)
+    if not suspects:
+        return
+    measured = measured_variables(basis, encoded, cases.clusters)
+    not_for_training = {level.variable for level in counted_as_missing(measured, NEWEST_RULES)}
+    for level in suspects:
         conversion = level.conversion
         if conversion is None:
             continue
         # Some factor fits any one subject's values, and a failing machine's are far out too.
-        is_trained_there = basis.limit > USUAL_LIMIT and level.locate().distance <= basis.limit
-        if conversion.is_named or (level.units >= FEWEST_VALUES and not is_trained_there):
+        if conversion.is_named or (level.units >= FEWEST_VALUES and level.variable in not_for_training):
             modality = encoded[level.modality]
             position = next(at for at, feature in leading(modality) if feature.variable == level.name)
             has_value = ~np.isnan(modality.values[:, position])
