@@ -93,7 +93,7 @@ def checks(layout: str, model: str, privacy: str, draws: int) -> Iterator[Check]
     for seed in seeds:
         try:
             covers, p = judge(draw(sites, patients, seed), model, privacy)
-        except lf.FitError:
+        except lf.FitError, lf.InvalidValueError:  # the second asks whether a count such as 88 is a code
             refused += 1
             continue
         covered.append(covers)
