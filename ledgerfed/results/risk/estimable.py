@@ -60,6 +60,8 @@ CASES_PER_COLUMN: Final = 5
 """With fewer cases for each column, columns explain each other by chance."""
 CERTAIN: Final = 0.02
 """A model is certain if its cases keep under this share of the variance that outcomes have without it."""
+CERTAIN_WITHIN_SITES: Final = 0.05
+"""The same with site intercepts, whose prior and correction of bias stop a fit further from certainty."""
 FLAT: Final = 20.0
 """A descent is slow along a column with so many times less information than the intercept has."""
 CLEAR: Final = 3.0
@@ -339,10 +341,13 @@ def _is_certain(basis: RiskBasis, model: GlobalModel, fit: Fit) -> bool:
     """Return whether nearly all risks of the fitted cases are 0 or 1, as under complete separation.
 
     The common intercept's precision is the sum of risk * (1 - risk) over the cases, unless members have
-    intercepts of their own.
+    intercepts of their own. Then the best informed column stands in, since it varies by about one scale.
     """
     variance_without_model = fit.events * (1 - fit.events / max(1, fit.cases))
-    return not basis.site_intercepts and bool(precision_of(model)[-1, -1] < CERTAIN * variance_without_model)
+    precisions = np.diag(precision_of(model))
+    if basis.site_intercepts:
+        return bool(precisions[: len(basis.columns)].max() < CERTAIN_WITHIN_SITES * variance_without_model)
+    return bool(precisions[-1] < CERTAIN * variance_without_model)
 
 
 def _find_runaways(model: GlobalModel) -> Flags:
