@@ -103,7 +103,7 @@ def test_without_a_ridge_coefficients_and_errors_are_those_of_statsmodels_on_mem
     outcomes, tables = sites(20, 60, shifts=[0] * 17 + [1, -0.5, 0.5])
     outcomes["site"] = np.where(outcomes.index < 1020, "large", outcomes.site)
     tables["labs"]["crp"] = np.exp(np.random.default_rng(0).normal(3, 1, 1200))
-    ours = trained(outcomes, tables, ridge=0).coefficients().set_index("feature")
+    ours = trained(outcomes, tables, ridge=0, site_intercepts=False).coefficients().set_index("feature")
     rows = pd.get_dummies(tables["patients"].merge(tables["labs"]), prefix_sep="=", dtype=float)
     theirs = sm.Logit(outcomes.y, rows.assign(intercept=1.0)[ours.index]).fit(disp=False)
     assert len(ours) == 8
@@ -202,7 +202,8 @@ def test_an_event_log_with_censoring_gives_the_risk_within_the_horizon():
 def test_repeating_each_patient_does_not_narrow_the_intervals():
     outcomes, tables = sites()
     once, often = (pd.concat(outcomes.assign(ds=day) for day in range(days)) for days in (1, 9))
-    widths = [trained(o, tables, ridge=0).coefficients().eval("log(upper / lower)") for o in (once, often)]
+    slopes = (trained(o, tables, ridge=0).coefficients().query("modality != ''") for o in (once, often))
+    widths = [terms.eval("log(upper / lower)") for terms in slopes]
     assert widths[1].to_numpy() == pytest.approx(widths[0].to_numpy(), rel=0.05)
 
 

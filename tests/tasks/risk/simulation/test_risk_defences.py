@@ -164,7 +164,7 @@ def test_members_with_too_few_events_share_one_line_that_names_the_selection():
     assert fed.cases().why.tolist() == [""] * 8 + ["too few events"] * 16
     (public,) = notes_on(Ledger(fed).published())
     assert public.startswith("16 of 24 members sent nothing: member 8, ")
-    assert "The model is fitted to the others' cases" in public
+    assert "the model has the event rate of the others" in public
 
 
 @pytest.mark.slow
@@ -300,7 +300,8 @@ def _threshold(outcomes, table, _):
 def test_separation_is_named_and_gets_no_odds_ratio(separated, ridge):
     outcomes, table, rng = generated()
     columns, words = separated(outcomes, table, rng)
-    fed = fit(outcomes, table, ridge=ridge)
+    # A column that divides all outcomes is refused, unless the user says that it is known before.
+    fed = fit(outcomes, table, ridge=ridge, encoders={"t": {"known_before": ["age"]}})
     found = Ledger(fed).published()
     for notes, terms in ((fed.notes, fed.coefficients()), (notes_on(found), found.terms())):
         assert words in note(notes, "separation")
@@ -327,7 +328,8 @@ def test_columns_that_separate_only_together_are_named(options):
 def test_a_federation_without_marks_finds_separation_without_a_ridge():
     outcomes, table, rng = generated()
     _sign(outcomes, table, rng)
-    assert withheld(Ledger(fit(outcomes, table, ridge=0), None).published().terms()) == {"sign": "separation"}
+    fed = fit(outcomes, table, ridge=0, site_intercepts=False)
+    assert withheld(Ledger(fed, None).published().terms()) == {"sign": "separation"}
 
 
 @pytest.mark.slow

@@ -41,7 +41,10 @@ def test_the_totals_and_a_fit_give_risks_near_the_true_ones(fit, sums):
     assert {*fed.verdicts().reason} == {"admitted"}
     assert len(fed.trained.secure.committee) == 7
     age = fed.coefficients().set_index("feature").loc["age"]
-    assert abs(age.coefficient - 0.08) < 2 * age.std_error
+    if fit is ONE_PASS:
+        assert (age.withheld, age.coefficient) == ("one pass", pytest.approx(0.08, abs=0.01))
+    else:
+        assert abs(age.coefficient - 0.08) < 2 * age.std_error
 
 
 @pytest.mark.slow

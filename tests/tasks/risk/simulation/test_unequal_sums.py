@@ -51,12 +51,13 @@ def test_large_sites_beside_small_ones_give_nearly_the_pooled_estimate():
     outcomes, table = generated((420, 170, 24, 8))
     feds = by_both_fits(outcomes.drop(columns="ds"), table.drop(columns="ds"), nonlinear=False)
     pooled = sm.Logit(outcomes.y, sm.add_constant(table[[*"abc"]])).fit(disp=False)
+    descent, one_pass = (fed.coefficients().set_index("feature").loc[[*"abc"]] for fed in feds)
+    assert all(fed.trained.rounds.fit.converged for fed in feds)
     # clipping leaves a descent about half of the information
-    for fed, widest in zip(feds, (1.5, 1.4), strict=True):
-        ours = fed.coefficients().set_index("feature").loc[[*"abc"]]
-        assert fed.trained.rounds.fit.converged
-        assert (ours.std_error / pooled.bse).max() < widest
-        assert ((ours.coefficient - pooled.params).abs() / ours.std_error).max() < 2
+    assert (descent.std_error / pooled.bse).max() < 1.5
+    assert ((descent.coefficient - pooled.params).abs() / descent.std_error).max() < 2
+    # A fit in one pass has no errors of its own.
+    assert ((one_pass.coefficient - pooled.params).abs() / pooled.bse).max() < 2
 
 
 @pytest.mark.parametrize("members", [3, 4, 7, 20])
