@@ -67,13 +67,13 @@ def judge(table: pd.DataFrame, model: str, privacy: str) -> tuple[bool, float]:
     return bool(lower <= EFFECT <= upper), float(fit.heterogeneity["p"].astype(float).iloc[0])
 
 
-def cover_by_reference(sites: int, patients: int, model: str, seeds: range) -> float:
+def cover_by_reference(sites: int, patients: int, model: str, seeds: list[int]) -> float:
     """Return how often statsmodels' interval of the same GLM on the pooled rows covers the effect."""
     fits = (pooled_glm(draw(sites, patients, seed), f"{model} ~ drug + x", model, "site") for seed in seeds)
     return float(np.mean([abs(params["drug"] - EFFECT) <= 1.959964 * bse["drug"] for params, bse in fits]))
 
 
-def reject_by_f_test(sites: int, patients: int, seeds: range) -> float:
+def reject_by_f_test(sites: int, patients: int, seeds: list[int]) -> float:
     """Return how often the exact F test of the linear model rejects one effect, on the pooled rows."""
     p_values = []
     for seed in seeds:
@@ -88,14 +88,13 @@ def reject_by_f_test(sites: int, patients: int, seeds: range) -> float:
 def checks(layout: str, model: str, privacy: str, draws: int) -> Iterator[Check]:
     """Write a row of the table, and yield its checks."""
     sites, patients = map(int, layout.split("x"))
-    covered, p_values, refused = [], [], 0
-    seeds = range(FIRST_SEED, FIRST_SEED + draws)
-    for seed in seeds:
+    covered, p_values, seeds = [], [], []
+    for seed in range(FIRST_SEED, FIRST_SEED + draws):
         try:
             covers, p = judge(draw(sites, patients, seed), model, privacy)
         except lf.FitError, lf.InvalidValueError:  # the second asks whether a count such as 88 is a code
-            refused += 1
             continue
+        seeds.append(seed)  # a reference gets the same draws
         covered.append(covers)
         p_values += [] if np.isnan(p) else [p]
     coverage = float(np.mean(covered))
@@ -108,7 +107,7 @@ def checks(layout: str, model: str, privacy: str, draws: int) -> Iterator[Check]
     if rejected is not None and rejected > most and model == "gaussian":
         most = max(most, reference := reject_by_f_test(sites, patients, seeds))
         tested += f" (F test: {reference:.1%})"
-    say(layout, model, refused, shown, len(p_values), tested)
+    say(layout, model, draws - len(seeds), shown, len(p_values), tested)
     yield Check(f"{layout}, {model}, coverage", coverage, least, is_least=True)
     if rejected is not None:
         yield Check(f"{layout}, {model}, heterogeneity", rejected, most)

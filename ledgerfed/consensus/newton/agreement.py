@@ -32,7 +32,8 @@ HIGHEST: Final = 4 * LEVELS_A_UNIT
 AGAINST: Final = -LEVELS_A_UNIT // 2
 EVIDENCE: Final = 5 * LEVELS_A_UNIT**2 // 2
 """The least product of a failing level's size and the others' level. It is half a log likelihood ratio.
-Whatever the strength of the signal, chance gives so much in at most two of a hundred honest federations."""
+Whatever the strength of the signal, chance gives so much in about two of a hundred honest federations
+at worst."""
 EARLIER_EVIDENCE: Final = LEVELS_A_UNIT**2
 """The same before rules 13. Chance gives so much in up to one of four."""
 FEWEST_DIMENSIONS: Final = 9
