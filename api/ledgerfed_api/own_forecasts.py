@@ -78,7 +78,7 @@ class Asked:
 
 
 def forecasts_document(directory: Path, asked: Asked) -> dict[str, Any]:
-    """Return all rows under `forecasts`; times with a zone are in UTC, and counted rows are their numbers.
+    """Return all rows under `forecasts`; times with a zone have its offset; counted rows are numbers.
 
     Raises:
         NotFoundError: it is no node's directory, or there is no certified round or no such series.
@@ -106,7 +106,7 @@ def models_document(directory: Path, asked: Asked) -> dict[str, Any]:
     if not asked.is_plain:
         with _in_turn():
             member = open_node(directory)
-            found, notes = _made(member, asked)
+            found, _, notes = _made(member, asked)
         kept = KeptModels(member.data.family, tried(found))
     elif (stored := kept_models(directory)) is None:
         raise NotFoundError("there are no models to list yet; the node lists them with its next forecasts")
@@ -120,15 +120,15 @@ def _computed(directory: Path, asked: Asked) -> dict[str, Any]:
     from ledgerfed.tasks.forecast.model.accuracy import forecast_table, kept_manifest
 
     member = open_node(directory)
-    data, (found, notes) = member.data, _made(member, asked)
-    table = forecast_table(found).assign(round=data.round, model=data.model)
+    data, (found, rows, notes) = member.data, _made(member, asked)
+    table = forecast_table(found, in_utc=rows.in_utc).assign(round=data.round, model=data.model)
     if data.round is not None and (manifest := kept_manifest(directory, data.round, data.model)):
         table["manifest"] = manifest
     return _document(member.basis, table, notes, _ALL_DECIMALS)
 
 
-def _made(member: Member, asked: Asked) -> tuple[Sequence[Forecast], list[str]]:
-    """Return new forecasts, and all notes."""
+def _made(member: Member, asked: Asked) -> tuple[Sequence[Forecast], MemberRows, list[str]]:
+    """Return new forecasts, the rows that they are made from, and all notes."""
     from ledgerfed.tasks.forecast.model.accuracy import LEVELS
 
     member.global_model()  # before a large table is read, say if there is none
@@ -140,7 +140,7 @@ def _made(member: Member, asked: Asked) -> tuple[Sequence[Forecast], list[str]]:
     what = f"{count:,} series at horizon {steps:,} make {{}} forecasts"
     require_at_most(what, count * steps, MOST_ROWS, f"choose a shorter horizon, {_ELSEWHERE}")
     found = member.forecasts_from(rows, steps, asked.levels or LEVELS)
-    return found.found, [*asked.notes, *rows.notes, *found.notes]
+    return found.found, rows, [*asked.notes, *rows.notes, *found.notes]
 
 
 def _only(rows: MemberRows, series: Sequence[str]) -> MemberRows:
@@ -154,11 +154,16 @@ def _only(rows: MemberRows, series: Sequence[str]) -> MemberRows:
 
 def _document(basis: Basis, table: pd.DataFrame, notes: Sequence[str], decimals: int) -> dict[str, Any]:
     from ledgerfed.data.series.frequency import Rule
-    from ledgerfed.tasks.forecast.model.frame import TIME
+    from ledgerfed.tasks.forecast.model.accuracy import OFFSETS, local_times
 
-    if basis.rule is Rule.STEPS:
-        table = table.assign(**{name: basis.frequency.ticks(table[name]) for name in (TIME, "cutoff")})
-    rows = json.loads(table.to_json(orient="records", date_format="iso", double_precision=decimals))
+    for name in OFFSETS:
+        if basis.rule is Rule.STEPS:
+            table = table.assign(**{name: basis.frequency.ticks(table[name])})
+        else:
+            texts = [time.isoformat(timespec="milliseconds") for time in local_times(table, name)]
+            table = table.assign(**{name: texts})
+    table = table.drop(columns=[*OFFSETS.values()], errors="ignore")
+    rows = json.loads(table.to_json(orient="records", double_precision=decimals))
     source = {name: rows[0][name] if rows else None for name in ("round", "model")}
     return {"target": basis.target, "unit": basis.unit, **source, "notes": notes, "forecasts": rows}
 

@@ -1,6 +1,6 @@
 """Holds the default forecasts to their baselines, and to a limit for each figure.
 
-    python -m benchmarks.forecast.conformance DIRECTORY [--parts panels weekends sales shifts]
+    python -m benchmarks.forecast.conformance DIRECTORY [--parts panels established weekends sales shifts]
 
 The module of each part defines its figures and limits, and names its files in the directory. Each measures
 hidden updates, the default, and then open ones.
@@ -15,11 +15,17 @@ import sys
 import warnings
 from pathlib import Path
 
-from benchmarks.forecast import panels, sales, shifts, weekends
+from benchmarks.forecast import established, panels, sales, shifts, weekends
 from benchmarks.limits import exit_status
 from ledgerfed.tasks.forecast.model.parallel import one_thread
 
-PARTS = {"panels": panels.checks, "weekends": weekends.checks, "sales": sales.checks, "shifts": shifts.checks}
+PARTS = {
+    "panels": panels.checks,
+    "established": established.checks,
+    "weekends": weekends.checks,
+    "sales": sales.checks,
+    "shifts": shifts.checks,
+}
 KNOWN_MISSES = {
     "no shift, hidden, over last week's value": 0.885,
     "a fall's first two weeks, hidden, over last week's value": 0.875,

@@ -86,7 +86,9 @@ def forecast(
     listing = read_listing(source.mapping) if source.mapping else ()
     with times_in(source.time_format):
         target = source.target or member.basis.target
-        own = written_like(source.place, target, sheet=source.sheet, time=source.time, listing=listing)
+        own = written_like(
+            source.place, target, sheet=source.sheet, time=source.time, listing=listing, where=source.where
+        )
     if output is not None:
         write_table(output, headed if output.suffix.lower() in FOR_PEOPLE else columns, own)
         length = len(forecasts.found[0].times)

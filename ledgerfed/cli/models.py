@@ -84,6 +84,7 @@ def models(
     ] = False,
     season: options.Season = None,
     time_format: options.TimeFormat = None,
+    where: options.Where = None,
 ) -> None:
     """List forecasting models, or export a certified model.
 
@@ -145,13 +146,14 @@ def models(
             family=family,
             season=season,
             time_format=time_format,
+            where=where,
         )
         _show(_of_tables(line, series), as_json=as_json)
         return
     if files:
         raise ConfigurationError("name tables or --dir, not both")
     of_tables = {"family": family, "target": target, "time": time, "series-col": series_col, "sheet": sheet}
-    of_tables |= {"member-col": member_col, "modality": modality, "ignore": ignore}
+    of_tables |= {"member-col": member_col, "modality": modality, "ignore": ignore, "where": where}
     _require_absent({**of_tables, **timing, "members": members, "keep-unusual": keep_unusual})
     here = next(filter(_is_node, (options.DEFAULT_NODE, Path())), None)
     node = directory or here or options.DEFAULT_NODE

@@ -1,7 +1,6 @@
 """`ledgerfed up`: run a member's node."""
 
-from __future__ import annotations
-
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated, Unpack
 
@@ -12,13 +11,15 @@ from ledgerfed.cli.flags import FIRST_OF_CLIENT, with_flags
 from ledgerfed.cli.process import run_in_terminal
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.sdk.keywords import ReadingKeywords, UpKeywords
+from ledgerfed.sdk.keywords import IGNORE, ReadingKeywords, UpKeywords
 
 SIMULATED = Path("ledgerfed-simulated")
 
 
 class _UpFlags(UpKeywords, ReadingKeywords, total=False):
     """The command also takes how `--simulate` reads its table."""
+
+    ignore: Annotated[Sequence[str], IGNORE]
 
 
 @with_flags(
@@ -62,11 +63,13 @@ def up(
     if simulate is not None:
         raise typer.Exit(_simulate(simulate, columns, given, as_json=as_json))
     file = given["file"]
-    if any(column is not None for column in columns.values()):
-        raise ConfigurationError(f"--target, --time and --series belong to --simulate; otherwise edit {file}")
+    if given["ignore"] or any(column is not None for column in columns.values()):
+        raise ConfigurationError(
+            f"--target, --time, --series and --ignore belong to --simulate; otherwise edit {file}"
+        )
     if any(given.get(keyword) is not None for keyword in ReadingKeywords.__annotations__):
         raise ConfigurationError(
-            f"--freq, --agg, --timezone, --country, --season, --time-format and --sheet belong to "
+            f"--freq, --agg, --timezone, --country, --season, --time-format, --where and --sheet belong to "
             f"--simulate; otherwise edit {file}, or give them to `ledgerfed join`"
         )
     from ledgerfed.sdk.node import node_to_start

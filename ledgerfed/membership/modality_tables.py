@@ -110,12 +110,16 @@ def settings_of(encoding: Encoding, place: str) -> ModalitySettings:
     return ModalitySettings(place, {"encoder": encoding.encoder, **chosen}, encoding.weights)
 
 
-def named_places(texts: Iterable[str] | None) -> dict[str, str]:
-    """Return the places that `--modality NAME=PATH` names; InvalidValueError: one is malformed or doubled."""
+def named_places(texts: Iterable[str] | None, *, may_drop: bool = False) -> dict[str, str]:
+    """Return the places that `--modality NAME=PATH` names; InvalidValueError: one is malformed or doubled.
+
+    If a member `may_drop` a modality, `NAME=` has an empty place.
+    """
     places: dict[str, str] = {}
     for text in texts or ():
-        name, _, place = text.partition("=")
-        if not name.strip() or not place or "://" in name:
+        name, equals, place = text.partition("=")
+        has_place = bool(place or (may_drop and equals))
+        if not name.strip() or not has_place or "://" in name:
             raise InvalidValueError(f"--modality wants NAME=PATH, such as labs=labs.csv, got {text!r}")
         if name.strip() in places:
             raise InvalidValueError(f"--modality names {name.strip()!r} twice; give each modality one table")

@@ -34,7 +34,7 @@ from ledgerfed.sdk.codebook.events import name_event
 from ledgerfed.sdk.codebook.matching import with_missing_codes
 from ledgerfed.sdk.column_keywords import listed_names, named_entries, with_names
 from ledgerfed.sdk.datasets import SiteData
-from ledgerfed.sdk.keywords import Place
+from ledgerfed.sdk.keywords import Place, all_of
 from ledgerfed.sdk.listed_columns import owner_of, through_codebooks
 from ledgerfed.sdk.mappings import MappedColumn, by_column
 from ledgerfed.sdk.series_keywords import KnownSeries, series_keywords
@@ -258,7 +258,7 @@ def _planned_columns(earlier: StudyRecord | None, given: Mapping[str, Any]) -> t
     text = read_saved(Path(str(plan))) if plan else ""
     settings = None if earlier is None else settings_of(earlier.proposal)
     statistics = task_named(STATISTICS)
-    options = options_for(statistics, STATISTICS, chosen_among(given, Scope.FOUNDING))
+    options = options_for(statistics, STATISTICS, chosen_among({**given, "ignore": ()}, Scope.FOUNDING))
     controls = {name: value for name, value in options.items() if name in field_names(Controls)}
     return statistics.drafted_columns(text, settings, controls)
 
@@ -278,7 +278,8 @@ def _merge(
 ) -> TableAndKeywords:
     """Return a data set's table, and the keywords with its own, unless the caller has given them."""
     added = {key: value for key, value in named.items() if value and key != "data" and not given.get(key)}
-    merged = {**given, **added}
+    # The caller can choose among a data set's rows, but cannot get others.
+    merged = {**given, **added, "where": all_of([data.declared.where, given.get("where") or ""])}
     source, places = source_of(named["data"], merged), as_places(merged.get("modalities"))
     source = through_codebooks(data.home, source, places, named=data, left_out=left_out)
     return named["data"], merged | {"mapping": source.mapping}

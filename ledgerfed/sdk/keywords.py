@@ -6,6 +6,7 @@ The commands (`cli.flags`) and the Python functions (`sdk.signature`) get their 
 
 import os
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Annotated, Any, Final, TypedDict
@@ -19,15 +20,24 @@ _PRIVACY: Final = Option(
     "secure-sum (default): secure aggregation opens only the sum of the updates; open: members read each "
     "other's. A network, and a study or federation of two members, must state it."
 )
+_WHERE: Final = """Read only the rows of your table that pass this condition, such as "Unit == 'kWh'\""""
 _REPEATED: Final = list[str] | None
 _of_table: Final = partial(Option, heading="Tables")
 _of_client: Final = partial(Option, heading="Your client")
 
 
-def _places(texts: Sequence[str]) -> dict[str, str]:
+def all_of(conditions: Sequence[str]) -> str | None:
+    """Return the condition that holds where all of these do; None if there is none."""
+    different = [*dict.fromkeys(filter(None, conditions))]
+    if len(different) < 2:
+        return next(iter(different), None)
+    return " and ".join(f"({condition})" for condition in different)
+
+
+def _places(texts: Sequence[str], *, may_drop: bool = False) -> dict[str, str]:
     from ledgerfed.membership.modality_tables import named_places
 
-    return named_places(texts)
+    return named_places(texts, may_drop=may_drop)
 
 
 def _pairs(name: str, text: str, python_help: str) -> Option:
@@ -57,6 +67,9 @@ def _endpoints(default: str) -> Option:
 
 _KEEP_UNUSUAL: Final = _of_table(
     "Keep outliers and stuck runs: values many times as large as usual, or one value for long.", default=False
+)
+IGNORE: Final = _of_table(
+    "Columns that the model must not use.", default=(), written=_REPEATED, settings={"metavar": "COLUMNS"}
 )
 _FAMILY: Final = Option(
     "Your local model, for updates and forecasts: a name of `ledgerfed models`; default: auto, "
@@ -126,6 +139,16 @@ class ReadingKeywords(TypedDict, total=False):
         str | None,
         _of_table("How your times are written, in strptime's codes: '%d.%m.%Y %H:%M'; default: detected."),
     ]
+    where: Annotated[
+        str | None,
+        _of_table(
+            f"{_WHERE}; repeatable.",
+            written=_REPEATED,
+            read=all_of,
+            settings={"metavar": "CONDITION"},
+            python_help=f"{_WHERE}.",
+        ),
+    ]
 
 
 class TableKeywords(ColumnKeywords, ReadingKeywords, total=False):
@@ -138,6 +161,7 @@ class TableKeywords(ColumnKeywords, ReadingKeywords, total=False):
             settings={"metavar": "FILE"},
         ),
     ]
+    ignore: Annotated[Sequence[str], IGNORE]
 
 
 class ClientKeywords(TypedDict, total=False):
@@ -326,7 +350,15 @@ OfPropose = Annotated[Any, ProposeKeywords, Scope.FOUNDING]
 class ApproveKeywords(TableKeywords, ClientKeywords, total=False):
     """What `study approve` takes beside name and table."""
 
-    modalities: Annotated[Mapping[str, Place] | None, _MODALITIES]
+    modalities: Annotated[
+        Mapping[str, Place] | None,
+        replace(
+            _MODALITIES,
+            help="A modality's table, by name; repeatable. NAME= drops one that you have brought.",
+            read=partial(_places, may_drop=True),
+            python_help='Your modalities by name, such as {"labs": "labs.csv"}; "" drops an earlier one.',
+        ),
+    ]
     family: Annotated[str | None, _FAMILY]
     other_size: Annotated[
         bool, Option("Your values are much larger or smaller than the proposer's.", default=False)

@@ -9,6 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Unpack, cast
 
+from ledgerfed.data.modalities.reading.source import with_rows_where
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.files import read_toml
 from ledgerfed.results.statistics.result import AnalysisResult
@@ -67,6 +68,7 @@ def local_validation(model: Place, table: Any, given: Mapping[str, Any]) -> Anal
         mapping = read_toml(Path(given["mapping"]), "correct --mapping") if given["mapping"] else None
         settings = replace(OwnSettings.of(data, mapping), time_format=given["time_format"])
         settings.require_known(basis.modalities)
+        data = replace(data, outcomes=with_rows_where(data.outcomes, given["where"]))
         cases = encode_cases(settings.applied(data), replace(basis, outcome=given["target"] or basis.outcome))
         shown = validate_alone(basis, partial(exported.score, cases), keys, columns)
     if shown.problem is not None:

@@ -11,7 +11,6 @@ import numpy as np
 
 from ledgerfed.data.modalities.folder import has_files
 from ledgerfed.data.modalities.reading.column_settings import with_settings
-from ledgerfed.data.modalities.reading.labels import coded, labels
 from ledgerfed.data.modalities.reading.source import Source as Opened
 from ledgerfed.data.modalities.reading.source import open_source, source_of
 from ledgerfed.data.modalities.reading.source_tables import main_table
@@ -20,6 +19,7 @@ from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.data.tables.layout.long_headings import name_columns, value_column
 from ledgerfed.data.tables.layout.schema import lay_out
 from ledgerfed.data.tables.source import Source
+from ledgerfed.data.tables.values.labels import coded, labels
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
 from ledgerfed.sdk.codebook.entries import OUTCOMES

@@ -217,8 +217,9 @@ def contribution_of(
 ) -> Contribution:
     """Return what a site brings to a study; what it has brought before stays, unless it is named anew.
 
-    If it names no table for a successor, it brings the files that it has brought to a predecessor. A data
-    set's columns are `mapped` as given, or else by its codebook.
+    A modality that is named without a place is dropped. If the site names no table for a successor, it
+    brings the files that it has brought to a predecessor. A data set's columns are `mapped` as given, or else
+    by its codebook.
 
     Raises:
         LedgerFedError: there is no such study, or a keyword is malformed.
@@ -226,6 +227,10 @@ def contribution_of(
     book = StudyBook(directory)
     record = book.named(name)
     product = product_of_study(record)
+    named = given["modalities"] or {}
+    dropped = {modality for modality, place in named.items() if place in ("", None)}
+    if dropped:
+        given = {**given, "modalities": {one: place for one, place in named.items() if one not in dropped}}
     if (data := find_data_set(book.home, table, mapped, given)) is not None:
         config = planned_configuration(record.proposal)
         wanted = wanted_by(record, given["task"])
@@ -257,6 +262,11 @@ def contribution_of(
             modalities={**earlier.modalities, **files.modalities},
             client=earlier.client.changed(files.client),
         )
+    if absent := sorted(dropped - files.modalities.keys()):
+        brought = ", ".join(files.modalities) or "none"
+        raise NotFoundError(f"you have brought no modality {absent[0]!r} to drop, but {brought}")
+    kept = {modality: place for modality, place in files.modalities.items() if modality not in dropped}
+    files = replace(files, modalities=kept)
     names_more = table or files != before or given["family"] or given["other_size"]
     if files != before:
         source = through_codebooks(book.home, files.source, files.modalities, is_series=product == FORECAST)

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Annotated, Any, TypedDict
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.sdk.keywords import ApproveKeywords, Place, ProposeKeywords
+from ledgerfed.sdk.keywords import ApproveKeywords, InitKeywords, Place, ProposeKeywords
 from ledgerfed.sdk.signature import Option, declared
 
 
@@ -65,12 +65,13 @@ class MeasureKeywords(TypedDict, total=False):
             read=_read_columns,
         ),
     ]
-    modalities: Annotated[Mapping[str, Place] | None, _like(ApproveKeywords, "modalities")]
+    modalities: Annotated[Mapping[str, Place] | None, _like(InitKeywords, "modalities")]
     target: Annotated[str | None, Option("Your column of outcomes; default: the model's.")]
     time: Annotated[str | None, Option("Your column of times; default: ds.")]
     series: Annotated[str | None, Option("Your column of patients' ids; default: detected.")]
     mapping: Annotated[str | None, _like(ApproveKeywords, "mapping")]
     time_format: Annotated[str | None, _like(ApproveKeywords, "time_format")]
+    where: Annotated[str | None, _like(ApproveKeywords, "where")]
 
 
 class LocalValidationKeywords(MeasureKeywords, total=False):

@@ -65,7 +65,7 @@ def validation_proposal(
     keywords = {key: given[key] for key in ("privacy", "invite", "least", "days")}
     keywords |= {
         key: getattr(files.source, key)
-        for key in ("target", "time", "series", "mapping", "query", "sheet", "time_format")
+        for key in ("target", "time", "series", "mapping", "query", "sheet", "time_format", "where")
     }
     with TemporaryDirectory() as scratch:
         path = Path(scratch, "plan.toml")

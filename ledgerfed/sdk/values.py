@@ -15,7 +15,10 @@ from ledgerfed.sdk.keywords import ClientKeywords, Place, TableKeywords
 
 def source_of(place: Place, given: Mapping[str, Any]) -> Source:
     """Return a table's source, with those of the `TableKeywords` that a command has."""
-    return Source(os.fspath(place), **_among(given, TableKeywords))
+    keywords = _among(given, TableKeywords)
+    ignored = keywords.pop("ignore", None) or ()
+    ignore = ignored if isinstance(ignored, str) else ",".join(ignored)
+    return Source(os.fspath(place), ignore=ignore or None, **keywords)
 
 
 def client_of(given: Mapping[str, Any]) -> OwnClient:

@@ -30,7 +30,10 @@ _LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
 
 @dataclass(frozen=True, slots=True)
 class DataSet:
-    """A table at `path`, on a workbook's `sheet`; a `folder` with outcomes and modalities; or a `query`."""
+    """A table at `path`, on a workbook's `sheet`; a `folder` with outcomes and modalities; or a `query`.
+
+    Its main table has only the rows `where` a condition holds.
+    """
 
     path: str = ""
     sheet: str = ""
@@ -39,6 +42,7 @@ class DataSet:
     query: str = ""
     description: str = ""
     time_format: str = ""
+    where: str = ""
 
     def __post_init__(self) -> None:
         if sum(map(bool, (self.path, self.folder, self.url))) != 1 or (self.query and not self.url):

@@ -8,10 +8,10 @@ from pathlib import Path
 from ledgerfed.data.modalities.patients.patient_list import id_column, ids_in, row_digests
 from ledgerfed.data.modalities.patients.same_ids import spellings
 from ledgerfed.data.modalities.reading.column_settings import column_settings
-from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.data.tables.read import read_table
 from ledgerfed.data.tables.source import Source
 from ledgerfed.data.tables.table import find_name
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.files import read_toml
 from ledgerfed.membership.data_use import KnownBy, Patients
 

@@ -77,7 +77,7 @@ def remedy_of(product: str) -> str:
 def units_of(ids: Sequence[str | int]) -> list[str]:
     """Return each id once, as a text; InvalidValueError: there is none, or one is no id."""
     from ledgerfed.data.modalities.patients.same_ids import plain
-    from ledgerfed.data.modalities.reading.labels import label
+    from ledgerfed.data.tables.values.labels import label
 
     if not ids or not all(isinstance(one, str | int) or hasattr(one, "item") for one in ids):
         raise InvalidValueError(f"name each subject by its id, such as 'P023'; got {ids!r:.80}")

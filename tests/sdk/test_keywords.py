@@ -1,6 +1,7 @@
 """The commands and the Python functions take the same options, and make the same values of them."""
 
 import inspect
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -65,7 +66,7 @@ def test_init_passes_each_option_on(calls):
     line = ["init", "a.csv", *TABLE_FLAGS, *CLIENT_FLAGS.split(), *flags.split()]
     found = both(calls, line, lambda: lf.init("a.csv", keep_unusual=True, **keywords))
     wanted = init.Wanted(client=OwnClient(**CLIENT), chosen=chosen, **same)
-    assert found == (Path("f.toml"), SOURCE, "n", 5, wanted, {})
+    assert found == (Path("f.toml"), replace(SOURCE, ignore="id"), "n", 5, wanted, {})
 
 
 def test_init_chooses_no_setting_by_itself(calls):

@@ -8,8 +8,8 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.data.modalities.reading.column_settings import ColumnSetting, setting_in_words
-from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.data.modalities.table_encoders.cells import quartiles_of
+from ledgerfed.data.tables.values.labels import label
 from ledgerfed.display.numbers import readable
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.sdk.codebook.entries import ColumnKind, Entry

@@ -116,6 +116,7 @@ def _read(line: Line, timing: Timing) -> Found:
         timing=timing,
         member=line.member_col,
         ignore=line.ignore or (),
+        where=line.condition,
     )
 
 

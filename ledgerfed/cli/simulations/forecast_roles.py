@@ -28,6 +28,7 @@ from ledgerfed.data.tables.layout.likely_series import (
 )
 from ledgerfed.data.tables.layout.schema import EACH_COLUMN
 from ledgerfed.data.tables.layout.series_keys import find_keys, holds_several
+from ledgerfed.data.tables.layout.unlike_rows import UnlikeRowsError
 from ledgerfed.data.tables.read import read_dated, read_table
 from ledgerfed.data.tables.table import Kind, Table
 from ledgerfed.errors import LedgerFedError
@@ -41,7 +42,9 @@ def read_with_times(line: Line) -> Table | None:
     """Return the first table with its times; None if they cannot be read, which the task then reports."""
     named = (line.target, line.series, line.member_col, *(line.ignore or ()))
     try:
-        return read_dated(str(line.files[0]), sheet=line.sheet, time=line.time, named=named)
+        return read_dated(
+            str(line.files[0]), sheet=line.sheet, time=line.time, named=named, where=line.condition
+        )
     except LedgerFedError:
         return None
 
@@ -75,6 +78,8 @@ def question_on_series(line: Line, error: LedgerFedError) -> LedgerFedError:
         return error
     if isinstance(error, CounterSumError):
         return ask(str(error), line.changed(agg="increase"), (), "forecasts what the counter adds")
+    if isinstance(error, UnlikeRowsError):
+        return _question_on_unlike_rows(line, error)
     hints: list[str] = []
     completed, table = _with_times(line, hints)
     if table is None or table.time is None:
@@ -93,6 +98,18 @@ def question_on_series(line: Line, error: LedgerFedError) -> LedgerFedError:
             "If the rows are subjects, like patients, give only their outcome: --target, and --event."
         )
     return ask(str(error), completed, hints, _meaning(completed, table.time))
+
+
+def _question_on_unlike_rows(line: Line, error: UnlikeRowsError) -> LedgerFedError:
+    division = error.division
+    if division.marked is not None or line.files[1:] or line.series == EACH_COLUMN:
+        chosen = line.changed(where=[*(line.where or ()), division.condition])
+        return ask(str(error), chosen, (), f"reads only the rows where {division.condition}")
+    table = read_with_times(line)
+    keys = ",".join(
+        [*(key for key in error.keys if table is not None and key in table.columns), division.column]
+    )
+    return ask(str(error), line.changed(series=keys), (), f"makes a series of each {division.column!r}")
 
 
 def _with_times(line: Line, hints: list[str]) -> tuple[Line, Table | None]:

@@ -22,12 +22,13 @@ from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.limits import checked_horizon
 from ledgerfed.options import Scope
+from ledgerfed.sdk.keywords import all_of
 from ledgerfed.sdk.task_options import HEADINGS, built_in, by_name, chosen_among, read_options
 
 FORECASTS, RISKS, APPS = ("forecast",), ("risk",), ("network",)
 _TABLES, _ALL = FORECASTS + RISKS, FORECASTS + RISKS + APPS
-_PRINTED_FIRST: Final = """task target event time horizon series time_format keep member_col modality cases
-    level freq agg season timezone country sheet jobs family byzantine plot"""
+_PRINTED_FIRST: Final = """task target event time horizon series time_format keep where member_col modality
+    cases level freq agg season timezone country sheet jobs family byzantine plot"""
 _PRINTED_LAST: Final = "privacy members rounds output json"
 """Only the order of a printed command; a flag that neither names stands between them."""
 _ON_TIMES: Final = ("freq", "agg", "timezone", "season", "country")
@@ -139,6 +140,7 @@ class Line:
         RISKS, "Read only the rows with this value, such as PARAMCD=OS; repeatable.", metavar="COLUMN=VALUE"
     )
     time_format: options.TimeFormat = _flag(_TABLES)
+    where: options.Where = _flag(_TABLES)
 
     def __str__(self) -> str:
         files = (f"./{file}" if str(file).startswith("-") else str(file) for file in self.files)
@@ -171,6 +173,11 @@ class Line:
         last = [*_PRINTED_LAST.split(), *self.proposed_settings]
         between = [name for name in given if name not in last]
         return {name: given[name] for name in (*_PRINTED_FIRST.split(), *between, *last) if name in given}
+
+    @property
+    def condition(self) -> str | None:
+        """The one condition that all of `where` make."""
+        return all_of(self.where or ())
 
     @property
     def has_files(self) -> bool:

@@ -8,10 +8,10 @@ from ledgerfed.cli.simulations.line import Line, ask, some_columns
 from ledgerfed.cli.simulations.unsettled import UnsettledTableError
 from ledgerfed.data.modalities.patients.id_columns import find_ids
 from ledgerfed.data.modalities.patients.likely_roles import Evidence, LikelyRoles
-from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.data.modalities.reading.redcap import is_own
 from ledgerfed.data.modalities.reading.source import Source
 from ledgerfed.data.tables.table import UNNAMED
+from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.display.notes import Note
 
 LISTED_OUTCOMES: Final = 10

@@ -34,13 +34,13 @@ from ledgerfed.data.modalities.cases.outcome_checks import (
 )
 from ledgerfed.data.modalities.patients.id_columns import find_ids, patient_codes
 from ledgerfed.data.modalities.patients.likely_roles import LikelyRoles
-from ledgerfed.data.modalities.reading.labels import counted, labels
 from ledgerfed.data.modalities.reading.redcap import row_keys
 from ledgerfed.data.modalities.reading.source import Source, open_source
 from ledgerfed.data.modalities.reading.standard_headings import MEDS_LABEL
 from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.tables.layout.headings import ROWS, has_word, words_of
 from ledgerfed.data.tables.table import UNNAMED
+from ledgerfed.data.tables.values.labels import counted, labels
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.node.simulation.mode import choose_mode
 from ledgerfed.protocol.task import RISK
@@ -67,7 +67,11 @@ def open_likely_roles(line: Line) -> LikelyRoles | None:
     member = None if line.members else line.member_col or "member"
     try:
         data, _ = read_as_given(
-            data, outcome=line.target or "y", member_col=member, keep=kept_values(line.keep or ())
+            data,
+            outcome=line.target or "y",
+            member_col=member,
+            keep=kept_values(line.keep or ()),
+            where=line.condition,
         )
         source = open_source("outcomes", data.outcomes, (data.id_col, member), data.time_col, timed=False)
     except UnlikeOutcomesError:

@@ -13,10 +13,11 @@ from ledgerfed.cli import options
 from ledgerfed.cli.flags import FoundingCommand, flag, value_of, with_flags
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter
+from ledgerfed.cli.simulations.table_flags import Ignored
 from ledgerfed.cli.studies.text import NOT_TOLD, list_lines
 from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import ConfigurationError, without_secrets
-from ledgerfed.sdk.keywords import ApproveKeywords, ColumnKeywords, OfPropose
+from ledgerfed.sdk.keywords import ApproveKeywords, ColumnKeywords, InitKeywords, OfPropose, all_of
 
 study_app = typer.Typer(no_args_is_help=True, help="Propose a consortium's studies, and answer proposals.")
 Name = Annotated[str, typer.Argument(help="The study's name, as `ledgerfed study list` has it.")]
@@ -109,7 +110,7 @@ def study_show(
             help="Your table, to check it and find its patients in other studies.", show_default=False
         ),
     ] = "",
-    modality: Annotated[list[str] | None, flag(ApproveKeywords, "modalities")] = None,
+    modality: Annotated[list[str] | None, flag(InitKeywords, "modalities")] = None,
     series: options.SeriesColumn = None,
     query: Annotated[str | None, flag(ColumnKeywords, "query")] = None,
     sheet: options.Sheet = None,
@@ -117,6 +118,8 @@ def study_show(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
     time_format: options.TimeFormat = None,
+    where: options.Where = None,
+    ignore: Ignored = None,
 ) -> None:
     """Show a study, and what would leave this site.
 
@@ -129,8 +132,9 @@ def study_show(
     from ledgerfed.sdk.succession import approval_in_words
     from ledgerfed.sdk.values import source_of
 
-    source = source_of(data, {"series": series, "query": query, "sheet": sheet, "time_format": time_format})
-    places = value_of(ApproveKeywords, "modalities", modality) or {}
+    reading = {"sheet": sheet, "time_format": time_format, "where": all_of(where or ()), "ignore": ignore}
+    source = source_of(data, {"series": series, "query": query, **reading})
+    places = value_of(InitKeywords, "modalities", modality) or {}
     brought = Contribution(source=source, modalities=places, task=task) if data else None
     view = study_view(directory, name, TerminalReporter(as_json=False), brought=brought, task=task)
     answer = f"To answer: {approval_in_words(directory, name)}, or `ledgerfed study decline {name}`"

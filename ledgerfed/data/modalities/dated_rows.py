@@ -17,11 +17,11 @@ import numpy as np
 
 from ledgerfed.data.modalities.durations import DAY
 from ledgerfed.data.modalities.encoder import Cases, Clock, Flags, ModalityTable
-from ledgerfed.data.modalities.reading.labels import coded, counted
 from ledgerfed.data.modalities.table_encoders.columns import OwnColumns
 from ledgerfed.data.modalities.table_encoders.event_settings import is_of_life
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.layout.long_headings import name_columns
+from ledgerfed.data.tables.values.labels import coded, counted
 from ledgerfed.display.notes import Note
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.versions import NEWEST_RULES

@@ -28,7 +28,6 @@ from ledgerfed.data.modalities.imaging import image_files
 from ledgerfed.data.modalities.named import named_in
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.reading.clocks import require_same_clock, time_text
-from ledgerfed.data.modalities.reading.labels import among, counted, label
 from ledgerfed.data.modalities.reading.redcap import is_export, tidied
 from ledgerfed.data.modalities.registry import load_encoder
 from ledgerfed.data.modalities.signals import recording_files
@@ -37,6 +36,7 @@ from ledgerfed.data.modalities.table_encoders.code_settings import chosen_bounds
 from ledgerfed.data.modalities.table_encoders.event_rows import BIRTH
 from ledgerfed.data.modalities.table_encoders.tabular import kept_variables
 from ledgerfed.data.modalities.table_encoders.variables import Variables
+from ledgerfed.data.tables.values.labels import among, counted, label
 from ledgerfed.display.notes import Note, decisive, distinct, weight_of_loss
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
 from ledgerfed.protocol.encoding import KNOWN_BEFORE, Encoding, Settings

@@ -20,8 +20,8 @@ import numpy as np
 import numpy.typing as npt
 
 from ledgerfed.data.modalities.encoder import Cases, ModalityTable, Texts
-from ledgerfed.data.modalities.reading.labels import counted, label
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import counted, label
 from ledgerfed.display.notes import Note, weight_of_loss
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 

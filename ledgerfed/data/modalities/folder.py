@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.data.modalities.imaging import image_files
-from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.data.modalities.signals import recording_files
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.errors import InvalidValueError
 
 if TYPE_CHECKING:

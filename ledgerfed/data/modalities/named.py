@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from ledgerfed.data.modalities.reading.labels import label
+from ledgerfed.data.tables.values.labels import label
 from ledgerfed.protocol.encoding import Settings
 
 _NAMING: Final = ("column", "variables", "attributes", "categories", "levels", "codes", "channels")

@@ -9,7 +9,7 @@ from typing import NoReturn
 from ledgerfed.data.modalities.durations import parse_duration
 from ledgerfed.data.modalities.encoder import Clock, ModalityTable
 from ledgerfed.data.modalities.named import names_of
-from ledgerfed.data.modalities.reading.labels import label
+from ledgerfed.data.tables.values.labels import label
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import KNOWN_BEFORE, Settings
 

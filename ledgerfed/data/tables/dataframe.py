@@ -28,8 +28,8 @@ from typing import Any, Final
 import narwhals as nw
 import numpy as np
 
-from ledgerfed.data.series.arrays import Floats, Integers, Times
-from ledgerfed.data.series.frequency import Frequency
+from ledgerfed.data.series.arrays import Booleans, Floats, Integers, Times
+from ledgerfed.data.series.frequency import DAY, Frequency
 from ledgerfed.data.series.panel import Panel
 from ledgerfed.data.tables.dates.frame_times import read_frame_times
 from ledgerfed.data.tables.dates.timing import Timing
@@ -43,11 +43,12 @@ from ledgerfed.data.tables.frame_columns import (
     require_columns,
     require_numbers,
 )
-from ledgerfed.data.tables.grid.absent_rows import refuse_absent_zeros
 from ledgerfed.data.tables.grid.series_rows import LongRows, SeriesRows
 from ledgerfed.data.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
 from ledgerfed.data.tables.layout.keys import distinct
+from ledgerfed.data.tables.layout.unlike_rows import refuse_unlike_rows
 from ledgerfed.data.tables.panels import Covariate, TablePanels, Wanted, all_covariates, to_panels
+from ledgerfed.data.tables.questions import require_answers
 from ledgerfed.data.tables.table import UNNAMED
 from ledgerfed.data.tables.values.levels import MOST_LEVELS, Levels, levels_of
 from ledgerfed.display.notes import Note, decisive, routine
@@ -119,10 +120,12 @@ def read_series(
     levels = _levels(table, names, [name for name in texts if name not in marked], known)
     indicators = {name: values for one in levels for name, values in one.indicators.items()}
     numbers |= indicators
-    rows, said = _long_rows(table, names, numbers)
+    rows, dated, said = _long_rows(table, names, numbers)
+    if known is None:  # newer rows are read like the first
+        refuse_unlike_rows(rows, names, _cells(table, others, dated), timing.agg)
     wanted = Wanted(names.target, "", horizon, frequency, timing, keep_unusual)
     found = to_panels(rows, wanted, partial(_covariates, known, texts, indicators, horizon))
-    refuse_absent_zeros(found.doubts)
+    require_answers(found.doubts)
     used = tuple(c.column for c in found.covariates if c.known_ahead)
     past = tuple(c.column for c in found.covariates if not c.known_ahead)
     levels = [one for one in levels if one.indicators.keys() <= set(used)]
@@ -161,14 +164,24 @@ def require_size(table: nw.DataFrame[Any]) -> None:
 
 def _long_rows(
     table: nw.DataFrame[Any], names: Columns, numbers: dict[str, Floats]
-) -> tuple[LongRows, tuple[str, ...]]:
-    """Return the rows that have a time, and the notes on the times."""
+) -> tuple[LongRows, Booleans, tuple[str, ...]]:
+    """Return the rows that have a time, which these are, and the notes on the times."""
     read = read_frame_times(table, names.time)
     dated = ~np.isnat(read.times)
     ids, target = names_in(table, names.series)[dated].tolist(), numbers_in(table, names.target)[dated]
     columns = {name: values[dated] for name, values in numbers.items()}
     offsets = None if read.offsets is None else read.offsets[dated]
-    return LongRows(ids, read.times[dated], target, columns, offsets, read.counted, read.zone), read.notes
+    return (
+        LongRows(ids, read.times[dated], target, columns, offsets, read.counted, read.zone),
+        dated,
+        read.notes,
+    )
+
+
+def _cells(table: nw.DataFrame[Any], others: Sequence[str], dated: Booleans) -> dict[str, Any]:
+    """Return the cells of the `others` that are numbers or text, in the rows that are `dated`."""
+    readable = (name for name in others if holds_numbers(table, name) or holds_text(table, name))
+    return {name: table[name].to_numpy()[dated] for name in readable}
 
 
 def _marks(table: nw.DataFrame[Any], name: str) -> Floats:
@@ -240,9 +253,10 @@ def _covariates(
 
 
 def _to_forecast(frequency: Frequency, newest: np.datetime64, horizon: int, rows: SeriesRows) -> Times:
-    """Return the times of a series' grid that are to be forecast, after the instant `newest`."""
+    """Return the times of a series' grid that are to be forecast after the instant `newest`, and are open."""
     after = np.array([newest]) if rows.zone is None else rows.zone.walls(np.array([newest]))
-    return frequency.grid(rows.times, frequency.rows(rows.times[0], after) + np.arange(1, horizon + 1))
+    times = frequency.grid(rows.times, frequency.rows(rows.times[0], after) + np.arange(1, horizon + 1))
+    return times[rows.open_on(times)] if frequency.period <= DAY else times  # a month begins on any weekday
 
 
 def _is_known(
@@ -264,13 +278,9 @@ def _is_known(
 
 
 def _mostly_tells(rows: SeriesRows, name: str, ahead: Times) -> bool:
-    """Return whether a column is filled in for most times to be forecast.
-
-    Weekdays and hours at which the series never has a value are left out.
-    """
+    """Return whether a column is filled in for most times to be forecast."""
     times, values = rows.ahead(name)
-    wanted = ahead[rows.open_on(ahead)]
-    return 2 * int(np.isin(wanted, times[~np.isnan(values)]).sum()) > len(wanted)
+    return 2 * int(np.isin(ahead, times[~np.isnan(values)]).sum()) > len(ahead)
 
 
 def _notes(

@@ -20,13 +20,14 @@ from ledgerfed.data.regression.screening import screen
 from ledgerfed.data.series.arrays import Floats, usual_size
 from ledgerfed.data.series.frequency import Frequency
 from ledgerfed.data.series.panel import Panel
-from ledgerfed.data.tables.grid.absent_rows import refuse_absent_zeros
 from ledgerfed.data.tables.grid.series_rows import SeriesRows
 from ledgerfed.data.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
 from ledgerfed.data.tables.layout.new_study import is_new_study
 from ledgerfed.data.tables.layout.schema import Layout, lay_out
+from ledgerfed.data.tables.layout.unlike_rows import without_marked
 from ledgerfed.data.tables.member import MemberRows, usage
 from ledgerfed.data.tables.panels import KNOWN, Covariate, Wanted, all_covariates, to_panels
+from ledgerfed.data.tables.questions import require_answers
 from ledgerfed.data.tables.source import Source
 from ledgerfed.data.tables.table import Kind, Table
 from ledgerfed.data.tables.values.faulty_rows import without_faulty_rows
@@ -91,9 +92,11 @@ def survey(
     indicators = [name for one in levels for name in one.indicators]
     others += indicators
     rows = source.rows(with_indicators(table, levels), layout, others)
+    rows, questions = without_marked(rows, table, layout, source.agg)
+    require_answers(questions)
     found = to_panels(rows, wanted, lambda series, *_: _covariates(series, others, texts, indicators))
     if is_new_study():
-        refuse_absent_zeros(found.doubts)
+        require_answers(found.doubts)
     series, step = found.series, found.frequency
     known = tuple(name for name in others if Covariate(name, KNOWN, name, True) in found.covariates)
     flags = tuple(name for name in known if is_flag(np.concatenate([rows.columns[name] for rows in series])))

@@ -134,16 +134,17 @@ def read_dated(
     time: str | None = None,
     named: Sequence[str | None] = (),
     listing: tuple[ListedColumn, ...] = (),
+    where: str | None = None,
 ) -> Table:
     """Return a table of series, with a time for each row in its column `Table.time`.
 
     `time` names the column of times, or several. `named` are the target and then any other columns that the
-    user gave a role, or None. A codebook's `listing` is as in `Said`. It raises what `read_table` and
+    user gave a role, or None. `listing` and `where` are as in `Said`. It raises what `read_table` and
     `dated_table` raise.
     """
     target, *others = named or [None]
     parts = (part for given in filter(None, others) for part in (given, *given.split(",")))
-    said, path = Said(time, target, tuple(parts), listing), _file(place, query, sheet)
+    said, path = Said(time, target, tuple(parts), listing, where), _file(place, query, sheet)
     if path is None or path.suffix.lower() in _TYPED:
         heading = next((column.heading for column in listing if column.name == target), target)
         place, name, columns, read_as = _values(place, query, path, series=True, target=heading)
@@ -186,12 +187,13 @@ def written_like(
     sheet: str | None = None,
     time: str | None = None,
     listing: tuple[ListedColumn, ...] = (),
+    where: str | None = None,
 ) -> Writing:
     """Return `writing_of` the table in a file; for a database, or a file that is none, that of plain CSV."""
     if "://" in place:
         return PLAIN
     try:
-        return writing_of(read_dated(place, sheet=sheet, time=time, listing=listing), target)
+        return writing_of(read_dated(place, sheet=sheet, time=time, listing=listing, where=where), target)
     except LedgerFedError:
         return PLAIN
 

@@ -28,8 +28,9 @@ class Source:
     columns of the table; those that are None are found. `series` = `columns` means that each column of
     numbers is a series (`tables.layout.schema`). With `keep_unusual`, values that look like typing errors are
     used (`tables.values.outliers`). `sheet` names the sheet of a workbook. `mapping` is the path of a file
-    with column settings, in place of the one beside the table. For the other fields, see
-    `tables.dates.timing`.
+    with column settings, in place of the one beside the table. Only the rows `where` a condition holds are
+    read (`tables.conditions.where`), and not the columns to `ignore`, which have commas between them. For
+    the other fields, see `tables.dates.timing`.
     """
 
     place: str
@@ -46,6 +47,8 @@ class Source:
     season: str | None = None
     mapping: str | None = None
     time_format: str | None = None
+    where: str | None = None
+    ignore: str | None = None
 
     @property
     def timing(self) -> Timing:
@@ -60,12 +63,19 @@ class Source:
         from ledgerfed.data.tables.listed_series import read_listing
         from ledgerfed.data.tables.read import read_dated
 
-        named = self.target, self.series
+        named = self.target, self.series, self.ignore
         listing = read_listing(self.mapping, self.series) if self.mapping else ()
         with times_in(self.time_format):
-            return read_dated(
-                self.place, self.query, sheet=self.sheet, time=self.time, named=named, listing=listing
+            table = read_dated(
+                self.place,
+                self.query,
+                sheet=self.sheet,
+                time=self.time,
+                named=named,
+                listing=listing,
+                where=self.where,
             )
+        return table.without(self.ignore)
 
     def rows(self, table: Table, layout: Layout, columns: Sequence[str]) -> LongRows:
         """Return the table's rows with these other columns; InvalidValueError: it has no value to use."""

@@ -5,13 +5,14 @@ from __future__ import annotations
 import re
 import unicodedata
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum
+from itertools import compress
 from typing import Any, Final, overload
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Integers
+from ledgerfed.data.series.arrays import Booleans, Integers
 from ledgerfed.data.tables.dates.spellings import Spelling
 from ledgerfed.display.notes import on_column
 from ledgerfed.errors import InvalidValueError, NotFoundError
@@ -105,6 +106,24 @@ class Table:
 
     def __len__(self) -> int:
         return len(next(iter(self.columns.values())).cells)
+
+    def rows(self, kept: Booleans) -> Table:
+        """Return the table with the rows that are `kept`, bool [n]."""
+        columns = {
+            name: replace(
+                column,
+                values=column.values[kept],
+                cells=list(compress(column.cells, kept)),
+                offsets=None if column.offsets is None else column.offsets[kept],
+            )
+            for name, column in self.columns.items()
+        }
+        return replace(self, columns=columns)
+
+    def without(self, names: str | None) -> Table:
+        """Return the table without a column, or a list such as `a,b`; NotFoundError: it lacks one."""
+        gone = columns_named(self.place, self.columns, names) if names else ()
+        return replace(self, columns={name: one for name, one in self.columns.items() if name not in gone})
 
     def of(self, kind: Kind) -> list[str]:
         """Return the names of the columns of a kind, without those that a program named."""

@@ -19,7 +19,7 @@ from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.risk.basis import require_decimal
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
-from ledgerfed.protocol.task import BUILT_IN
+from ledgerfed.protocol.task import BUILT_IN, FORECAST
 
 EPSILON: Final = "epsilon"
 LEVELS: Final = {
@@ -65,6 +65,11 @@ class Outline(Record):
         for name in ("epsilon", "delta"):
             if (text := getattr(self, name)) is not None and Decimal(require_decimal(name, text)) <= 0:
                 raise InvalidValueError(f"{name} is above zero, got {text}")
+
+    def in_its_words(self, template: str) -> str:
+        """Return a text with what the study is about, series or patients, for `{one}` and `{many}`."""
+        one, many = ("series", "series") if self.task == FORECAST else ("patient", "patients")
+        return template.format(one=one, many=many)
 
     @classmethod
     def from_document(cls, document: object) -> Outline:

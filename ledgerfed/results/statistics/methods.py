@@ -97,9 +97,8 @@ def notes(fit: Regression, table: Table, plan: AnalysisPlan, show_count: Counter
     if fit.family == COX and methods.entry is None:
         yield from note_intervals(table, plan)
     if methods.by_patient and methods.cov_type == NONROBUST and table["patients"] < table["rows"]:
-        yield decisive(
-            compose("the standard errors take the rows of a patient as independent; use {}", ROBUST_ERRORS)
-        )
+        template = "the standard errors take the rows of a patient as independent; use {}"
+        yield decisive(compose(template, _name_robust_errors(table)))
     if table.get("is_conditional"):
         yield routine("the sites are small, so this is a conditional logistic regression, given their events")
     if methods.cov_type == CLUSTER and members < _FEW_CLUSTERS:
@@ -142,10 +141,13 @@ def _note_overdispersion(fit: Regression, table: Table) -> Iterator[str]:
     if fit.methods.cov_type != NONROBUST:
         yield f"{finding}; the robust standard errors allow for that"
         return
-    # A random intercept takes no robust errors.
-    remedy = join(" with ", [FIXED_SITES, ROBUST_ERRORS]) if "variances" in table else ROBUST_ERRORS
     template = "{}, so standard errors are about {:.1f} times too small; use {}"
-    yield decisive(compose(template, finding, sqrt(dispersion), remedy))
+    yield decisive(compose(template, finding, sqrt(dispersion), _name_robust_errors(table)))
+
+
+def _name_robust_errors(table: Table) -> str:
+    """Return how to get robust errors; a random intercept takes none."""
+    return join(" with ", [FIXED_SITES, ROBUST_ERRORS]) if "variances" in table else ROBUST_ERRORS
 
 
 def _find_confounded_terms(

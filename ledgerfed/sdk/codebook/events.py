@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ledgerfed.data.modalities.reading.labels import listed
+from ledgerfed.data.tables.conditions.levels import are_numbers
 from ledgerfed.data.tables.values.answers import answers_of
+from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, Entry
 from ledgerfed.sdk.mappings import MappedColumn
-from ledgerfed.tasks.statistics.levels import are_numbers
 
 
 def name_event(

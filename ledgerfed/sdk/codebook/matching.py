@@ -23,16 +23,16 @@ from math import isclose, isnan, nan
 from typing import Final
 
 from ledgerfed.data.modalities.reading.column_settings import ColumnSetting, ColumnSettings
-from ledgerfed.data.modalities.reading.labels import listed
+from ledgerfed.data.tables.conditions.levels import are_numbers, level_of, number_of, read_yes_no
 from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.data.tables.values.answers import answers_of
+from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.membership.wanted_columns import IDS, WantedColumn
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.aliases import Alias
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry
 from ledgerfed.sdk.codebook.units import Conversion, find_conversion, unit_in_name
 from ledgerfed.sdk.mappings import MappedColumn, by_column
-from ledgerfed.tasks.statistics.levels import are_numbers, level_of, number_of, read_yes_no
 
 _ROUNDED: Final = 0.02
 """A typed factor may differ so much from the exact one, as 30 days do from a month."""

@@ -12,13 +12,13 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
+from ledgerfed.data.tables.conditions.levels import are_numbers
 from ledgerfed.data.tables.dates.time_names import PARTS, role_of
 from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.data.tables.values.answers import answers_of
 from ledgerfed.sdk.codebook.entries import Codebook, Entry
 from ledgerfed.sdk.codebook.units import find_conversion
 from ledgerfed.sdk.mappings import MappedColumn
-from ledgerfed.tasks.statistics.levels import are_numbers
 
 
 def map_series(

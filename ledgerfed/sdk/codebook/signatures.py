@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ledgerfed.data.modalities.reading.labels import label
+from ledgerfed.data.tables.values.labels import label
 from ledgerfed.sdk.codebook.aliases import Alias
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry, own_table
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
+from ledgerfed.data.tables.conditions.expressions import columns_in
 from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL
 from ledgerfed.sdk.drafting.answers import Mistakes, Place, read_number
 from ledgerfed.sdk.drafting.choices import AnalysisChoices, Column, Condition, Event, Term
@@ -14,7 +15,6 @@ from ledgerfed.sdk.drafting.events import event_column
 from ledgerfed.sdk.drafting.formulas import write_factors, write_interaction, write_transform
 from ledgerfed.sdk.drafting.questions import METHODS, Ask, Question
 from ledgerfed.sdk.drafts import FieldError
-from ledgerfed.tasks.statistics.plans.expressions import columns_in
 
 _CLASHES: Final = (
     ("by", "columns"),

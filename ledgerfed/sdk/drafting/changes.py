@@ -7,14 +7,14 @@ from itertools import pairwise
 from math import isnan
 from typing import Final
 
+from ledgerfed.data.tables.conditions.expressions import columns_in
+from ledgerfed.data.tables.conditions.levels import number_of
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind
 from ledgerfed.sdk.codebook.units import Conversion, find_conversion
 from ledgerfed.sdk.drafting.answers import number_text, read_number
 from ledgerfed.sdk.drafting.choices import AnalysisChoices, Column, Condition, Derivation, PlanChoices, Term
 from ledgerfed.sdk.drafting.columns import Columns, find_column, offered_columns, plan_label, unused_name
 from ledgerfed.sdk.drafts import FieldError
-from ledgerfed.tasks.statistics.levels import number_of
-from ledgerfed.tasks.statistics.plans.expressions import columns_in
 from ledgerfed.tasks.statistics.plans.formula import spelled_column
 
 _PLACE: Final = ("plan", "derivation")

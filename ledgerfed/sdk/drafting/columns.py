@@ -11,12 +11,12 @@ from collections.abc import Iterable, Mapping
 from itertools import count
 from typing import Any
 
+from ledgerfed.data.tables.conditions.levels import no_and_yes
 from ledgerfed.protocol.statistics.analysis_plan import LONGEST_LABEL, Variable
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry
 from ledgerfed.sdk.drafting.answers import number_text, read_number
 from ledgerfed.sdk.drafting.choices import Column, ColumnChoices
 from ledgerfed.sdk.drafts import FieldError
-from ledgerfed.tasks.statistics.levels import no_and_yes
 from ledgerfed.tasks.statistics.plans.entries import written_column
 
 Columns = Mapping[str, Column]

@@ -8,16 +8,16 @@ from datetime import date
 from math import nan
 from typing import Any, Final
 
-from ledgerfed.data.modalities.reading.labels import label
+from ledgerfed.data.tables.conditions.expressions import columns_in
+from ledgerfed.data.tables.conditions.levels import level_of, number_of, read_yes_no
+from ledgerfed.data.tables.values.labels import label
 from ledgerfed.protocol.versions import RULES
 from ledgerfed.sdk.codebook.entries import ColumnKind
 from ledgerfed.sdk.drafting.answers import number_text, read_number
 from ledgerfed.sdk.drafting.choices import Column, Condition
 from ledgerfed.sdk.drafting.columns import Columns, find_column, require_level
 from ledgerfed.sdk.drafts import FieldError
-from ledgerfed.tasks.statistics.levels import level_of, number_of, read_yes_no
 from ledgerfed.tasks.statistics.plans.derived_columns import codebook_of
-from ledgerfed.tasks.statistics.plans.expressions import columns_in
 from ledgerfed.tasks.statistics.plans.formula import spelled_column
 from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.plans.planning import filters_of

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import re
 
+from ledgerfed.data.tables.conditions.expressions import columns_in
+from ledgerfed.data.tables.conditions.levels import no_and_yes
 from ledgerfed.sdk.codebook.entries import ColumnKind
 from ledgerfed.sdk.drafting.choices import Column, Condition, Event
 from ledgerfed.sdk.drafting.columns import (
@@ -20,8 +22,6 @@ from ledgerfed.sdk.drafting.columns import (
 )
 from ledgerfed.sdk.drafting.conditions import IN, read_condition, write_condition
 from ledgerfed.sdk.drafts import FieldError
-from ledgerfed.tasks.statistics.levels import no_and_yes
-from ledgerfed.tasks.statistics.plans.expressions import columns_in
 
 
 def chosen_level(event: Event, column: Column, *place: str) -> str:

@@ -14,6 +14,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from ledgerfed.data.modalities.cases.later_columns import names_follow_up
+from ledgerfed.data.tables.conditions.levels import are_numbers
 from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, ColumnKind, Entry
 from ledgerfed.sdk.drafting.answers import Mistakes, number_text, read_number, read_whole_number
@@ -25,7 +26,6 @@ from ledgerfed.sdk.drafting.questions import Ask, Question
 from ledgerfed.sdk.drafting.task_questions import DURATION_UNITS, TASK_QUESTIONS
 from ledgerfed.sdk.drafts import FieldError, offered_settings
 from ledgerfed.tasks.risk.options import unit_key
-from ledgerfed.tasks.statistics.levels import are_numbers
 
 _DURATION: Final = re.compile(r"([0-9.]+) ?([a-z ]*)")
 _LARGEST: Final = 1_000_000

@@ -15,8 +15,8 @@ from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.basis import VARIATION
 from ledgerfed.data.regression.observed import observed_in
 from ledgerfed.data.tables.frame_columns import Columns
-from ledgerfed.data.tables.grid.absent_rows import refuse_absent_zeros
 from ledgerfed.data.tables.member import read_member
+from ledgerfed.data.tables.questions import require_answers
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.node.runtime.progress import Reporter
@@ -83,7 +83,7 @@ def told_founder(home: Path, founder: Founder, decisions: Decisions, tell: Repor
     source = decisions.source_of(founder.source)
     rows = read_rows(source, decisions.basis(), founder.places, work_in(home, tell))
     if file is None:
-        refuse_absent_zeros(rows.doubts)
+        require_answers(rows.doubts)
     made = {one.name: one.channels for one in rows.panels[0].modalities if one.name in founder.places}
     _require_features(made, decisions)
     tell_table(tell, rows, decisions.min_series)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from ledgerfed.data.tables.layout.schema import lay_out
+from ledgerfed.data.tables.table import Table
 from ledgerfed.display.wording import Wording
 from ledgerfed.membership.data_use import modality_holds
 from ledgerfed.membership.modality_tables import kept_notes, kept_settings, settings_of, spelled
@@ -15,11 +17,20 @@ from ledgerfed.tasks.forecast.settings import Decisions
 
 
 def succeed(request: Request, earlier: Decisions) -> Proposal:
-    """Return the earlier settings; of a modality that the request adds, the features that help are used."""
-    places, source = (
-        request.modalities,
-        replace(request.source, target=request.source.target or earlier.target),
-    )
+    """Return the earlier settings; with the features of any modality that the request adds."""
+    places, source = request.modalities, request.source
+    if source.target is None and source.place:  # the proposer's column may have another heading
+        table = source.read()
+        layout = lay_out(
+            table,
+            None,
+            source.time,
+            source.series,
+            earlier.target,
+            _taken(table, earlier),
+            summed=source.agg is not None,
+        )
+        source = replace(source, target=earlier.target if table.find(earlier.target) else layout.target)
     added = {name: place for name, place in places.items() if name not in earlier.modalities}
     suggested, found, encodings = surveyed(replace(request, source=source, modalities=added))
     kept = earlier.encodings
@@ -41,6 +52,12 @@ def succeed(request: Request, earlier: Decisions) -> Proposal:
         choices=choices_of(replace(decisions, encodings=(*kept, *encodings)), found, request),
         encodings=(*kept, *encodings),
     )
+
+
+def _taken(table: Table, earlier: Decisions) -> list[str]:
+    """Return the table's columns that the earlier study has as covariates."""
+    names = (*earlier.columns, *earlier.flags, *(covariate.column for covariate in earlier.observed))
+    return [*filter(None, map(table.find, names))]
 
 
 def decisions_in_words(decisions: Decisions) -> dict[str, str]:

@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 
 from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
-from ledgerfed.data.modalities.reading.labels import counted
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.site import Site

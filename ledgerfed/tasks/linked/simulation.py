@@ -21,9 +21,9 @@ import numpy as np
 from ledgerfed.data.modalities.patients.same_ids import compact
 from ledgerfed.data.modalities.patients.site_tables import tables_by_site
 from ledgerfed.data.modalities.patients.withdrawn import NOBODY
-from ledgerfed.data.modalities.reading.labels import counted, labels, listed
 from ledgerfed.data.modalities.reading.source import Data
 from ledgerfed.data.modalities.reading.source import Source as OpenTable
+from ledgerfed.data.tables.values.labels import counted, labels, listed
 from ledgerfed.display.notes import Weight, decisive, distinct, weight_of
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
 from ledgerfed.node.runtime.summing import usual_size

@@ -9,9 +9,9 @@ Steps 1, 5, 8, 9 and 10 differ by the kind of analysis. They look it up in their
 `consensus/totals/statistics/kinds/` or `results/statistics/kinds/`.
 
 1. The founder's plan and codebook become the basis. Formulas and filters are parsed, never run as code, and
-   each member derives the terms again (`plans/plan_file.py`, `plans/formula.py`, `plans/expressions.py`,
-   `plans/planning.py`, `protocol/statistics/analysis_plan.py`). A simulation takes its codebook from the rows
-   (`pooled_plan.py`), and writes it without rare values (`shareable_plan.py`).
+   each member derives the terms again (`plans/plan_file.py`, `plans/formula.py`, `plans/planning.py`,
+   `data/tables/conditions/`, `protocol/statistics/analysis_plan.py`). A simulation takes its codebook from
+   the rows (`pooled_plan.py`), and writes it without rare values (`shareable_plan.py`).
 2. Each member states its size when it asks to join, and the founding copies the sizes into the roster
    (`node/runtime/summing.py`, `membership/declared_sizes.py`).
 3. A site's file becomes a row for each patient, and a snapshot of them (`site_file.py`, `snapshot.py`).

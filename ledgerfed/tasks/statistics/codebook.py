@@ -27,11 +27,13 @@ from numpy.typing import NDArray
 
 from ledgerfed.data.modalities.patients.likely_roles import BAD, GOOD
 from ledgerfed.data.modalities.reading.column_proposal import FEW_NUMBERS
-from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.conditions.expressions import columns_in
+from ledgerfed.data.tables.conditions.levels import no_and_yes
 from ledgerfed.data.tables.layout.headings import is_called
 from ledgerfed.data.tables.layout.keys import distinct
 from ledgerfed.data.tables.values.answers import answers_of
+from ledgerfed.data.tables.values.labels import label
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import (
     BINOMIAL,
@@ -42,8 +44,6 @@ from ledgerfed.protocol.statistics.analysis_plan import (
     MILLION,
     POISSON,
 )
-from ledgerfed.tasks.statistics.levels import no_and_yes
-from ledgerfed.tasks.statistics.plans.expressions import columns_in
 from ledgerfed.tasks.statistics.plans.formula import CATEGORY, Factor, parse, parse_factor
 from ledgerfed.tasks.statistics.plans.planned_fits import WEIGHTS
 from ledgerfed.tasks.statistics.plans.planning import filters_of

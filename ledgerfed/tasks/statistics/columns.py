@@ -23,19 +23,19 @@ from ledgerfed.data.modalities.durations import DAY
 from ledgerfed.data.modalities.encoder import Clock
 from ledgerfed.data.modalities.reading.clocks import read_clock
 from ledgerfed.data.modalities.reading.field_codes import FIELD_CODES
-from ledgerfed.data.modalities.reading.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.modalities.reading.other_names import as_missing
 from ledgerfed.data.modalities.table_encoders.cells import MARKS, NO_LEVEL, Cells, read_cells
 from ledgerfed.data.modalities.table_encoders.missing_words import rare_words
 from ledgerfed.data.series.arrays import Booleans, Floats
+from ledgerfed.data.tables.conditions.levels import are_numbers, level_of, no_and_yes, number_of, read_yes_no
 from ledgerfed.data.tables.dates.times import is_time
+from ledgerfed.data.tables.values.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.tables.values.missing_codes import CODES, is_code
 from ledgerfed.data.tables.values.numbers import MISSING, NOT_AVAILABLE, is_number
 from ledgerfed.display.notes import Note
 from ledgerfed.display.text import without_middle
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, Variable
-from ledgerfed.tasks.statistics.levels import are_numbers, level_of, no_and_yes, number_of, read_yes_no
 from ledgerfed.tasks.statistics.plans.variables import range_as_floats, written_range
 
 if TYPE_CHECKING:

@@ -17,11 +17,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.conditions.expressions import evaluate_expression
 from ledgerfed.protocol.statistics.analysis_plan import POISSON, Variable
 from ledgerfed.tasks.statistics.codebook import Use, uses_in
 from ledgerfed.tasks.statistics.plans.derived_columns import codebook_of
 from ledgerfed.tasks.statistics.plans.entries import written_column
-from ledgerfed.tasks.statistics.plans.expressions import evaluate_expression
 from ledgerfed.tasks.statistics.plans.formula import parse
 from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.plans.variables import range_as_floats

@@ -10,8 +10,8 @@ import numpy as np
 from ledgerfed.consensus.totals.statistics.figures import Table
 from ledgerfed.consensus.totals.statistics.screening import Screened, differences_of, screen
 from ledgerfed.consensus.totals.steps import Reply
-from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.data.series.arrays import Booleans, Integers
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.results.statistics.screening import explain_screened
 from ledgerfed.tasks.statistics.rows import Rows

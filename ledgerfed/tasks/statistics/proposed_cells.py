@@ -26,13 +26,13 @@ from ledgerfed.data.modalities.reading.column_proposal import (
     propose_column,
 )
 from ledgerfed.data.modalities.reading.field_codes import FIELD_CODES, lies_far
-from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.conditions.levels import level_of, number_of
+from ledgerfed.data.tables.values.labels import label
 from ledgerfed.data.tables.values.missing_codes import CODES, codes_among, is_code
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.statistics.columns import note_readings
-from ledgerfed.tasks.statistics.levels import level_of, number_of
 
 if TYPE_CHECKING:
     import pandas as pd

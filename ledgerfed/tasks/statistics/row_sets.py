@@ -10,9 +10,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
+from ledgerfed.data.tables.conditions.expressions import columns_in, conditions_in
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Term
 from ledgerfed.tasks.statistics.plans.derived_columns import with_sources
-from ledgerfed.tasks.statistics.plans.expressions import columns_in, conditions_in
 
 _PIECEWISE: Final = ("min", "max", "abs", "where", "cut", "missing")
 """The functions that can treat a few rows unlike all others, as a comparison can."""

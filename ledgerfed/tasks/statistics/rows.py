@@ -21,17 +21,17 @@ from numpy.typing import NDArray
 from ledgerfed.data.modalities.patients.patient_counts import count_patients, number_patients
 from ledgerfed.data.modalities.patients.same_ids import merged_note
 from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
-from ledgerfed.data.modalities.reading.labels import counted, labels, listed
 from ledgerfed.data.modalities.reading.other_names import renaming, similar_name
 from ledgerfed.data.modalities.reading.source import find_name
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.conditions.expressions import Value, evaluate_expression, find_undefined_rows
+from ledgerfed.data.tables.conditions.precedence import disambiguate
+from ledgerfed.data.tables.values.labels import counted, labels, listed
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, AnalysisPlan, Curves, Regression, Variable
 from ledgerfed.tasks.statistics.columns import SiteColumn, read_column
-from ledgerfed.tasks.statistics.plans.expressions import Value, evaluate_expression, find_undefined_rows
 from ledgerfed.tasks.statistics.plans.formula import parse
-from ledgerfed.tasks.statistics.plans.precedence import disambiguate
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -12,10 +12,10 @@ from dataclasses import replace
 from typing import Final
 
 from ledgerfed.data.series.arrays import Booleans
+from ledgerfed.data.tables.conditions.levels import FEWEST_TO_NAME, are_numbers, no_and_yes, numbers_of
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.protocol.statistics.analysis_plan import Variable
 from ledgerfed.tasks.statistics.codebook import widen_range
-from ledgerfed.tasks.statistics.levels import FEWEST_TO_NAME, are_numbers, no_and_yes, numbers_of
 from ledgerfed.tasks.statistics.pooled_plan import PooledPlan
 from ledgerfed.tasks.statistics.rows import Rows
 

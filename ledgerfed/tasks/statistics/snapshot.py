@@ -37,7 +37,7 @@ FOLDER: Final = "statistics"
 SNAPSHOT: Final = f"{FOLDER}/rows.npz"
 APPROVED: Final = f"{FOLDER}/approved.npz"
 _CLIENT_FIELDS: Final = ("options", "size")
-_SOURCE_FIELDS: Final = ("mapping", "place", "query", "sheet", "time_format")
+_SOURCE_FIELDS: Final = ("mapping", "place", "query", "sheet", "time_format", "where", "ignore")
 """A study uses only these fields of `OwnClient` and of `Source`."""
 
 

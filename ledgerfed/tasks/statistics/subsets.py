@@ -8,10 +8,10 @@ from math import floor
 
 import numpy as np
 
+from ledgerfed.data.tables.conditions.expressions import columns_in, evaluate_filter, least_positive
+from ledgerfed.data.tables.conditions.levels import look_up
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan
 from ledgerfed.protocol.versions import plan_rules
-from ledgerfed.tasks.statistics.levels import look_up
-from ledgerfed.tasks.statistics.plans.expressions import columns_in, evaluate_filter, least_positive
 from ledgerfed.tasks.statistics.plans.variables import Codebook, find_variable
 from ledgerfed.tasks.statistics.rows import Rows
 

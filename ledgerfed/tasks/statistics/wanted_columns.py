@@ -9,9 +9,9 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.reading.labels import labels
 from ledgerfed.data.modalities.table_encoders.cells import quartiles_of, read_cells
 from ledgerfed.data.tables.source import Source
+from ledgerfed.data.tables.values.labels import labels
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.wanted_columns import IDS, ColumnCount, WantedColumn
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Variable

@@ -5,8 +5,8 @@ import pandas as pd
 import pytest
 
 from ledgerfed.data.modalities.encoder import Clock, ModalityTable
-from ledgerfed.data.modalities.reading import labels
 from ledgerfed.data.modalities.table_encoders.code_lists import code_column
+from ledgerfed.data.tables.values import labels
 
 
 def table_of(**columns):

@@ -5,9 +5,9 @@ import pandas as pd
 import pytest
 
 from ledgerfed.data.modalities.reading.clocks import read_clock
-from ledgerfed.data.modalities.reading.distinct import for_each
-from ledgerfed.data.modalities.reading.labels import among, coded, label, positions
 from ledgerfed.data.tables.values import missing_codes
+from ledgerfed.data.tables.values.distinct import for_each
+from ledgerfed.data.tables.values.labels import among, coded, label, positions
 
 RNG = np.random.default_rng(0)
 CELLS = np.array(["b", " b", 7, 7.0, "007", None, np.nan, *map(str, range(40))], dtype=object)

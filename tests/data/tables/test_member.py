@@ -114,7 +114,7 @@ def test_a_short_series_is_read_and_one_without_a_value_is_left_out_with_a_note(
 def test_another_name_of_the_target_is_taken_if_it_is_clear_and_said(tmp_path):
     rows = ["day,passengers", *daily_rows()[1:]]
     assert "'passengers' is what the federation calls 'riders'" in read(tmp_path, rows).notes
-    rows = [row.replace("riders", "passengers") for row in with_columns("staff", str)]
+    rows = [row.replace("riders", "passengers") for row in with_columns("staff", lambda day: day % 9)]
     with pytest.raises(InvalidValueError, match="no column 'riders'; which is it, passengers or staff"):
         read(tmp_path, rows)
     np.testing.assert_array_equal(read(tmp_path, rows, target="passengers").panels[0].target, VALUES)

@@ -6,7 +6,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from benchmarks.forecast import shifts, weekends
+from benchmarks.forecast import established, shifts, weekends
 from benchmarks.forecast.conformance import KNOWN_MISSES
 from benchmarks.forecast.panels import CASES, judged, measured, table, trials
 from benchmarks.limits import Check, exit_status
@@ -48,3 +48,11 @@ def test_every_kind_of_shift_fails_once_its_intervals_cover_too_little(kind):
 def test_a_known_miss_is_listed_and_fails_once_it_is_worse(capsys, figure, status):
     assert exit_status([Check("coverage", figure, 0.7, is_least=True)], {"coverage": 0.6}) == status
     assert ("KNOWN MISS: coverage is 0.650" in capsys.readouterr().out) == (figure == 0.65)
+
+
+@pytest.mark.ci
+def test_stations_with_two_years_lose_little_where_the_federations_profile_rings():
+    """In this period, the fits to the series less that profile lost 6 % by themselves."""
+    case = replace(established.CASES["railway, days"][0], rows=800, tested=200, trials=1)
+    stations = table(Path(), "railway")[:"2009-03-27"]
+    assert (np.exp(established.losses(case, stations)) <= 1.03).all()

@@ -4,8 +4,8 @@ import pandas as pd
 import pyarrow as pa
 import pytest
 
+from ledgerfed.data.tables.conditions.expressions import evaluate_filter
 from ledgerfed.data.tables.source import Source
-from ledgerfed.tasks.statistics.plans.expressions import evaluate_filter
 from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.pooled_plan import pooled_plan
 from ledgerfed.tasks.statistics.pooled_table import open_pooled

@@ -18,10 +18,10 @@ from ledgerfed.data.modalities.cases.delayed_entry import NEVER_ABOVE, is_delaye
 from ledgerfed.data.modalities.cases.outcomes import observed
 from ledgerfed.data.modalities.encoder import Cases, Clock, ModalityTable
 from ledgerfed.data.modalities.reading.clocks import Timed, require_same_clock, time_text
-from ledgerfed.data.modalities.reading.labels import labels
 from ledgerfed.data.modalities.reading.source import Data, Source, open_with_ids
 from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import labels
 from ledgerfed.errors import InvalidValueError
 
 ENTRY: Final = "entry"

@@ -29,9 +29,9 @@ from ledgerfed.data.modalities.cases.outcomes import Outcomes, observed
 from ledgerfed.data.modalities.durations import clock_of, length_text, parse_duration
 from ledgerfed.data.modalities.encoder import Cases, Clock, Flags, ModalityTable, Texts
 from ledgerfed.data.modalities.reading.clocks import require_same_clock
-from ledgerfed.data.modalities.reading.labels import Codes, counted, listed, positions
 from ledgerfed.data.modalities.table_encoders.history import sort_keys
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import Codes, counted, listed, positions
 from ledgerfed.display.notes import Note, routine, weight_of_loss
 from ledgerfed.errors import InvalidValueError
 

@@ -27,12 +27,12 @@ from ledgerfed.data.metrics import auroc
 from ledgerfed.data.modalities.cases.named_events import UNKNOWN
 from ledgerfed.data.modalities.patients.id_columns import value_codes
 from ledgerfed.data.modalities.reading import adam
-from ledgerfed.data.modalities.reading.labels import Codes, coded
 from ledgerfed.data.modalities.reading.redcap import follow_up_fields, is_own
 from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.layout.headings import has_word, is_called, plain, words_of
 from ledgerfed.data.tables.values.answers import answers_of
+from ledgerfed.data.tables.values.labels import Codes, coded
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -8,10 +8,10 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.reading.labels import coded, label, listed
 from ledgerfed.data.modalities.reading.source import Source
 from ledgerfed.data.modalities.table_encoders.cells import MARKS, NO_LEVEL
 from ledgerfed.data.tables.layout.headings import plain
+from ledgerfed.data.tables.values.labels import coded, label, listed
 from ledgerfed.errors import NotFoundError
 
 UNKNOWN: Final = NO_LEVEL | MARKS | {"unk", "unknown", "not known"}

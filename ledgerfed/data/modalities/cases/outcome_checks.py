@@ -14,11 +14,11 @@ from ledgerfed.data.modalities.cases.named_events import UNKNOWN, NamedEvents
 from ledgerfed.data.modalities.patients.id_columns import names_patients, value_codes
 from ledgerfed.data.modalities.patients.repeated_patients import find_repeated_patients
 from ledgerfed.data.modalities.reading import adam
-from ledgerfed.data.modalities.reading.labels import coded, labels, listed
 from ledgerfed.data.modalities.reading.source import Source
 from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.tables.layout.headings import has_word, is_called, plain
 from ledgerfed.data.tables.table import UNNAMED
+from ledgerfed.data.tables.values.labels import coded, labels, listed
 from ledgerfed.errors import InvalidValueError
 
 NO_EVENT: Final = r"(is )?(cnsr|censored|alive|survived?|survivor)"

@@ -14,7 +14,6 @@ from ledgerfed.data.modalities.cases.later_columns import LaterColumns
 from ledgerfed.data.modalities.cases.outcome_checks import continuous_outcome_error, is_measurement
 from ledgerfed.data.modalities.encoder import Cases, Clock, Flags, ModalityTable, Texts
 from ledgerfed.data.modalities.reading.clocks import require_same_clock, time_column, time_text
-from ledgerfed.data.modalities.reading.labels import Codes, among, counted, label, labels, listed
 from ledgerfed.data.modalities.reading.other_names import toml_key
 from ledgerfed.data.modalities.reading.source import Data, Source, open_with_ids
 from ledgerfed.data.modalities.reading.standard_headings import MEDS_LABEL
@@ -22,6 +21,7 @@ from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.layout.headings import ROWS
 from ledgerfed.data.tables.values.answers import answers_of
+from ledgerfed.data.tables.values.labels import Codes, among, counted, label, labels, listed
 from ledgerfed.display.notes import Note, weight_of_loss
 from ledgerfed.errors import InvalidValueError
 

@@ -23,11 +23,11 @@ from ledgerfed.data.modalities.cases.later_columns import BEFORE, DEATH, FAILURE
 from ledgerfed.data.modalities.cases.named_events import UNKNOWN
 from ledgerfed.data.modalities.cases.outcome_checks import CENSORING, MOST_GRADES, NO_EVENT
 from ledgerfed.data.modalities.reading import adam
-from ledgerfed.data.modalities.reading.labels import labels
 from ledgerfed.data.modalities.reading.redcap import is_export, is_own
 from ledgerfed.data.modalities.reading.source import Source
 from ledgerfed.data.tables.layout.headings import has_word, is_called, words_of
 from ledgerfed.data.tables.values.answers import answers_of
+from ledgerfed.data.tables.values.labels import labels
 from ledgerfed.limits import MOST_MEMBERS
 
 EVENTS: Final = rf"outcome|cnsr|{DEATH}|{FAILURE}"

@@ -24,11 +24,11 @@ from ledgerfed.data.modalities.durations import length_text
 from ledgerfed.data.modalities.encoder import Clock, Flags
 from ledgerfed.data.modalities.patients.id_columns import combined, value_codes
 from ledgerfed.data.modalities.reading.clocks import Times
-from ledgerfed.data.modalities.reading.labels import Codes
 from ledgerfed.data.modalities.reading.source import Source
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.dates.times import is_time
 from ledgerfed.data.tables.layout.headings import has_word
+from ledgerfed.data.tables.values.labels import Codes
 from ledgerfed.errors import InvalidValueError
 
 if TYPE_CHECKING:

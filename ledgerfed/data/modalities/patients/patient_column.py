@@ -39,9 +39,9 @@ from ledgerfed.data.modalities.patients.id_columns import (
     patient_codes,
     value_codes,
 )
-from ledgerfed.data.modalities.reading.labels import Codes, labels
 from ledgerfed.data.tables.dates.time_names import role_of
 from ledgerfed.data.tables.layout.headings import has_word
+from ledgerfed.data.tables.values.labels import Codes, labels
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -32,10 +32,10 @@ from ledgerfed.data.modalities.patients.id_columns import (
 )
 from ledgerfed.data.modalities.patients.machine_logs import MachineLog, find_log
 from ledgerfed.data.modalities.patients.repeated_patients import RepeatedPatients, find_repeated_patients
-from ledgerfed.data.modalities.reading.labels import counted, labels, listed
 from ledgerfed.data.modalities.reading.redcap import row_keys
 from ledgerfed.data.modalities.reading.source import Data, Source, open_source, with_categories, with_id
 from ledgerfed.data.tables.layout.headings import ROWS, plain
+from ledgerfed.data.tables.values.labels import counted, labels, listed
 from ledgerfed.display.notes import decisive, routine
 from ledgerfed.errors import InvalidValueError, NotFoundError
 

@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING, Final, Protocol
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Clock
-from ledgerfed.data.modalities.reading.labels import coded
 from ledgerfed.data.series.arrays import ONE_SECOND, Floats
 from ledgerfed.data.tables.dates.named_format import format_advice
 from ledgerfed.data.tables.dates.times import read_times
+from ledgerfed.data.tables.values.labels import coded
 from ledgerfed.data.tables.values.numbers import NOT_AVAILABLE, read_numbers
 from ledgerfed.errors import InvalidValueError
 

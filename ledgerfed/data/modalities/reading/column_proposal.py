@@ -31,11 +31,11 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.reading.field_codes import find_field_codes
-from ledgerfed.data.modalities.reading.labels import Codes, label
 from ledgerfed.data.modalities.table_encoders.cells import MARKS, NO_LEVEL, OPEN_END, Cells, with_open_ends
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.formats.value_labels import says_unknown
-from ledgerfed.data.tables.values.missing_codes import codes_among, is_code
+from ledgerfed.data.tables.values.labels import Codes, label
+from ledgerfed.data.tables.values.missing_codes import codes_among, far_repeats, is_code
 
 FEW_NUMBERS: Final = 5
 FEW_CLASSES: Final = 10
@@ -162,7 +162,8 @@ def propose_codes(numbers: Floats) -> tuple[list[float], list[float]]:
     of_field, doubtful = find_field_codes(numbers)
     if of_field:  # a 998 hides a 999 from the first search
         codes += codes_among(numbers[~np.isin(numbers, of_field)], FEWEST_BESIDE_CODE)
-    return sorted([*codes, *of_field]), doubtful
+    _, far = far_repeats(numbers[~np.isin(numbers, [*codes, *of_field])])
+    return sorted({*codes, *of_field}), sorted({*doubtful, *far})
 
 
 def _says_missing(word: str) -> bool:

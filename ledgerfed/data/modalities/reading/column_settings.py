@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags
-from ledgerfed.data.modalities.reading.labels import coded, counted, label, labels, listed
 from ledgerfed.data.modalities.reading.listed_columns import only_listed
 from ledgerfed.data.modalities.reading.source import Changed, Data, Source
 from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.data.tables.layout.long_headings import name_columns, value_column
+from ledgerfed.data.tables.values.labels import coded, counted, label, labels, listed
 from ledgerfed.data.tables.values.missing_codes import codes_among, is_code
 from ledgerfed.display.notes import Note, weight_of_loss
 from ledgerfed.errors import InvalidValueError

@@ -17,8 +17,8 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.reading.labels import Codes
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import Codes
 
 _RUNS: Final = [int(digit * width) for digit in "789" for width in range(1, 7)]
 _BELOW_NINES: Final = [10**width - less for width in range(2, 7) for less in (2, 3)]

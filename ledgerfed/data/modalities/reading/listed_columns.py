@@ -13,11 +13,11 @@ from dataclasses import replace
 
 import numpy as np
 
-from ledgerfed.data.modalities.reading.labels import coded, counted, labels
 from ledgerfed.data.modalities.reading.source import Source, find_name
 from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.data.tables.layout.long_headings import unnamed_pair
 from ledgerfed.data.tables.listed_series import are_new, note_new_values
+from ledgerfed.data.tables.values.labels import coded, counted, labels
 from ledgerfed.display.notes import Note, subject_of
 
 

@@ -44,6 +44,7 @@ def _by_column(path: Path) -> pd.DataFrame:
     with pq.ParquetFile(path, read_dictionary=texts) as file:
         for name in schema.names:
             column = file.read([name], use_threads=False).column(0).to_pandas(use_threads=False)
+            column = column.dt.to_timestamp() if isinstance(column.dtype, pd.PeriodDtype) else column
             unnamed = re.sub(r"^__index_level_(\d+)__$", rf"{UNNAMED} \1", name)
             columns[unnamed] = _objects(column) if name in texts else column
             pa.default_memory_pool().release_unused()

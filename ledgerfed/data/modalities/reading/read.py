@@ -8,10 +8,10 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Clock, ModalityTable, Texts
 from ledgerfed.data.modalities.reading.clocks import Times
-from ledgerfed.data.modalities.reading.labels import coded, counted
 from ledgerfed.data.modalities.reading.redcap import at_entry, is_export
 from ledgerfed.data.modalities.reading.source import Data, Source, open_with_ids
 from ledgerfed.data.modalities.reading.standard_headings import is_meds
+from ledgerfed.data.tables.values.labels import coded, counted
 from ledgerfed.display.notes import Note, distinct, weight_of_loss
 from ledgerfed.errors import InvalidValueError
 

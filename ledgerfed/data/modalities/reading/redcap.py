@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Clock, Flags, ModalityTable, Texts
-from ledgerfed.data.modalities.reading.labels import coded, counted, labels, listed
 from ledgerfed.data.modalities.table_encoders.cells import read_cells
 from ledgerfed.data.tables.table import find_name
+from ledgerfed.data.tables.values.labels import coded, counted, labels, listed
 from ledgerfed.data.tables.values.numbers import DOTS, MISSING
 from ledgerfed.errors import InvalidValueError
 

@@ -8,6 +8,7 @@ import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -17,12 +18,13 @@ import numpy as np
 from ledgerfed.data.modalities.durations import DAY
 from ledgerfed.data.modalities.encoder import Clock
 from ledgerfed.data.modalities.patients.id_columns import first_field
-from ledgerfed.data.modalities.reading.clocks import Times, read_clock
-from ledgerfed.data.modalities.reading.labels import counted, listed
+from ledgerfed.data.modalities.reading.clocks import Times, read_clock, time_text
 from ledgerfed.data.modalities.reading.parquet_frames import read_parquet
 from ledgerfed.data.modalities.reading.redcap import EVENT, is_export
 from ledgerfed.data.modalities.reading.standard_headings import IDS, usual_headings
 from ledgerfed.data.modalities.table_encoders.cells import has_codes, sign_in_doubt
+from ledgerfed.data.tables.conditions.where import frame_where
+from ledgerfed.data.tables.dates.empty_dates import find_empty_dates
 from ledgerfed.data.tables.dates.named_format import iso_cells, named_format, times_in
 from ledgerfed.data.tables.dates.optional_dates import with_optional_dates
 from ledgerfed.data.tables.dates.time_columns import require_iso_cells
@@ -32,9 +34,11 @@ from ledgerfed.data.tables.formats.parquet import PARQUET
 from ledgerfed.data.tables.formats.shards import shards_of
 from ledgerfed.data.tables.formats.statistics_files import STATISTICS
 from ledgerfed.data.tables.formats.value_labels import Keeps, says_unknown
+from ledgerfed.data.tables.frame_columns import opened
 from ledgerfed.data.tables.layout.headings import has_word, plain
 from ledgerfed.data.tables.read import EXCEL, read_table
 from ledgerfed.data.tables.table import Column, Kind, Table
+from ledgerfed.data.tables.values.labels import counted, listed
 from ledgerfed.data.tables.values.numbers import MISSING, cells_of, is_number
 from ledgerfed.data.tables.values.plain_numbers import examples_of
 from ledgerfed.display.notes import Note
@@ -89,12 +93,25 @@ class Source:
         place = f"{self.origin}, {found!r}"
         if found in self.doubts:
             raise InvalidValueError(f"{place}, {self.doubts[found]}")
-        times = read_clock(self.frame[found], place)
+        times = _without_empty_dates(read_clock(self.frame[found], place), place)
         hours = [other for other, cells in self.frame.items() if is_clock(str(cells.iloc[0]))]
         if not hours or times.clock is not Clock.DATES or (times.values % DAY > 0).any():
             return times
         note = f"{place} has days only; the hours in {hours[0]!r} are not read"
         return replace(times, notes=(*times.notes, Note(note, HOURS_APART, about=hours[0])))
+
+
+def _without_empty_dates(times: Times, place: str) -> Times:
+    """Return the times without those that a database writes for an empty date, and with a note on them."""
+    if times.clock is not Clock.DATES:
+        return times
+    days = times.values / DAY
+    is_empty = np.isin(days, find_empty_dates(days)[0])
+    if not is_empty.any():
+        return times
+    code, rows = time_text(times.values[is_empty][0], times), counted(int(is_empty.sum()), "row")
+    note = Note(f"{place}: {code} stands for a missing date in {rows}", "missing values")
+    return replace(times, values=np.where(is_empty, np.nan, times.values), notes=(*times.notes, note))
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -128,6 +145,21 @@ def with_categories(data: Data, names: Collection[str]) -> Data:
 def with_time_format(data: Data, time_format: str | None) -> Data:
     """Return a table whose times are read by a format, if one is named."""
     return data if time_format is None else Changed(data, lambda source: source, {}, (), time_format)
+
+
+def with_rows_where(data: Data, condition: str | None) -> Data:
+    """Return a table that is opened with only the rows that pass a condition, if there is one."""
+    return Changed(data, partial(rows_where, condition=condition), {}) if condition else data
+
+
+def rows_where(source: Source, condition: str | None) -> Source:
+    """Return the rows that pass a condition, if there is one; raises as `passing_rows`."""
+    if not condition:
+        return source
+    own_headings = source.frame.rename(columns=source.written)
+    kept, note = frame_where(opened(own_headings), condition, source.origin)
+    frame = kept.to_native().set_axis(source.frame.columns, axis="columns").reset_index(drop=True)
+    return replace(source, frame=frame, notes=(*source.notes, note))
 
 
 def with_iso_times(source: Source, dates: Collection[str]) -> Source:

@@ -6,16 +6,19 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from ledgerfed.data.modalities.reading.column_settings import column_settings, with_settings
-from ledgerfed.data.modalities.reading.source import Data, Part, with_time_format
+from ledgerfed.data.modalities.reading.source import Data, Part, with_rows_where, with_time_format
 from ledgerfed.data.tables.source import Source
 from ledgerfed.files import read_toml
 
 
 def main_table(source: Source) -> Data:
-    """Return a member's main table as it is written: its file, a query's answer, or a workbook's sheet."""
+    """Return a member's main table as it is written, in the rows that it has chosen."""
+    data: Data = source.place
     if "://" in source.place:
-        return Part(source.place, source.query or "outcomes")
-    return Part(source.place, source.query, source.sheet) if source.query or source.sheet else source.place
+        data = Part(source.place, source.query or "outcomes")
+    elif source.query or source.sheet:
+        data = Part(source.place, source.query, source.sheet)
+    return with_rows_where(data, source.where)
 
 
 def further_tables(source: Source, places: Mapping[str, Data]) -> dict[str, Data]:

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags, Texts
-from ledgerfed.data.modalities.reading.labels import Codes, coded, label
 from ledgerfed.data.modalities.table_encoders.missing_words import may_be_code, rare_words
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.formats.value_labels import Labelled
 from ledgerfed.data.tables.table import Column, Kind
 from ledgerfed.data.tables.values.annotations import has_one_unit, without_marks
+from ledgerfed.data.tables.values.labels import Codes, coded, label
 from ledgerfed.data.tables.values.numbers import (
     DOTS,
     MISSING,

@@ -12,7 +12,6 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Clock, ModalityTable
-from ledgerfed.data.modalities.reading.labels import coded
 from ledgerfed.data.modalities.reading.standard_headings import is_meds
 from ledgerfed.data.modalities.table_encoders.categories import LEAST_UNITS
 from ledgerfed.data.modalities.table_encoders.cells import read_cells
@@ -20,6 +19,7 @@ from ledgerfed.data.modalities.table_encoders.long_tables import long_columns
 from ledgerfed.data.modalities.table_encoders.variables import Variable
 from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.data.tables.table import UNNAMED
+from ledgerfed.data.tables.values.labels import coded
 
 _OF_CODES: Final = re.compile(
     r"(diagnos[ie]s|diagnosen?|diag|dx|icd(9|10|11)?(cm)?|snomed|atc|cpt|procedure|condition|problem|drug"

@@ -17,10 +17,10 @@ import numpy as np
 
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.reading.column_proposal import FEWEST_BESIDE_CODE
-from ledgerfed.data.modalities.reading.labels import counted, label
 from ledgerfed.data.modalities.reading.other_names import toml_key
 from ledgerfed.data.modalities.table_encoders.variables import Variable, Variables
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import counted, label
 from ledgerfed.data.tables.values.missing_codes import CODES, codes_among, is_code
 from ledgerfed.display.notes import Note, Weight, weight_of_loss
 from ledgerfed.errors import InvalidValueError

@@ -15,11 +15,11 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import ModalityTable
 from ledgerfed.data.modalities.patients.id_columns import ID_HEADINGS, names_patients
-from ledgerfed.data.modalities.reading.labels import label, listed
 from ledgerfed.data.modalities.reading.source import find_name
 from ledgerfed.data.modalities.table_encoders.static import StaticAttributes
 from ledgerfed.data.modalities.table_encoders.variables import Variable, variables_of
 from ledgerfed.data.tables.layout.headings import plain
+from ledgerfed.data.tables.values.labels import label, listed
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError
 

@@ -11,7 +11,6 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags, ModalityTable, Texts
-from ledgerfed.data.modalities.reading.labels import Codes, coded, label, listed
 from ledgerfed.data.modalities.reading.source import find_name
 from ledgerfed.data.modalities.reading.standard_headings import is_meds
 from ledgerfed.data.modalities.table_encoders.cells import NO_LEVEL, read_cells
@@ -20,6 +19,7 @@ from ledgerfed.data.modalities.table_encoders.long_tables import long_columns
 from ledgerfed.data.modalities.table_encoders.variables import variables_of
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.layout.headings import plain
+from ledgerfed.data.tables.values.labels import Codes, coded, label, listed
 from ledgerfed.data.tables.values.numbers import DOTS
 from ledgerfed.errors import InvalidValueError
 

@@ -12,11 +12,11 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.patients.same_ids import count_different
-from ledgerfed.data.modalities.reading.labels import Codes
 from ledgerfed.data.modalities.table_encoders.categories import LEAST_UNITS, common_levels
 from ledgerfed.data.modalities.table_encoders.event_rows import BIRTH, DEATH, EventRows
 from ledgerfed.data.modalities.table_encoders.variables import variables_of
 from ledgerfed.data.tables.layout.headings import plain
+from ledgerfed.data.tables.values.labels import Codes
 
 MOST_CODES: Final = 100
 MOST_VALUED: Final = 60

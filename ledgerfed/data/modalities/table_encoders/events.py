@@ -30,7 +30,6 @@ from ledgerfed.data.modalities.encoder import (
 )
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.patients.patient_counts import count_patients
-from ledgerfed.data.modalities.reading.labels import coded, counted, listed, positions
 from ledgerfed.data.modalities.reading.source import find_name
 from ledgerfed.data.modalities.table_encoders.categories import LEAST_UNITS
 from ledgerfed.data.modalities.table_encoders.code_settings import chosen_bounds, chosen_codes, pin_codes
@@ -44,6 +43,7 @@ from ledgerfed.data.modalities.table_encoders.window import window_plan, window_
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.data.tables.values.answers import answers_of
+from ledgerfed.data.tables.values.labels import coded, counted, listed, positions
 from ledgerfed.display.notes import decisive, routine
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import BOUNDS, Encoding, Settings

@@ -14,9 +14,9 @@ import numpy as np
 import numpy.typing as npt
 
 from ledgerfed.data.modalities.encoder import Cases, Flags, ModalityTable
-from ledgerfed.data.modalities.reading.labels import Codes, positions
 from ledgerfed.data.modalities.table_encoders.ranges import Origins, Ranges
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import Codes, positions
 
 _BATCH: Final = 1 << 16
 """Variables are taken together up to so many values and cases: few calls for small tables, and little

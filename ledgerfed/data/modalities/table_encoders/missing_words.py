@@ -21,8 +21,8 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags, Texts
-from ledgerfed.data.modalities.reading.labels import Codes
 from ledgerfed.data.tables.values.answers import answers_of
+from ledgerfed.data.tables.values.labels import Codes
 
 _SHARE: Final = 0.2
 _MOST_WORDS: Final = 10

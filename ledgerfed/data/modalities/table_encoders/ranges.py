@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from ledgerfed.data.modalities.reading.labels import Codes
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import Codes
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -11,7 +11,6 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Cases, Clock, Encoded, Feature, ModalityTable, Scale, Work
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.reading.column_proposal import Holds
-from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.data.modalities.table_encoders.categories import pin_variables
 from ledgerfed.data.modalities.table_encoders.code_settings import (
     chosen_bounds,
@@ -22,6 +21,7 @@ from ledgerfed.data.modalities.table_encoders.code_settings import (
 from ledgerfed.data.modalities.table_encoders.tabular import Plan, encode_variables
 from ledgerfed.data.modalities.table_encoders.variables import Variable, Variables, variables_of
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.display.notes import Note, Weight, kind_of, subject_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import BOUNDS, Settings

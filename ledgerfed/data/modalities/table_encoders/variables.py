@@ -10,7 +10,6 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags, ModalityTable, Texts
 from ledgerfed.data.modalities.reading.column_proposal import ColumnProposal, Holds, propose_column
-from ledgerfed.data.modalities.reading.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.modalities.reading.other_names import as_missing, renaming, similar_name, toml_key
 from ledgerfed.data.modalities.reading.source import find_name
 from ledgerfed.data.modalities.table_encoders.cells import (
@@ -24,6 +23,7 @@ from ledgerfed.data.modalities.table_encoders.long_tables import long_columns, s
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.data.tables.table import UNNAMED
+from ledgerfed.data.tables.values.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.tables.values.numbers import DOTS, ERRORS, is_number, on_errors
 from ledgerfed.display.notes import Note, Weight, decisive, on_column, weight_of_loss
 from ledgerfed.errors import InvalidValueError

@@ -54,6 +54,7 @@ class FrameTimes:
         """The IANA name of the column's time zone, be that of zoneinfo, pytz or dateutil."""
         path = str(getattr(self.tz, "_filename", "")).rpartition("zoneinfo/")[2]
         name = getattr(self.tz, "key", None) or getattr(self.tz, "zone", None) or path
+        name = "UTC" if self.tz is UTC else name
         try:
             return Zone.named(name).name if name else None
         except InvalidValueError:

@@ -2,6 +2,7 @@
 
 Rules:
 - a cell has the time that `strptime` gives it, and is passed on as ISO 8601 text (`IsoTime`);
+- a cell that says UTC, GMT or Z is in UTC;
 - a cell that was stored as a time, as in a workbook, stays as it is;
 - under a format of digits alone, such as `%d%m%Y`, a number gets back the leading zeros that it has lost.
 
@@ -28,6 +29,7 @@ _DIGITS_ALONE: Final = re.compile(r"(?:%[dmyYjHMS])+")
 _DAY_THEN_CLOCK: Final = re.compile(r"((?:%[aAbBdjmyY]|[^%])+?)([^%\d]?)(%[HI](?:%[MSfpz]|[^%])*)")
 _CODE: Final = re.compile(r"%[-_^#\d]*[EO]?(.)")
 _WITH_YEAR: Final = frozenset("YyGcxDF")
+_IN_UTC: Final = re.compile(r"\b(?:UTC|GMT)\b(?! ?[+-])|\dZ$", re.IGNORECASE)
 _FIELD: Final = re.compile(r"\d+|[^\W\d_]{3,}|(?<=\d )[AP]M")
 
 
@@ -38,7 +40,7 @@ class IsoTime(str):
 
 
 def checked_format(time_format: object) -> str:
-    """Return a format that gives dates; InvalidValueError: it has a bad code, or lacks the year or month."""
+    """Return a format that gives dates; InvalidValueError: it has a bad code, or loses a part of them."""
     said, remedy = f"time_format is {time_format!r:.80}", f"give codes of strptime, such as {_EXAMPLE!r}"
     if not isinstance(time_format, str):
         raise InvalidValueError(f"{said}, which is no text; {remedy}")
@@ -54,6 +56,16 @@ def checked_format(time_format: object) -> str:
         raise InvalidValueError(f"{said}, which has no year (%Y or %y); {remedy}")
     if probe.day == _PROBE.day and probe.month != _PROBE.month:
         raise InvalidValueError(f"{said}, which has no month (%m; %M is the minute); {remedy}")
+    codes = {*_CODE.findall(time_format)}
+    if "p" in codes and "I" not in codes:
+        raise InvalidValueError(f"{said}, in which AM and PM would be ignored; write %I for the hour")
+    if "I" in codes and "p" not in codes:
+        raise InvalidValueError(f"{said}, whose %I ends at noon; write %H for the hour, or add %p for PM")
+    if codes & {*"UW"} and not codes & {*"aAuwdj"}:
+        raise InvalidValueError(
+            f"{said}, whose week counts only beside a weekday; leave the format out, and write weeks as "
+            "2026-W05 or by their first day"
+        )
     return time_format
 
 
@@ -84,6 +96,8 @@ def iso_cells(cells: Sequence[str]) -> list[str]:
             time = parse(cell)
         except ValueError:
             continue
+        if time.tzinfo is None and has_clock and _IN_UTC.search(cell):  # strptime drops a zone's name
+            time = time.replace(tzinfo=UTC)
         read[cell] = IsoTime(time.isoformat(" ") if has_clock else time.date().isoformat())
     return [cell if isinstance(cell, IsoTime) else read.get(cell, cell) for cell in cells]
 

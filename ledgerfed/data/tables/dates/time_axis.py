@@ -22,7 +22,7 @@ from ledgerfed.data.tables.dates.periods import read_periods
 from ledgerfed.data.tables.dates.spellings import Spelling
 from ledgerfed.data.tables.dates.time_columns import read_spans, read_time_column
 from ledgerfed.data.tables.dates.time_names import PARTS, Role, role_of
-from ledgerfed.data.tables.dates.time_parts import clock_of, from_parts, with_clock
+from ledgerfed.data.tables.dates.time_parts import clock_of, from_parts, on_the_dial, with_clock
 from ledgerfed.data.tables.dates.times import (
     REGULAR,
     different_times,
@@ -236,7 +236,8 @@ def _is_clock(name: str, cells: Sequence[str]) -> bool:
     """Return whether nearly all cells are times of day; under such a name they may be written 14.00.00."""
     some = cells[:: len(cells) // 20 + 1]
     some = [cell.replace(".", ":", 2 * (":" not in cell)) for cell in some] if role_of(name) else some
-    return 10 * sum(map(is_clock, some)) > 8 * len(some)
+    is_mostly_plain = 2 * sum(map(is_clock, some)) > len(some)  # unlike minutes and seconds, as 35:10
+    return is_mostly_plain and 10 * sum(is_clock(on_the_dial(cell)) for cell in some) > 8 * len(some)
 
 
 def _no_times(place: str, columns: Cells) -> str:

@@ -3,7 +3,8 @@
 Rules:
 - a year goes with the finest of: month and day, day of the year, week, month, quarter;
 - months may be names, and numbers may have a letter, as in Q1, M01 or W05;
-- a year that stands only in its first row, as merged cells give it, counts for the rows below.
+- a year that stands only in its first row, as merged cells give it, counts for the rows below;
+- hours from 24 on are in the day after, as in the timetables of GTFS.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from ledgerfed.data.tables.dates.times import NO_TIME, days_of, filled_down, fou
 from ledgerfed.data.tables.table import Column, Kind, coded
 
 _NUMBER: Final = re.compile(r"[^\W\d]{0,7} ?(\d{1,4})(?:\.0*|st|nd|rd|th|\.? ?[^\W\d]{1,8})?")
+_AFTER_MIDNIGHT: Final = re.compile(r"(2[4-9]|[34]\d)(:[0-5]\d(?::[0-5]\d)?)")
 _ROMAN: Final = {"I": 1, "II": 2, "III": 3, "IV": 4}
 _SECONDS: Final = {Role.HOUR: (3600, 24), Role.MINUTE: (60, 59), Role.SECOND: (1, 59)}
 """The length of each part of a day, and its largest number."""
@@ -65,9 +67,23 @@ def with_clock(days: Column, clock: Sequence[str], where: Sequence[str]) -> Colu
     """Return dates with their times of day, None if that gives no times beyond doubt."""
     dates = days.cells if days.doubt else _spelled(days.values.astype("datetime64[D]"), Spelling.DATE)
     pairs = dict.fromkeys(zip(dates, clock, strict=True))
-    texts = {pair: " ".join(pair) for pair in pairs}
+    on_dial = {cell: on_the_dial(cell) for cell in {*clock}}
+    texts = {(date, cell): f"{date} {on_dial[cell]}" for date, cell in pairs}
     both = read_dates(list(map(texts.__getitem__, zip(dates, clock, strict=True))), where)
-    return None if both is None or both.doubt else replace(both, note=None)
+    if both is None or both.doubt:
+        return None
+    if all(cell == read for cell, read in on_dial.items()):
+        return replace(both, note=None)
+    is_next_day = np.array([on_dial[cell] != cell for cell in clock])
+    times = both.values + is_next_day * ONE_DAY
+    cells = np.where(is_next_day, np.char.replace(np.datetime_as_string(times), "T", " "), both.cells)
+    return replace(both, values=times, cells=cells.tolist(), note=None)
+
+
+def on_the_dial(clock: str) -> str:
+    """Return a time of day as it is, or one after midnight, such as 25:10, as 01:10."""
+    late = _AFTER_MIDNIGHT.fullmatch(clock)
+    return clock if late is None else f"{int(late[1]) - 24:02}{late[2]}"
 
 
 def _readings(

@@ -6,6 +6,7 @@ in it, so there the texts are first measured in batches.
 
 from __future__ import annotations
 
+import json
 import re
 from importlib.util import find_spec
 from pathlib import Path
@@ -50,13 +51,32 @@ def _by_pyarrow(path: Path, series: bool) -> dict[str, list[Any]]:
     with pq.ParquetFile(path, read_dictionary=texts) as file:
         table = file.read(use_threads=False)
     names = table.column_names
-    return {name: [value for part in table[name].chunks for value in _shared(part)] for name in names}
+    columns = {name: [value for part in table[name].chunks for value in _shared(part)] for name in names}
+    return _with_periods(columns, (metadata.metadata or {}).get(b"pandas"))
+
+
+def _with_periods(columns: dict[str, list[Any]], of_pandas: str | bytes | None) -> dict[str, list[Any]]:
+    """Return the columns with the starts of pandas' periods, which it stores as their numbers."""
+    import pandas as pd
+
+    for column in json.loads(of_pandas)["columns"] if of_pandas else ():
+        name, period = column.get("field_name"), re.fullmatch(r"period\[(.+)]", column["numpy_type"])
+        if period and name in columns:
+            numbers = [pd.NaT.value if number is None else number for number in columns[name]]
+            starts = pd.PeriodIndex.from_ordinals(numbers, freq=period[1]).to_timestamp()
+            columns[name] = starts.to_numpy("datetime64[s]").tolist()
+    return columns
 
 
 def _shared(part: Any) -> list[Any]:
     """Return the values of a pyarrow array, with one object for those that are equal."""
     import pyarrow as pa
 
+    part = (
+        part.storage
+        if isinstance(part, pa.ExtensionArray) and pa.types.is_integer(part.storage.type)
+        else part
+    )
     if pa.types.is_nested(part.type) or pa.types.is_null(part.type):
         return list(part.to_pylist())
     encoded = part.dictionary_encode()
@@ -77,4 +97,4 @@ def _by_polars(path: Path, series: bool) -> dict[str, list[Any]]:
     require_size(str(path), sum(map(sum, sizes.rows())))
     table = found.collect()
     require_size(str(path), int(table.estimated_size()))
-    return dict(table.to_dict(as_series=False))
+    return _with_periods(table.to_dict(as_series=False), pl.read_parquet_metadata(path).get("pandas"))

@@ -75,10 +75,11 @@ def read_files(
     timing: Timing = Timing(),
     member: str | None = None,
     ignore: Sequence[str] = (),
+    where: str | None = None,
 ) -> Found:
     """Return the rows of the files; the columns' roles are found unless they are given.
 
-    The columns to `ignore` get no role, and stay in the frame.
+    The columns to `ignore` get no role, and stay in the frame. It has the rows `where` a condition holds.
 
     Raises:
         NotFoundError: there is no such file or column.
@@ -86,7 +87,7 @@ def read_files(
     """
     given = (target, series, member, *ignore)
     with times_in(timing.time_format):
-        tables = [read_dated(str(path), sheet=sheet, time=time, named=given) for path in paths]
+        tables = [read_dated(str(path), sheet=sheet, time=time, named=given, where=where) for path in paths]
     ignored = names_among(tables[0].columns, ignore)
     if len(tables) == 1:
         found = _from_one(tables[0], target, series, timing, member and tables[0].require(member), ignored)

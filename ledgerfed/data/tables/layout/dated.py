@@ -21,6 +21,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.series.arrays import Integers
+from ledgerfed.data.tables.conditions.where import passing_rows
 from ledgerfed.data.tables.dates.periods import is_longer, is_period
 from ledgerfed.data.tables.dates.time_axis import Axis, find_axis
 from ledgerfed.data.tables.dates.time_columns import too_many
@@ -54,12 +55,14 @@ class Said:
     """The columns that the user named: of the times, of the target, and any `others`.
 
     With a codebook's `listing`, the table has only those columns, and they are named by their new names.
+    It has only the rows `where` a condition holds, which names the table's own headings.
     """
 
     time: str | None = None
     target: str | None = None
     others: tuple[str, ...] = ()
     listing: tuple[ListedColumn, ...] = ()
+    where: str | None = None
 
 
 def dated_table(body: Body, name: str, said: Said, separator: str = "", word: str = "line") -> Table:
@@ -70,6 +73,9 @@ def dated_table(body: Body, name: str, said: Said, separator: str = "", word: st
         InvalidValueError: it has no times, too many rows without one, or a row with too many cells.
     """
     body, listing = _without_footer(body), said.listing
+    if said.where:
+        passes, kept_rows = passing_rows(said.where, body.rows.place, body.columns(), separator)
+        body = replace(body, rows=body.rows.rows(passes), on_names=(*body.on_names, kept_rows))
     if listing:
         body = listed_body(body, listing, _across(body, said))
     across = _across(body, said)

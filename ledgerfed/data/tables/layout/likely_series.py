@@ -50,7 +50,7 @@ _IN_ORDER: Final = 0.3
 def is_in_order(table: Table) -> bool:
     """Return whether most columns of numbers resemble their previous row."""
     numbers = [table.columns[name].values for name in likely_targets(table, ())]
-    return 2 * sum(map(_follows_itself, numbers)) > len(numbers)
+    return 2 * sum(map(follows_itself, numbers)) > len(numbers)
 
 
 def likely_targets(table: Table, taken: Collection[str]) -> list[str]:
@@ -111,7 +111,8 @@ def is_numbering(heading: str) -> bool:
     return is_called(heading, _NUMBERINGS)
 
 
-def _follows_itself(values: Floats) -> bool:
+def follows_itself(values: Floats) -> bool:
+    """Return whether values resemble the one before them, as those of a series do."""
     known = values[np.isfinite(values)]
     if len(known) <= _MANY_VALUES:
         return False

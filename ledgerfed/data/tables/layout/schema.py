@@ -33,6 +33,8 @@ from ledgerfed.errors import InvalidValueError
 
 EACH_COLUMN: Final = "columns"
 """Given as `series` when each column is a series of its own."""
+_COUNTING: Final = 0.95
+"""A row counter steps by one in this share of the rows: a logger may lose some, or begin again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,7 +129,9 @@ def measures(table: Table, free: Collection[str]) -> list[str]:
     """Return the `free` columns of numbers, without parts of dates and row numbers unless they are all."""
     among = set(free)
     numbers = [name for name in table.of(Kind.NUMBER) if name in among]
-    return [name for name in numbers if not _is_position(name, table.columns[name].values)] or numbers
+    numbers = [name for name in numbers if not _is_position(name, table.columns[name].values)] or numbers
+    counters = [name for name in numbers if name != "y" and _counts_rows(table.columns[name].values)]
+    return [name for name in numbers if [name] != counters] or numbers  # a table has one counter at most
 
 
 def offsets_of(table: Table, time: str, *, zoned: bool) -> Integers | None:
@@ -215,8 +219,15 @@ def _is_position(name: str, values: Floats) -> bool:
         return bool((values == np.round(values)).all())
     if role is Role.TIME:
         return len(values) > 2 and bool((np.diff(values) > 0).all())
-    numbered = role is Role.COUNTER or name.lower() in ("id", "_id", "no", "nr", "#", "instant")
-    return numbered and len(values) > 2 and bool((np.diff(values) == 1).all())
+    is_numbered = role is Role.COUNTER or name.lower() in ("id", "_id", "no", "nr", "#", "instant")
+    return is_numbered and _counts_rows(values)
+
+
+def _counts_rows(values: Floats) -> bool:
+    steps = np.diff(values[~np.isnan(values)])
+    if len(steps) < 2 or np.nansum(values % 1):
+        return False
+    return bool(max(np.mean(steps == 1), np.mean(steps == -1)) >= _COUNTING)
 
 
 def _target(table: Table, free: Sequence[str], expected: str | None) -> str:

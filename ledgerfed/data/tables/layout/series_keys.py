@@ -74,6 +74,7 @@ def groups_of(table: Table, free: Sequence[str]) -> list[str]:
     """Return the columns that might name series, as few different names or whole numbers fill them."""
     columns = {n: table.columns[n] for n in (*table.of(Kind.TEXT), *table.of(Kind.NUMBER)) if n in free}
     named = (n for n, column in columns.items() if column.kind is Kind.TEXT or _is_whole(column))
+    named = (n for n in named if not is_clock(columns[n].cells[0]))
     return [n for n in named if all(columns[n].cells) and 1 < len(set(columns[n].cells)) <= len(table) / 10]
 
 

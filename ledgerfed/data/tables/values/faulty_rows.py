@@ -16,7 +16,6 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.series.arrays import Booleans
 from ledgerfed.data.tables.layout.schema import Layout
 from ledgerfed.data.tables.table import Column, Table
 from ledgerfed.data.tables.values.numbers import NOT_AVAILABLE
@@ -113,12 +112,4 @@ def _named_only(table: Table, key: str) -> Table:
         "rows left out",
         weight_of_loss(lost, len(named)),
     )
-    columns = {name: _some(column, named) for name, column in table.columns.items()}
-    return replace(table, columns=columns, notes=(*table.notes, note))
-
-
-def _some(column: Column, kept: Booleans) -> Column:
-    offsets = None if column.offsets is None else column.offsets[kept]
-    return replace(
-        column, values=column.values[kept], cells=list(compress(column.cells, kept)), offsets=offsets
-    )
+    return replace(table.rows(named), notes=(*table.notes, note))

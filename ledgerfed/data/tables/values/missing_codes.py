@@ -1,7 +1,8 @@
 """Finds numbers that stand for a missing value, such as -999.
 
 Rules:
-- only the usual `CODES` are looked for, and one counts only where it lies far outside a column's real values;
+- any number but 0 is a code if it repeats very far outside all others (`far_repeats`);
+- one of the usual `CODES` need not repeat, but it too must lie far outside a column's real values;
 - -1 and -9 are codes among values that are 0, or 10 and more, and that keep well away from them;
 - -9.9, -9.99 and -9.999 are codes if they repeat, and lie half their range below the others;
 - a lower number is a code if nothing else is negative, or if it lies half their range below the others;
@@ -30,6 +31,12 @@ _ABOVE: Final = 2.5
 _APART: Final = 3.0
 """How many times the range of the lowest tenth of the real values a code lies below them."""
 _FEWEST: Final = 4
+_MANY: Final = 10
+"""Among fewer different values, such as doses, a far one is no surprise."""
+_DOUBTFUL, _CERTAIN, _CERTAIN_ABOVE = 2.0, 10.0, 100.0
+"""How many times the others' range a repeated value lies outside it."""
+_COMMON: Final = 0.1
+"""A largest value in this share of the rows may be a limit, such as the end of follow-up."""
 _MIDDLES: Final = (CODES[1:] + CODES[:-1]) / 2
 
 
@@ -38,6 +45,51 @@ def coded(values: Floats, fewest: int = _FEWEST) -> Booleans:
 
     A positive code below 9999 needs at least `fewest` different values beside it.
     """
+    usual = _usual_codes(values, fewest)
+    certain, _ = far_repeats(values[~usual])
+    return usual | np.isin(values, certain)
+
+
+def far_repeats(values: Floats) -> tuple[list[float], list[float]]:
+    """Return the values that repeat far outside all others: those that are codes, and those that may be.
+
+    A low one is a code if it is negative and 10 times their range below them. A high one must be 100 times
+    above, and not round, since an order of 1,000 can be real. From twice the range on, three rows raise a
+    doubt; but a high value that is common raises none unless it is 100 times above.
+    """
+    values = values[np.isfinite(values)]
+    if not len(values) or max((values == values.min()).sum(), (values == values.max()).sum()) < 2:
+        return [], []
+    different, counts = np.unique(values, return_counts=True)
+    if len(different) <= _MANY:
+        return [], []
+
+    # Either end may have two codes, so the range is first taken without the outer two values of each.
+    inner = np.ptp(different[2:-2])
+    is_apart = np.diff(different) >= _DOUBTFUL * inner
+    first = max((at + 1 for at in (0, 1) if is_apart[at]), default=0)
+    last = min((len(different) - 2 - at for at in (0, 1) if is_apart[-1 - at]), default=len(different) - 1)
+    low, high = different[first], different[last]
+
+    certain, doubtful = [], []
+    for at in (*range(first), *range(last + 1, len(different))):
+        value, count = float(different[at]), int(counts[at])
+        distance = max(low - value, value - high) / (high - low)
+        if value == 0 or count < 2 or 2 * count >= len(values):
+            continue
+        is_common_limit = value > high and count >= _COMMON * len(values)
+        if value < low:
+            is_certain = value < 0 and distance >= _CERTAIN
+        else:
+            is_certain = distance >= _CERTAIN_ABOVE and value % 10 != 0 and not is_common_limit
+        if is_certain:
+            certain.append(value)
+        elif count > 2 and distance >= (_CERTAIN_ABOVE if is_common_limit else _DOUBTFUL):
+            doubtful.append(value)
+    return certain, doubtful
+
+
+def _usual_codes(values: Floats, fewest: int) -> Booleans:
     nearest = _nearest(values)
     suspect = is_code(values, nearest)
     if not suspect.any():
@@ -54,9 +106,11 @@ def coded(values: Floats, fewest: int = _FEWEST) -> Booleans:
 def codes_among(values: Floats, fewest: int = _FEWEST) -> list[float]:
     """Return the different codes that `coded` finds, ascending."""
     ends = np.array([np.fmin.reduce(values, initial=np.inf), np.fmax.reduce(values, initial=-np.inf)])
-    if not is_code(ends, _nearest(ends)).any():  # a code lies beyond all real values
-        return []
-    return [float(code) for code in np.unique(_nearest(values[coded(values, fewest)]))]
+    usual = np.zeros(len(values), np.bool_)
+    if is_code(ends, _nearest(ends)).any():  # a code lies beyond all real values
+        usual = _usual_codes(values, fewest)
+    certain, _ = far_repeats(values[~usual])
+    return sorted([*np.unique(_nearest(values[usual])).tolist(), *certain])
 
 
 def is_code(values: Floats, code: float | Floats) -> Booleans:

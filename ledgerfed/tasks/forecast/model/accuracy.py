@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from csv import QUOTE_MINIMAL, QUOTE_NONNUMERIC
 from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta, timezone
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -41,10 +42,15 @@ ENOUGH: Final = 20
 """How many forecasts must have met their truth before errors are compared in a sentence."""
 ALONE, NAIVE = "alone", "naive"
 METHODS: Final = [MODEL, ALONE, NAIVE]
+OFFSETS: Final = {TIME: "ds_offset", "cutoff": "cutoff_offset"}
+"""Times with a zone are stored in UTC. These columns have the seconds by which their clock is ahead."""
 
 
-def forecast_table(found: Sequence[Forecast]) -> pd.DataFrame:
-    """Return forecasts in the columns that are stored, without those that name the round."""
+def forecast_table(found: Sequence[Forecast], *, in_utc: bool = False) -> pd.DataFrame:
+    """Return forecasts in the columns that are stored, without those that name the round.
+
+    `in_utc` is that of the `MemberRows`.
+    """
     import pandas as pd
 
     table = pd.DataFrame(forecast_columns(found))
@@ -52,10 +58,30 @@ def forecast_table(found: Sequence[Forecast]) -> pd.DataFrame:
     table[ALONE] = np.concatenate([forecast.alone for forecast in found])
     table[NAIVE] = np.concatenate([forecast.naive for forecast in found])
     table["cutoff"] = np.concatenate([np.full(len(f.times), f.after) for f in found])
+    zones = [forecast.zone for forecast in found]
+    rows = np.split(np.arange(len(table)), np.cumsum([len(forecast.times) for forecast in found])[:-1])
+    for name, column in OFFSETS.items():
+        instants = table[name].to_numpy("datetime64[s]")
+        table[column] = np.concatenate(
+            [
+                np.full(len(own), 0 if in_utc else np.nan) if zone is None else zone.ahead(instants[own])
+                for zone, own in zip(zones, rows, strict=True)
+            ]
+        )
     return table
 
 
-def keep(directory: Path, manifest: Manifest, found: Sequence[Forecast]) -> None:
+def local_times(table: pd.DataFrame, name: str) -> list[datetime]:
+    """Return one of the OFFSETS' columns of stored forecasts on its series' clock, with any offset."""
+    offsets = table.reindex(columns=[OFFSETS[name]]).to_numpy(float).ravel()  # earlier releases stored none
+    times = table[name].to_numpy("datetime64[s]").tolist()
+    return [
+        time if np.isnan(ahead) else time.replace(tzinfo=UTC).astimezone(timezone(timedelta(seconds=ahead)))
+        for time, ahead in zip(times, offsets.tolist(), strict=True)
+    ]
+
+
+def keep(directory: Path, manifest: Manifest, found: Sequence[Forecast], *, in_utc: bool = False) -> None:
     """Write the forecasts made with a round's model.
 
     Those that were made with it from another last value stay. If the table has lost its newest rows, nothing
@@ -65,7 +91,7 @@ def keep(directory: Path, manifest: Manifest, found: Sequence[Forecast]) -> None
     """
     import pandas as pd
 
-    table = forecast_table(found)
+    table = forecast_table(found, in_utc=in_utc)
     table["round"], table["model"] = manifest.round, to_hex(manifest.model)
     table["manifest"] = to_hex(manifest.hash())
     path = _path(directory, manifest.round)

@@ -37,13 +37,15 @@ class Profile:
     """A yearly profile in a series' standardised units, float64 [T]; 0 if it has none.
 
     `borrowed`: much of it is the federation's. `untested`: all of it is, and the series has no earlier year.
-    `guessed` is the part of it that continues an unusual day, float64 [T].
+    `guessed` is the part of it that continues an unusual day, float64 [T]. With `has_own_years`, the
+    series has a profile without the federation too.
     """
 
     values: Floats
     borrowed: bool = False
     untested: bool = False
     guessed: Floats | None = None
+    has_own_years: bool = False
 
     def doubt(self, steps: int) -> Floats:
         """Return the standard deviation of what the profile may miss in the last `steps` rows; [steps].
@@ -68,7 +70,8 @@ def yearly_profile(
     if not few:
         found = own_profile(values, aligned.times, frequency, _explaining(aligned, basis, scale), shared)
     borrowed = bool(shared.any() and known.sum() < YOUNG * frequency.year)
-    return Profile(found - found[known].mean(), borrowed, few and bool(np.ptp(shared) > NOTABLE))
+    untested = few and bool(np.ptp(shared) > NOTABLE)
+    return Profile(found - found[known].mean(), borrowed, untested, has_own_years=not few)
 
 
 def _explaining(aligned: Panel, basis: Basis, scale: Standardisation) -> Floats:

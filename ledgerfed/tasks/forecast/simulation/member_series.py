@@ -6,7 +6,9 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from ledgerfed.data.tables.conditions.where import frame_where
 from ledgerfed.data.tables.dataframe import SeriesTable, read_series
+from ledgerfed.data.tables.frame_columns import opened
 from ledgerfed.data.tables.layout.new_study import new_study
 from ledgerfed.display.notes import routine
 from ledgerfed.errors import InvalidValueError, NotFoundError
@@ -71,6 +73,7 @@ class MemberSeries:
             )
         if df is None and X_df is None and not newer and horizon <= self.request.horizon:
             return self.table
+        df, _ = _rows_where(df, self.request.where)
         rows = frames.joined(self.rows, df, X_df)
         asked = set() if df is None else {str(name) for name in frames.series(df)}
         series = [*{*frames.known, *asked}]
@@ -103,6 +106,8 @@ def read_members(request: ForecastRequest, on_progress: Callable[[str], None] | 
         InvalidValueError: a table cannot be used, or has too few members for an attack or a ledger.
     """
     # 1. Find the series and members by name. What is wrong with these is refused before the slow reading.
+    df, on_rows = _rows_where(request.df, request.where)
+    request = replace(request, df=df)
     grouping, keys = grouped(request.df, request.id_col, request.member_col, request.n_members)
     grouping.require_few_enough(request.df, keys, request.horizon, ledger=request.is_on_ledger)
     frames = Frames.of(request.df, keys, request.time_col, request.target_col, request.timing)
@@ -158,11 +163,21 @@ def read_members(request: ForecastRequest, on_progress: Callable[[str], None] | 
         rows=rows,
         frames=frames,
         grouping=grouping,
-        table=replace(table, notes=(*table.notes, *static_notes(tables, frames.names.time), *unused)),
+        table=replace(
+            table, notes=(*on_rows, *table.notes, *static_notes(tables, frames.names.time), *unused)
+        ),
         modalities=modalities,
         mode=mode,
         training=training,
     )
+
+
+def _rows_where(df: Any, condition: str | None) -> tuple[Any, tuple[str, ...]]:
+    """Return the rows of a frame that pass a condition, and a note on that."""
+    if df is None or condition is None:
+        return df, ()
+    kept, note = frame_where(opened(df), condition, "the table")
+    return kept.to_native(), (note,)
 
 
 def _members(member_of: Mapping[str, str]) -> Sequence[str]:

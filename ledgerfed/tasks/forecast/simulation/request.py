@@ -45,6 +45,7 @@ class ForecastRequest:
     timing: Timing
     ignore: frozenset[str]
     keep_unusual: bool
+    where: str | None = None
     X_df: Any = None
     modalities: Mapping[str, Any]
     encoders: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)

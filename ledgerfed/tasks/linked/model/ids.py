@@ -20,8 +20,8 @@ from ledgerfed.data.modalities.cases.named_events import UNKNOWN
 from ledgerfed.data.modalities.durations import DAY
 from ledgerfed.data.modalities.encoder import Cases, Clock, Texts
 from ledgerfed.data.modalities.patients.same_ids import compact
-from ledgerfed.data.modalities.reading.labels import labels
 from ledgerfed.data.modalities.reading.source import Source as OpenTable
+from ledgerfed.data.tables.values.labels import labels
 from ledgerfed.data.tables.values.numbers import NOT_AVAILABLE
 from ledgerfed.display.text import is_formula
 from ledgerfed.errors import InvalidValueError

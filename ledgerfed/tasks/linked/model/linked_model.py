@@ -12,10 +12,10 @@ import numpy as np
 
 from ledgerfed.data.metrics import expit
 from ledgerfed.data.modalities.encoder import Work
-from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.data.modalities.reading.source import Data
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.source import Source
+from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.display.notes import Weight, distinct, weight_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk.basis import RiskBasis

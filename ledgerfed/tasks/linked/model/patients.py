@@ -11,12 +11,12 @@ from ledgerfed.data.modalities.cases.outcomes import read_outcomes
 from ledgerfed.data.modalities.durations import DAY
 from ledgerfed.data.modalities.encoder import Cases, Flags
 from ledgerfed.data.modalities.patients.withdrawn import NOBODY, Withdrawn
-from ledgerfed.data.modalities.reading.labels import counted, listed
 from ledgerfed.data.modalities.reading.source import Data
 from ledgerfed.data.modalities.reading.source import Source as OpenTable
 from ledgerfed.data.modalities.reading.standard_headings import MEDS_LABEL
 from ledgerfed.data.tables.layout.headings import is_called, plain
 from ledgerfed.data.tables.source import Source
+from ledgerfed.data.tables.values.labels import counted, listed
 from ledgerfed.display.notes import Note, decisive, distinct
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.tasks.linked.model.ids import names_of, read_linkable_cases, time_kind_of

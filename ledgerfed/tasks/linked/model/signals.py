@@ -11,9 +11,9 @@ import numpy as np
 from ledgerfed.data.modalities.dated_rows import with_date_rule
 from ledgerfed.data.modalities.encode import has_codes_outside, settle
 from ledgerfed.data.modalities.encoder import Cases, Encoded, Flags, Work
-from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.data.modalities.table_encoders.columns import OwnColumns
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.display.notes import Note, decisive, weight_of_loss
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding

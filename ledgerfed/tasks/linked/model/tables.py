@@ -6,12 +6,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.data.modalities.reading.source import Changed, Data, open_with_ids
 from ledgerfed.data.modalities.reading.source import Source as OpenTable
 from ledgerfed.data.modalities.reading.source_tables import main_table
 from ledgerfed.data.tables.formats.first_lines import read_beginning
 from ledgerfed.data.tables.source import Source
+from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.errors import NotFoundError
 from ledgerfed.files import read_toml
 from ledgerfed.tasks.risk.model.cases.data import RiskData
@@ -86,7 +86,7 @@ def open_table(name: str, source: Source | Data, headings: Headings, *, is_stric
         InvalidValueError: it is no table.
     """
     data = source.place if isinstance(source, Source) else source
-    if isinstance(source, Source) and (source.query or source.sheet):
+    if isinstance(source, Source) and (source.query or source.sheet or source.where):
         data = main_table(source)
     lone_heading = _lone_heading(data)
     if name == OUTCOMES or (isinstance(source, Source) and (source.mapping or source.time_format)):

@@ -14,7 +14,6 @@ import numpy as np
 from ledgerfed.data.modalities.encode import settle
 from ledgerfed.data.modalities.encoder import Flags, ModalityTable, Work
 from ledgerfed.data.modalities.reading.column_settings import ColumnSetting
-from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.data.modalities.reading.read import read_modality
 from ledgerfed.data.modalities.reading.source import Data
 from ledgerfed.data.modalities.reading.source import Source as OpenTable
@@ -22,6 +21,7 @@ from ledgerfed.data.modalities.reading.source_tables import further_tables
 from ledgerfed.data.modalities.table_encoders.columns import OwnColumns
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.source import Source
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.display.notes import Note, Weight, decisive, distinct, kind_of, weight_of, weight_of_loss
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.protocol.risk.basis import RiskBasis

@@ -21,7 +21,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.patients.same_ids import plain
 from ledgerfed.data.modalities.patients.withdrawn import Withdrawn, short_hash
-from ledgerfed.data.modalities.reading.labels import Codes
+from ledgerfed.data.tables.values.labels import Codes
 from ledgerfed.errors import NewerVersionError, StoreError
 from ledgerfed.files import write_whole
 from ledgerfed.node.runtime.storage.withdrawal_record import read_record

@@ -20,8 +20,8 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.reading.labels import Codes
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import Codes
 from ledgerfed.tasks.risk.model.cases.cohort import Cohort
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 

@@ -17,8 +17,8 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags
-from ledgerfed.data.modalities.reading.labels import Codes, counted
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import Codes, counted
 from ledgerfed.tasks.risk.drift.evidence import Change, log_evidence
 from ledgerfed.tasks.risk.model.cases.cohort import Cohort
 from ledgerfed.tasks.risk.model.likelihood import risk_of

@@ -16,8 +16,8 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.metrics import expit
-from ledgerfed.data.modalities.reading.labels import Codes
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import Codes
 from ledgerfed.protocol.risk.basis import KNOTS_A_HORIZON, RiskBasis
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.privacy.minimum import Minimum, least_subjects

@@ -15,9 +15,9 @@ import numpy as np
 import pandas as pd
 
 from ledgerfed.data.modalities.encoder import Cases, ModalityTable
-from ledgerfed.data.modalities.reading.labels import labels, listed
 from ledgerfed.data.modalities.reading.read import read_modality
 from ledgerfed.data.modalities.reading.source import find_name, open_source
+from ledgerfed.data.tables.values.labels import labels, listed
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.tasks.risk.model.cases.cohort import EncodedCases
 

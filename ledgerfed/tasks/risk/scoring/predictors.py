@@ -9,8 +9,8 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Encoded, Flags
-from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.data.modalities.table_encoders.static import Indicator, recoded_flags
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.scored_cases import CHECK_INPUTS

@@ -16,7 +16,7 @@ from scipy.special import bdtrc
 from ledgerfed.data.modalities.encoder import Texts
 from ledgerfed.data.modalities.patients.id_columns import combined
 from ledgerfed.data.modalities.patients.repeated_patients import identical_rows
-from ledgerfed.data.modalities.reading.labels import Codes
+from ledgerfed.data.tables.values.labels import Codes
 from ledgerfed.tasks.risk.model.features.founding import Survey
 
 _CHANCE: Final = 1e-4

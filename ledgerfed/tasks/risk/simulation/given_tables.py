@@ -12,9 +12,9 @@ from ledgerfed.data.modalities.cases.named_events import NamedEvents
 from ledgerfed.data.modalities.cases.outcome_checks import require_alike_outcomes
 from ledgerfed.data.modalities.patients.id_columns import ID_HEADINGS
 from ledgerfed.data.modalities.patients.site_tables import stack_sites, tables_by_site
-from ledgerfed.data.modalities.reading.labels import counted, label, labels, listed
-from ledgerfed.data.modalities.reading.source import Changed, Data, Source, open_source
+from ledgerfed.data.modalities.reading.source import Changed, Source, open_source, with_rows_where
 from ledgerfed.data.tables.layout.headings import plain
+from ledgerfed.data.tables.values.labels import counted, label, labels, listed
 from ledgerfed.display.notes import Note
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.tasks.risk.model.cases.data import RiskData
@@ -29,6 +29,7 @@ def read_as_given(
     columns: object = None,
     event: object = None,
     keep: Mapping[str, object] | None = None,
+    where: str | None = None,
 ) -> tuple[RiskData, OwnSettings]:
     """Return the data with one table of outcomes, and the settings that are applied when it is opened.
 
@@ -46,7 +47,7 @@ def read_as_given(
     settings.require_known(data.modalities)
     if not isinstance(keep, Mapping | None):
         raise InvalidValueError(f"keep has values by column, such as {{'PARAMCD': 'OS'}}; got {keep!r:.80}")
-    outcomes: Data = data.outcomes
+    outcomes = with_rows_where(data.outcomes, where)
     for name, values in (keep or {}).items():
         several = values if isinstance(values, Iterable) and not isinstance(values, str) else [values]
         outcomes = Changed(outcomes, partial(_rows_with, name, [label(value) for value in several]), {})

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pandas as pd
 
-from ledgerfed.data.modalities.reading.labels import coded
 from ledgerfed.data.modalities.reading.source import Source, find_name
 from ledgerfed.data.tables.values.answers import answers_of
+from ledgerfed.data.tables.values.labels import coded
 from ledgerfed.display.notes import kind_of
 from ledgerfed.results.risk.heading import risk_heading
 from ledgerfed.tasks.risk.model.measures.measuring import measured_cases

@@ -18,8 +18,8 @@ import pandas as pd
 from ledgerfed.data.modalities.cases.later_columns import events_in
 from ledgerfed.data.modalities.named import names_of
 from ledgerfed.data.modalities.patients.patient_table import Roles, open_patients
-from ledgerfed.data.modalities.reading.labels import counted, label
 from ledgerfed.data.tables.table import names_among
+from ledgerfed.data.tables.values.labels import counted, label
 from ledgerfed.display.notes import decisive
 from ledgerfed.tasks.risk.model.cases.data import RiskData
 from ledgerfed.tasks.risk.model.data_checks.role_checks import RoleChecks

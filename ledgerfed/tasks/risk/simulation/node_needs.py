@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from ledgerfed.data.modalities.encoder import Encoded, Flags, Scale
-from ledgerfed.data.modalities.reading.labels import listed
+from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.display.notes import routine
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.cases.units import column_of

@@ -31,6 +31,7 @@ class RiskRequest:
     columns: Mapping[str, Any] | None
     event: str | float | Sequence[str | float] | None
     keep: Mapping[str, Any] | None
+    where: str | None
     time_format: str | None
     member_col: str
     n_members: int | None

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Final
 
-from ledgerfed.data.modalities.reading.labels import listed
+from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.defaults import MAX_COMMITTEE, updates_among
 from ledgerfed.protocol.risk.basis import RiskBasis

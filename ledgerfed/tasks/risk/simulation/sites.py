@@ -13,9 +13,9 @@ from threadpoolctl import threadpool_limits
 
 from ledgerfed.data.modalities.cases.outcomes import Outcomes, latest_cases, read_cases
 from ledgerfed.data.modalities.encoder import Cases, Encoded, Flags, Texts, Work
-from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.data.modalities.reading.source import Data, open_source
 from ledgerfed.data.modalities.table_encoders.events import is_list
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import require_few_sites
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_MEMBERS

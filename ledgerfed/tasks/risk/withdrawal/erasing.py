@@ -21,9 +21,9 @@ from ledgerfed.data.modalities.cache import erase_all_but
 from ledgerfed.data.modalities.encoder import ModalityTable, Texts
 from ledgerfed.data.modalities.patients.same_ids import plain, spellings
 from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
-from ledgerfed.data.modalities.reading.labels import counted, labels, listed
 from ledgerfed.data.modalities.reading.read import read_modality
 from ledgerfed.data.modalities.reading.source import open_with_ids
+from ledgerfed.data.tables.values.labels import counted, labels, listed
 from ledgerfed.display.notes import Note
 from ledgerfed.display.wording import Wording
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, without_secrets

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from ledgerfed.data.tables.conditions.levels import numbers_of
 from ledgerfed.display.wording import compose, join
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import (
@@ -22,7 +23,6 @@ from ledgerfed.protocol.totals import Ask
 from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.words import Table
 from ledgerfed.tasks.statistics.kinds.kind import Kind, PlanContext
-from ledgerfed.tasks.statistics.levels import numbers_of
 from ledgerfed.tasks.statistics.plans.planned_fits import (
     Entry,
     grouping_of,

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ledgerfed.data.tables.conditions.expressions import columns_in, evaluate_expression
+from ledgerfed.data.tables.conditions.precedence import disambiguate
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import Variable
 from ledgerfed.protocol.versions import RULES, plan_rules
-from ledgerfed.tasks.statistics.plans.expressions import columns_in, evaluate_expression
-from ledgerfed.tasks.statistics.plans.precedence import disambiguate
-from ledgerfed.tasks.statistics.plans.variables import Codebook, variable_of
+from ledgerfed.tasks.statistics.plans.variables import Codebook, require_described, variable_of
 
 
 def as_entry(given: Any, rules: int | None = RULES.version) -> Any:
@@ -69,6 +69,7 @@ def with_sources(names: Iterable[str], expressions: Mapping[str, str | None]) ->
 def _complete_entry(name: str, entry: Mapping[str, Any], codebook: Codebook) -> Mapping[str, Any]:
     """Return an entry with the levels of a category or the range of a condition, unless it has its own."""
     # This comes first, since it also refuses an expression that does not fit the codebook.
+    require_described(entry["expression"], codebook)
     value = evaluate_expression(entry["expression"], {}, codebook)
     if entry.keys() & {"range", "levels", "date"}:
         return entry

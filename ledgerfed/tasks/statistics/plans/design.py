@@ -16,6 +16,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.patients.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Booleans, Floats
+from ledgerfed.data.tables.conditions.levels import no_and_yes, numbers_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import (
     BINOMIAL,
@@ -30,7 +31,6 @@ from ledgerfed.protocol.versions import plan_rules
 from ledgerfed.results.statistics.splines import piece_of
 from ledgerfed.tasks.statistics.commonest_values import off_commonest
 from ledgerfed.tasks.statistics.guards import Guard, cross_table_of, guards_of
-from ledgerfed.tasks.statistics.levels import no_and_yes, numbers_of
 from ledgerfed.tasks.statistics.plans.formula import CATEGORY, Factor, Formula, parse
 from ledgerfed.tasks.statistics.plans.terms import DesignColumn, design_columns, indicator, numeric_term
 from ledgerfed.tasks.statistics.plans.variables import (

@@ -56,6 +56,10 @@ _KNOTS: Final = (
     f"rcs takes a column and {FEWEST_KNOTS} to {MOST_KNOTS} ascending knots, as in "
     "rcs(age, [35, 49, 61, 77]); usual ones are the 5th, 35th, 65th and 95th percentiles that you expect"
 )
+_RANDOM_TERM: Final = (
+    "leave the random term out. For the rows of a patient, name the ids with cluster_col; for sites, write "
+    'site_effects = "random"'
+)
 _REMEDIES: Final = {
     **dict.fromkeys(("0", "1", "-1"), _INTERCEPT),
     "-": f"list the terms that you want, as none can be taken away, nor the intercept; {_QUOTE}",
@@ -340,6 +344,8 @@ class _Parser:
         token = self._next
         if remedy_by_token is not None:
             remedy = remedy_by_token.get(token.text, remedy)
+        if token.text == "(" and "|" in self._text[token.start :].partition(")")[0]:
+            remedy = _RANDOM_TERM
         if token.kind == "end":
             _refuse(self._text, "ends too early", remedy)
         shown = without_middle(token.text, _SHOWN_CHARACTERS)

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from decimal import Context
 from typing import Any, Final
 
-from ledgerfed.data.modalities.reading.labels import listed
+from ledgerfed.data.tables.conditions.where import name_in_condition
+from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import (
     BINOMIAL,
@@ -51,6 +53,7 @@ from ledgerfed.tasks.statistics.plans.terms import DesignColumn, is_category, nu
 from ledgerfed.tasks.statistics.plans.variables import (
     Codebook,
     find_variable,
+    format_millionths,
     range_from_zero,
     require_binary,
     require_levels,
@@ -347,6 +350,13 @@ def _read_offset(entry: Entry, family: str, codebook: Codebook) -> Term | None:
         return None
     if factor.transform == CATEGORY:
         raise InvalidValueError(f"an offset is a number, and {factor.name} a category; name a column")
+    least = find_variable(codebook, factor.column).low
+    if factor.transform == "log" and least is not None and least <= 0:  # log1p would be another model
+        raise InvalidValueError(
+            f"the offset {factor.name} needs values above 0, and the range of {factor.column!r} begins at "
+            f"{format_millionths(least)}; leave out the rows without exposure by subset = "
+            f"{json.dumps(f'{name_in_condition(factor.column)} > 0', ensure_ascii=False)}"
+        )
     term = numeric_term(factor.name, (factor,), codebook)
     if family != GAUSSIAN and max(-term.low, term.high) > _LARGEST_OFFSET:
         raise InvalidValueError(

@@ -18,11 +18,11 @@ from itertools import product
 from math import ceil, floor, nan, prod
 from typing import Final
 
-from ledgerfed.data.modalities.reading.labels import listed
+from ledgerfed.data.tables.conditions.levels import level_of, number_of, read_yes_no
+from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import INTERCEPT, LARGEST, MAX_TERMS, MILLION, Term
 from ledgerfed.results.statistics.splines import piece_of
-from ledgerfed.tasks.statistics.levels import level_of, number_of, read_yes_no
 from ledgerfed.tasks.statistics.plans.formula import CATEGORY, Factor, Formula, Interaction
 from ledgerfed.tasks.statistics.plans.variables import (
     Codebook,

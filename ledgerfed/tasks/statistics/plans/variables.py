@@ -11,17 +11,17 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.reading.labels import label, listed
 from ledgerfed.data.modalities.reading.other_names import similar_name, toml_key
+from ledgerfed.data.tables.conditions.expressions import columns_in
+from ledgerfed.data.tables.conditions.levels import no_and_yes, number_of
+from ledgerfed.data.tables.values.labels import label, listed
 from ledgerfed.display.text import visible
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import LARGEST, MILLION, Variable
-from ledgerfed.tasks.statistics.levels import no_and_yes, number_of
 
 Codebook = Mapping[str, Variable]
 _KEYS: Final = ("range", "levels", "skewed", "date", "expression", "visit", "label", "unit")
-MILLISECONDS_A_DAY: Final = 86_400_000
-_DEFAULT_DATE_RANGE: Final = (-25_567, 84_006)
+DEFAULT_DATE_RANGE: Final = (-25_567, 84_006)
 """The years 1900 to 2199, in days since 1970."""
 _ENTRIES: Final = '{range = [LOW, HIGH]} or {levels = ["FIRST", "SECOND"]}'
 
@@ -35,6 +35,12 @@ def find_variable(codebook: Codebook, name: str) -> Variable:
     if similar is not None:
         remedy = f"write {similar!r} if that is meant, or {remedy}"
     raise InvalidValueError(f"the column {name!r} has no range or levels; {remedy}")
+
+
+def require_described(expression: str, codebook: Codebook) -> None:
+    """Raise InvalidValueError if an expression cannot be read, or names a column without an entry."""
+    for name in columns_in(expression):
+        find_variable(codebook, name)
 
 
 def require_consistent(variable: Variable) -> None:
@@ -169,7 +175,7 @@ def _spell_key(name: str) -> str:
 def variable_of(name: str, entry: object) -> Variable:
     """Return the variable of an entry, its range rounded outwards; InvalidValueError: it is malformed."""
     if isinstance(entry, Mapping) and entry.get("date") is True:
-        entry = {"range": _DEFAULT_DATE_RANGE, **entry}
+        entry = {"range": DEFAULT_DATE_RANGE, **entry}
     if not isinstance(entry, Mapping) or not entry.keys() & {"range", "levels"}:
         raise InvalidValueError(f"the column {name!r} takes {_ENTRIES}, got {entry!r:.80}")
     require_known(entry, _KEYS, f"the column {name!r}")

@@ -17,6 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ledgerfed.data.series.arrays import Booleans, Floats
+from ledgerfed.data.tables.conditions.levels import numbers_of
 from ledgerfed.protocol.statistics.analysis_plan import (
     COX,
     GAUSSIAN,
@@ -26,7 +27,6 @@ from ledgerfed.protocol.statistics.analysis_plan import (
     Regression,
 )
 from ledgerfed.protocol.statistics.fit_methods import ATT, LARGEST_PROPENSITY_WEIGHT
-from ledgerfed.tasks.statistics.levels import numbers_of
 from ledgerfed.tasks.statistics.plans.design import Design, design_of, factor_values, model_of, scaled
 from ledgerfed.tasks.statistics.plans.formula import parse, parse_factor
 from ledgerfed.tasks.statistics.plans.variables import Codebook

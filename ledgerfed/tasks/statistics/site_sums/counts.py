@@ -18,6 +18,7 @@ from ledgerfed.consensus.totals.statistics.exact_quartiles import GRIDS
 from ledgerfed.consensus.totals.statistics.figures import pieces
 from ledgerfed.consensus.totals.statistics.quartile_search import Cell
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.conditions.levels import numbers_of
 from ledgerfed.protocol.statistics.analysis_plan import (
     HISTOGRAM_BINS,
     MILLION,
@@ -25,7 +26,6 @@ from ledgerfed.protocol.statistics.analysis_plan import (
     Describe,
     Variable,
 )
-from ledgerfed.tasks.statistics.levels import numbers_of
 from ledgerfed.tasks.statistics.rows import Rows
 
 Sums = list[Sequence[float]]

@@ -19,9 +19,9 @@ from ledgerfed.consensus.totals.statistics.adjusted_curves import (
 )
 from ledgerfed.consensus.totals.statistics.life_tables import cells_from_numbers
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.conditions.levels import numbers_of
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Curves
 from ledgerfed.protocol.statistics.fit_methods import LARGEST_PROPENSITY_WEIGHT
-from ledgerfed.tasks.statistics.levels import numbers_of
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_sums.cases import Cases, complete_rows, plain_cases, propensity_weights
 from ledgerfed.tasks.statistics.site_sums.counts import Sums, assign_groups

@@ -22,9 +22,9 @@ from ledgerfed.consensus.totals.statistics.validation.strata import LOGIT_BOUND,
 from ledgerfed.data.metrics import expit
 from ledgerfed.data.modalities.patients.patient_counts import count_patients
 from ledgerfed.data.series.arrays import Booleans, Floats
+from ledgerfed.data.tables.conditions.levels import numbers_of
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan, Variable
 from ledgerfed.protocol.statistics.validation import Validation
-from ledgerfed.tasks.statistics.levels import numbers_of
 from ledgerfed.tasks.statistics.rows import PATIENT, Rows
 from ledgerfed.tasks.statistics.site_sums.validation_weights import WeightedOutcomes, weigh_outcomes
 

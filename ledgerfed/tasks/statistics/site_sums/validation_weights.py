@@ -22,9 +22,9 @@ from numpy.typing import NDArray
 from ledgerfed.consensus.totals.statistics.validation.follow_up import CELLS, TIME_BINS
 from ledgerfed.data.censoring import censoring_weights, runs_by_entry
 from ledgerfed.data.series.arrays import Booleans, Floats
+from ledgerfed.data.tables.conditions.levels import numbers_of
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, AnalysisPlan
 from ledgerfed.protocol.statistics.validation import Validation
-from ledgerfed.tasks.statistics.levels import numbers_of
 from ledgerfed.tasks.statistics.rows import Rows
 
 HEAVY_WEIGHT: Final = 10

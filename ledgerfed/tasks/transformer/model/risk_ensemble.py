@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.statistics.certified_model import is_validated_at_entry
 from ledgerfed.tasks.network.clients.learner import Vector

@@ -257,3 +257,41 @@ def test_approvals_add_the_rules_that_their_members_have_read(sites, members):
     south.propose("none", "outcomes.csv", purpose="More", **again)
     assert not settings(sites, "none").basis.rules
     assert north.studies["none"].approve().own.rules == ()
+
+
+@pytest.mark.ci
+def test_a_modality_that_does_nothing_for_the_proposer_stays_and_a_member_can_drop_its_own(sites, series):
+    north, south, _ = series
+    north.propose("first", "by-rain.csv", modalities={"vitals": "pulse.csv"}, purpose="Plan")
+    assert settings(sites, "first").modalities == ("vitals",)
+    south.studies["first"].approve("by-pulse.csv", modalities={"vitals": "pulse.csv"})
+    folder = sites.record("south", "first").folder
+    assert [*own_files(folder).modalities] == ["vitals"]
+
+    done = called(
+        "study", "approve", "first", "--modality", "vitals=", "--yes", "--dir", str(sites.home("south"))
+    )
+    assert "your forecasts do without it" in done.err
+    assert (own_files(folder).modalities, Path(own_files(folder).source.place).name) == ({}, "by-pulse.csv")
+    with pytest.raises(LedgerFedError, match="no modality 'vitals' to drop"):
+        south.studies["first"].approve(modalities={"vitals": ""})
+
+
+@pytest.mark.ci
+def test_the_printed_successor_runs_where_the_target_has_another_heading(sites, series):
+    north, south, _ = series
+    north.propose("first", "by-rain.csv", purpose="Plan")
+    pd.read_csv("by-pulse.csv").rename(columns={"visits": "Besuche"}).to_csv("own.csv", index=False)
+    run_printed(refusal(sites, south, "own.csv", modalities={"vitals": "pulse.csv"}))
+    assert settings(sites, "first-2").modalities == ("vitals",)
+    north.studies["first-2"].approve()
+
+
+@pytest.mark.ci
+def test_a_study_of_series_does_not_speak_of_patients(sites, series):
+    north, _, _ = series
+    north.propose("first", "by-rain.csv", purpose="Plan")
+    said = sites.done("north", "study", "propose", "second", "by-rain.csv", "--purpose", "Plan more")
+    said += sites.done("north", "study", "show", "second", "--data", "by-rain.csv")
+    assert "In which other studies these series are" in said
+    assert not re.findall(".*patient.*", said)

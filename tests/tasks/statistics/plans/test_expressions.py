@@ -9,10 +9,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from ledgerfed.data.tables.conditions.expressions import columns_in, evaluate_expression, evaluate_filter
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.statistics.plans.derived_columns import codebook_of
-from ledgerfed.tasks.statistics.plans.expressions import columns_in, evaluate_expression, evaluate_filter
 from ledgerfed.tasks.statistics.plans.planning import make_plan
+from ledgerfed.tasks.statistics.plans.variables import require_described
 
 NA = np.nan
 COLUMNS = {
@@ -196,6 +197,7 @@ def test_no_text_raises_anything_but_one_line_and_a_filter_that_a_plan_takes_has
     rng = random.Random(seed)
     for text in ("x > " + noise.decode("latin-1"), *(expression(rng, 3) for _ in range(30))):
         with suppress(InvalidValueError):
+            require_described(text, CODEBOOK)
             assert evaluate_expression(text, VALUES, CODEBOOK).numbers.shape == (4,)
         try:
             filters, lines = plan_with(text).describe[0].subset, [""]

@@ -126,7 +126,7 @@ def test_the_task_has_no_way_to_evaluate_text():
     task = Path(formula_module.__file__).parents[1]
     of_plans = [f"plans/{name}" for name in ("formula", "terms", "design", "planning", "variables")]
     of_kinds = [f"kinds/{path.stem}" for path in (task / "kinds").glob("*.py")]
-    for name in (*of_plans, *of_kinds, "guards", "levels", "site_sums/answers"):
+    for name in (*of_plans, *of_kinds, "guards", "../../data/tables/conditions/levels", "site_sums/answers"):
         tree = ast.parse((task / f"{name}.py").read_text(encoding="utf-8"))
         for node in ast.walk(tree):
             used = (getattr(node, field, None) for field in ("id", "attr", "module", "name"))

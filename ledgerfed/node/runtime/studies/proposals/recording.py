@@ -40,6 +40,8 @@ def about_data(home: Path, source: Source, modalities: Mapping[str, str]) -> dic
         or (one.folder and Path(place).parent == Path(one.folder).resolve())
     )
     entry = {"data": next(names, "a table without a name"), "rows": rows_hash(source, modalities)}
+    if source.where:
+        entry["where"] = source.where
     if (settings := settings_path(source)) is not None and settings.is_file():
         entry["mapping"] = read_saved(settings)
     return entry

@@ -37,12 +37,12 @@ from ledgerfed.protocol.small_federation import caveats, planned_caveats
 from ledgerfed.protocol.task import BUILT_IN, STATISTICS
 
 _NO_BOUND: Final = (
-    "there is no differential privacy: whoever has a patient's record may tell that the patient took part. "
-    "Treat {}, results and audit bundles as personal data"
+    "there is no differential privacy: whoever has the record of a {one} may tell that the {one} took part. "
+    "Treat {{}}, results and audit bundles as personal data"
 )
 _UNREVIEWED: Final = "the composition of secure aggregation has no proof, and has had no outside review"
 _STEERING: Final = (
-    "a member that sends false sums can steer a fit and read single patients of other sites. Tolerating a "
+    "a member that sends false sums can steer a fit and read single {many} of other sites. Tolerating a "
     "faulty member protects the record, not privacy: approve only with members that you have a data-sharing "
     "agreement with"
 )
@@ -53,9 +53,7 @@ _GOES_ON: Final = "the study goes on without a member that is voted out, unless 
 _LEAVING: Final = abridged(
     "this site can leave at any time, but what it has sent stays", "leaving takes nothing back"
 )
-_FOR_GOOD: Final = (
-    "what has been sent stays with its readers, also if this site leaves or a patient withdraws"
-)
+_FOR_GOOD: Final = "what has been sent stays with its readers, also if this site leaves or a {one} withdraws"
 
 
 @dataclass(frozen=True, slots=True)
@@ -334,7 +332,7 @@ def _known(use: DataUse, sizes: Sequence[tuple[str, int, FederationConfig]]) -> 
             *_outsiders(has_sizes=bool(configs[0].roster), bounds_cases=configs[0].bounds_cases),
         ),
         sizes=tuple(_size(*size) for size in sizes),
-        limits=(*use.warnings, *_limits(outline), _FOR_GOOD),
+        limits=(*use.warnings, *_limits(outline), outline.in_its_words(_FOR_GOOD)),
         at_worst=_sentences(*use.warnings, *_at_worst(outline, configs[-1])),
         weakened=_weakened(configs[0]),
     )
@@ -367,7 +365,7 @@ def _of_messages(
             Size(when=when, members=members, notes=(_GOES_ON, *caveats(of_size)))
             for when, members, of_size in sizes
         ),
-        limits=(*warnings, *roles.limits, _FOR_GOOD),
+        limits=(*warnings, *roles.limits, outline.in_its_words(_FOR_GOOD)),
         at_worst=_sentences(*warnings, own.at_worst),
         roles=(own, other),
     )
@@ -398,7 +396,7 @@ def _at_worst(outline: Outline, config: FederationConfig) -> Iterator[str]:
     if outline.epsilon is None:
         yield disclosure_for(config).at_worst(config)
         yield compose(
-            "{}results may show that a patient took part",
+            outline.in_its_words("{{}}results may show that a {one} took part"),
             abridged("there is no differential privacy, so ", ""),
         )
     else:
@@ -429,7 +427,7 @@ def _unknown(record: StudyRecord, counts: Sequence[tuple[str, int]], why: str) -
             *_outsiders(has_sizes=True),
         ),
         sizes=tuple(Size(when=when, members=n, notes=planned_caveats(n)) for when, n in counts),
-        limits=(why, _FOR_GOOD),
+        limits=(why, outline.in_its_words(_FOR_GOOD)),
     )
 
 
@@ -508,8 +506,8 @@ def _limits(outline: Outline) -> Iterator[str]:
     if outline.task not in BUILT_IN:
         yield _PLUG_IN
     if outline.epsilon is None:
-        yield _NO_BOUND.format("updates" if outline.privacy == OPEN else "sums")
-        yield _STEERING
+        yield outline.in_its_words(_NO_BOUND).format("updates" if outline.privacy == OPEN else "sums")
+        yield outline.in_its_words(_STEERING)
     else:
         yield from (limit[0].lower() + limit[1:].removesuffix(".") for limit in LIMITS)
     if outline.privacy != OPEN:

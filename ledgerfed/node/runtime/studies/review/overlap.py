@@ -39,11 +39,11 @@ from ledgerfed.protocol.task import CONSORTIUM
 
 _LISTS: Final = (KnownBy.IDS, KnownBy.SERIES)
 _DIFFERENCE: Final = (
-    "two results over nearly the same patients show the difference: a reader of both studies may work out "
-    "the few patients who are in only one. No rule of either study prevents that"
+    "two results over nearly the same {many} show the difference: a reader of both studies may work out "
+    "the few {many} that are in only one. No rule of either study prevents that"
 )
 _OTHER_IDS: Final = (
-    "a patient under another id, such as a study's own pseudonym, or at another site is not recognised"
+    "a {one} under another id, such as a study's own pseudonym, or at another site is not recognised"
 )
 _OLD: Final = (
     "cannot tell for the others, since an earlier release has recorded them, and an id with other spaces or "
@@ -167,7 +167,10 @@ class Overlap:
 
     def lines(self) -> list[str]:
         """Return it in words."""
-        return ["In which other studies these patients are:", *(f"  {line}" for line in self._words())]
+        return [
+            self.outline.in_its_words("In which other studies these {many} are:"),
+            *(f"  {line}" for line in self._words()),
+        ]
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object; it has the site's counts, and no id."""
@@ -216,11 +219,14 @@ class Overlap:
         if self.outline.epsilon is None:
             without.append("this study")
         if without:
-            yield f"without noise, no epsilon bounds what is disclosed of a patient: {', '.join(without)}"
+            unbounded = self.outline.in_its_words(
+                "without noise, no epsilon bounds what is disclosed of a {one}"
+            )
+            yield f"{unbounded}: {', '.join(without)}"
         if self.unbounded and self.outline.epsilon is None and self.outline.role is None:
-            yield _DIFFERENCE
+            yield self.outline.in_its_words(_DIFFERENCE)
         if len(possible) < len(self.shared) or any(other.is_exact for other in possible):
-            yield _OTHER_IDS
+            yield self.outline.in_its_words(_OTHER_IDS)
 
 
 def site_studies(directory: Path, member: bytes | None = None) -> tuple[SiteStudy, ...]:
@@ -257,10 +263,10 @@ def shared_with(study: SiteStudy, outline: Outline, patients: Patients, source: 
     try:
         record = read_patients(study.path)
     except ConfigurationError as error:
-        return Shared(study=study, said=f"cannot tell which patients: {error}")
+        return Shared(study=study, said=f"cannot tell which: {error}")
     if record is None:
         later = "; the running node writes it" if study.standing is not Standing.ENDED else ""
-        return Shared(study=study, said=f"cannot tell which patients: there is no record of them{later}")
+        return Shared(study=study, said=f"cannot tell which: there is no record of them{later}")
     matches = record.among(patients.names, is_compact=True)
     if patients.known_by in _LISTS and record.about.known_by == (patients.known_by,):
         if outline.role is not None and record.plain_only and len(matches) < len(patients.names):
@@ -299,14 +305,14 @@ def _in_doubt(record: PatientRecord, patients: Patients, matches: int, source: S
         return f"it has {_share(matches, matches)}"
     if record.has_read(source):
         same = f", and has {matches:,} of these as they are now" if matches else ""
-        return f"it has read the same table{same}; count on the same patients"
+        return f"it has read the same table{same}; count on the same ones"
     if matches:
         return f"it has at least {matches:,} of these; cannot tell for the others"
     if patients.count is None:
         return ""
     if KnownBy.NOTHING in record.about.known_by:
-        return f"cannot tell which patients: {record.about.how}"
-    return f"cannot tell: its patients are known by {record.about.how}, and none matches"
+        return f"cannot tell which: {record.about.how}"
+    return f"cannot tell: its own are known by {record.about.how}, and none matches"
 
 
 def _share(found: int, total: int) -> str:

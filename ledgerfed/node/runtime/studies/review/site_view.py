@@ -103,7 +103,10 @@ class SiteView:
         shared = ", ".join(other.study.name for other in self.overlap.shared if other.is_possible)
         lines = []
         if shared:
-            lines.append(f"Other studies that have, or may have, some of these patients: {shared}")
+            heading = self.overlap.outline.in_its_words(
+                "Other studies that have, or may have, some of these {many}"
+            )
+            lines.append(f"{heading}: {shared}")
         return [*lines, *replace(self, if_declined=())._obstacles()]
 
     def document(self) -> dict[str, Any]:

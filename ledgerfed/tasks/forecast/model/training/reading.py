@@ -44,6 +44,7 @@ from ledgerfed.tasks.forecast.model.training.modalities import (
     settle_all,
     static_notes,
     unhelpful,
+    with_each_modality,
     with_modalities,
 )
 
@@ -106,11 +107,13 @@ def survey_with(
 ) -> tuple[Survey, tuple[Encoding, ...]]:
     """Return what a founder's table and modalities offer for a basis, and the encodings of those with times.
 
-    The survey's `observed` includes the features that improve the founder's forecasts. `chosen` has the
-    user's settings for each modality's encoder; the other arguments are those of `read_rows`.
+    The survey's `observed` includes the features that improve the founder's forecasts, and one of every
+    modality. `chosen` has the user's settings for each modality's encoder; the other arguments are those of
+    `read_rows`.
     """
     encodings: list[Encoding] = []
     notes: list[str] = []
+    with_features: list[Panel] = []
 
     # `survey` calls this once it has read the table, and before it tries which covariates help.
     def add_features(panels: Sequence[Panel], layout: Layout) -> Sequence[Panel]:
@@ -118,11 +121,16 @@ def survey_with(
         encodings.extend(settle_all(tables, chosen, panels[0].frequency))
         added = with_modalities(panels, encodings, tables, work, source.timezone)
         notes.extend([*static_notes(tables, layout.time), *added.notes])
+        with_features.extend(added.panels)
         return added.panels
 
     surveyed = survey(source, add_features)
-    notes.extend(unhelpful(encodings, surveyed.observed))
-    return replace(surveyed, notes=(*surveyed.notes, *notes)), tuple(encodings)
+    idle = unhelpful(encodings, surveyed.observed)
+    notes += [
+        f"the modality {name!r} does not improve your forecasts; it stays, for partners" for name in idle
+    ]
+    observed = with_each_modality(surveyed.observed, encodings, with_features, surveyed.rows)
+    return replace(surveyed, observed=observed, notes=(*surveyed.notes, *notes)), tuple(encodings)
 
 
 def _name_columns(series: str | None, time: str | None) -> Columns:

@@ -14,9 +14,9 @@ from ledgerfed.data.modalities.cases.outcomes import Outcomes, read_outcomes
 from ledgerfed.data.modalities.encode import encode
 from ledgerfed.data.modalities.encoder import Cases, Encoded, ModalityTable, Work
 from ledgerfed.data.modalities.named import categories_in
-from ledgerfed.data.modalities.reading.labels import among
 from ledgerfed.data.modalities.reading.read import read_modality
 from ledgerfed.data.modalities.reading.source import Changed, Data, with_categories
+from ledgerfed.data.tables.values.labels import among
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding, Settings
 from ledgerfed.tasks.risk.model.cases.event_tables import lists_without_rows, timelines

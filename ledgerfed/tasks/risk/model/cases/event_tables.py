@@ -9,11 +9,11 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Cases, Clock, Encoded, Flags, ModalityTable, Texts
-from ledgerfed.data.modalities.reading.labels import labels, positions
 from ledgerfed.data.modalities.reading.source import Data, open_with_ids
 from ledgerfed.data.modalities.table_encoders.code_lists import code_column
 from ledgerfed.data.modalities.table_encoders.events import Events, is_list, observations
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import labels, positions
 from ledgerfed.protocol.encoding import Encoding
 
 _MANY_CASES: Final = 20

@@ -13,7 +13,6 @@ from typing import Any, Final
 from ledgerfed.data.modalities.encoder import ModalityTable
 from ledgerfed.data.modalities.named import categories_in, named_in
 from ledgerfed.data.modalities.patients.patient_table import PatientTable, Roles, open_patients
-from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.data.modalities.reading.source import Data, Source
 from ledgerfed.data.modalities.table_encoders.columns import (
     OwnColumns,
@@ -21,6 +20,7 @@ from ledgerfed.data.modalities.table_encoders.columns import (
     unusable,
     without_columns,
 )
+from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.risk.basis import RiskBasis

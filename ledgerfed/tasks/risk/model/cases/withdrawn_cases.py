@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ledgerfed.data.modalities.cases.outcomes import Outcomes
 from ledgerfed.data.modalities.encoder import Cases
 from ledgerfed.data.modalities.patients.withdrawn import Withdrawn
-from ledgerfed.data.modalities.reading.labels import counted
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.risk.model.cases.data import Tables, theirs
 

@@ -11,8 +11,8 @@ import numpy as np
 from ledgerfed.data.metrics import auroc
 from ledgerfed.data.modalities.cases.outcomes import Outcomes
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Scale
-from ledgerfed.data.modalities.reading.labels import Codes
 from ledgerfed.data.series.arrays import Floats, quantiles
+from ledgerfed.data.tables.values.labels import Codes
 from ledgerfed.protocol.risk.basis import Column
 from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES, decimal, standardised
 

@@ -21,11 +21,11 @@ import numpy as np
 from ledgerfed.data.modalities.cases.later_columns import TELLING, find_later_columns, is_surely_follow_up
 from ledgerfed.data.modalities.cases.outcomes import Outcomes
 from ledgerfed.data.modalities.encoder import Clock, Encoded
-from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.data.modalities.table_encoders.categories import MOST_LEVELS
 from ledgerfed.data.modalities.table_encoders.columns import OwnColumns
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.layout.headings import is_called, plain
+from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.display.notes import alarm, decisive
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import KNOWN_BEFORE

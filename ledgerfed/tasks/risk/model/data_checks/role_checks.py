@@ -18,8 +18,8 @@ from ledgerfed.data.modalities.cases.outcomes import Outcomes
 from ledgerfed.data.modalities.patients.id_columns import usual_id
 from ledgerfed.data.modalities.patients.machine_logs import MachineLog
 from ledgerfed.data.modalities.patients.patient_table import PatientTable
-from ledgerfed.data.modalities.reading.labels import labels
 from ledgerfed.data.tables.layout.headings import ROWS
+from ledgerfed.data.tables.values.labels import labels
 from ledgerfed.display.notes import alarm, decisive
 from ledgerfed.errors import InvalidValueError
 

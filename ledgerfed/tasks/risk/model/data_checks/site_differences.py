@@ -8,10 +8,10 @@ from collections.abc import Iterator, Mapping
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Encoded, Flags, Scale
-from ledgerfed.data.modalities.reading.labels import listed
 from ledgerfed.data.modalities.reading.other_names import renaming, similar_name, toml_key
 from ledgerfed.data.modalities.table_encoders.static import Indicator, is_rare_count, recoded_flags
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.display.notes import Note, Weight, decisive
 from ledgerfed.tasks.risk.model.data_checks.checks import FEWEST_UNITS, leading
 from ledgerfed.tasks.risk.model.data_checks.faults import OTHER_CODES

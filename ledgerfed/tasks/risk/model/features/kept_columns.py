@@ -15,8 +15,8 @@ from math import exp, nan
 from typing import Final
 
 from ledgerfed.data.modalities.encoder import ModalityTable
-from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.data.modalities.reading.source import find_name
+from ledgerfed.data.tables.values.labels import label
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.risk.basis import AUTO, Column, Point, Shape
 from ledgerfed.tasks.risk.model.cases.units import rounded_units

@@ -17,8 +17,8 @@ import numpy as np
 
 from ledgerfed.consensus.newton.gradient_steps import ridge_of
 from ledgerfed.data.modalities.encoder import Flags
-from ledgerfed.data.modalities.reading.labels import Codes
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import Codes
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.risk.newton import Fit

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.data.modalities.named import names_of
-from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.data.modalities.table_encoders.window import RECENT
+from ledgerfed.data.tables.values.labels import label
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.risk.basis import RiskBasis
 

@@ -18,7 +18,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Cases, Encoded, Flags
 from ledgerfed.data.modalities.patients.same_ids import compact
-from ledgerfed.data.modalities.reading.labels import counted
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.display.labels import Labels
 from ledgerfed.display.notes import decisive
 from ledgerfed.display.wording import plain_of

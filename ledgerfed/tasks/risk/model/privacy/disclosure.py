@@ -27,7 +27,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags
-from ledgerfed.data.modalities.reading.labels import counted
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.cases.cohort import Cohort
 from ledgerfed.tasks.risk.model.privacy.case_hashes import Behind, Case, PresentCases, diff_cases

@@ -29,7 +29,7 @@ from ledgerfed.consensus.newton.descent import (
 from ledgerfed.consensus.newton.gradient_steps import Allowance
 from ledgerfed.consensus.newton.totals import refined, totals_are_due
 from ledgerfed.consensus.newton.whitening import Whitening
-from ledgerfed.data.modalities.reading.labels import counted
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.training.spent import Span
 from ledgerfed.node.training.sum_task import Summand, SumStart

@@ -25,7 +25,7 @@ from ledgerfed.consensus.newton.sums import HEAVIEST, MOST_EVENTS, Plan, batches
 from ledgerfed.consensus.newton.totals import refined, totals_are_due
 from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.data.modalities.encoder import Flags
-from ledgerfed.data.modalities.reading.labels import counted
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.training.bounded_update import Whitening, integers
 from ledgerfed.node.training.spent import Span

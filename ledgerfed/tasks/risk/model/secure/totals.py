@@ -20,8 +20,8 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.consensus.newton.totals import HALF_WIDTHS, MIDDLES, WEIGHTS, summed_columns
-from ledgerfed.data.modalities.reading.labels import counted
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.values.labels import counted
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.training.spent import Span
 from ledgerfed.node.training.sum_task import Summand, SumStart

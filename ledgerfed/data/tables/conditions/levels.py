@@ -17,9 +17,9 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.reading.labels import label
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.values.answers import answers_of
+from ledgerfed.data.tables.values.labels import label
 from ledgerfed.protocol.statistics.analysis_plan import Variable
 
 FEWEST_TO_NAME: Final = 3

@@ -27,27 +27,26 @@ from datetime import date
 from functools import reduce
 from itertools import pairwise
 from math import isnan, nan
-from typing import Any, Final
+from typing import Any, Final, Protocol
 
 import numpy as np
 
-from ledgerfed.data.modalities.reading.labels import label, listed
 from ledgerfed.data.series.arrays import Booleans, Floats
-from ledgerfed.display.text import visible, without_middle
-from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.statistics.analysis_plan import MILLION
-from ledgerfed.protocol.versions import RULES, plan_rules
-from ledgerfed.tasks.statistics.levels import (
+from ledgerfed.data.tables.conditions.levels import (
     are_numbers,
     level_of,
     look_up,
     no_and_yes,
     number_of,
-    numbers_of,
     read_yes_no,
 )
-from ledgerfed.tasks.statistics.plans.variables import MILLISECONDS_A_DAY, Codebook, find_variable
+from ledgerfed.data.tables.values.labels import label, listed
+from ledgerfed.display.text import visible, without_middle
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.statistics.analysis_plan import MILLION
+from ledgerfed.protocol.versions import RULES, plan_rules
 
+MILLISECONDS_A_DAY: Final = 86_400_000
 LONGEST: Final = 500
 """The most characters of an expression."""
 _MOST_PARTS: Final = LONGEST // 4
@@ -85,6 +84,25 @@ _GRAMMAR: Final = (
 )
 
 
+class Described(Protocol):
+    """What an expression must know of a column, as a plan's `Variable` says it."""
+
+    @property
+    def levels(self) -> tuple[str, ...]: ...
+    @property
+    def is_numeric(self) -> bool: ...
+    @property
+    def is_date(self) -> bool: ...
+    @property
+    def low(self) -> int | None: ...
+    @property
+    def high(self) -> int | None: ...
+
+
+Codebook = Mapping[str, Described]
+"""It has every column that an expression names."""
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class Value:
     """What an expression gives.
@@ -108,6 +126,14 @@ def columns_in(text: str) -> tuple[str, ...]:
         raise _make_error(text, "has a name with a dot", 'write it as Q("the.name")')
     names = (_read_column_name(node) for node in nodes if node not in functions)
     return tuple(dict.fromkeys(filter(None, names)))
+
+
+def texts_in(text: str) -> list[str]:
+    """Return the quoted texts of an expression that are no names; InvalidValueError: it cannot be read."""
+    nodes = [*ast.walk(_parse(text))]
+    names = {node.args[0] for node in nodes if isinstance(node, ast.Call) and _read_column_name(node)}
+    constants = (node for node in nodes if isinstance(node, ast.Constant) and node not in names)
+    return [node.value for node in constants if isinstance(node.value, str)]
 
 
 def conditions_in(text: str) -> list[str]:
@@ -250,10 +276,10 @@ class _Evaluation:
     def _compute_value(self, node: ast.expr) -> Value:
         name = _read_column_name(node)
         if name is not None:
-            variable = find_variable(self._codebook, name)
+            variable = self._codebook[name]
             cells = self._values[name] if self._row_count else np.empty(0)
-            if variable.is_numeric:
-                return Value(numbers_of(cells, variable))
+            if variable.is_numeric and variable.levels:
+                return Value(look_up([*map(number_of, variable.levels)], cells))
             return Value(cells, levels=variable.levels)
         match node:
             case ast.Constant(str(text)):
@@ -273,9 +299,7 @@ class _Evaluation:
         return Value(self._evaluate_logic(node), is_condition=True)
 
     def _are_dates(self, *nodes: ast.expr) -> bool:
-        return all(
-            name and find_variable(self._codebook, name).is_date for name in map(_read_column_name, nodes)
-        )
+        return all(name and self._codebook[name].is_date for name in map(_read_column_name, nodes))
 
     def _apply_operation(self, operation: Callable[..., Any], *nodes: ast.expr) -> Value:
         operands = [*map(self.evaluate_number, nodes)]

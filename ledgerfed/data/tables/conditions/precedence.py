@@ -11,7 +11,7 @@ import re
 from functools import reduce
 from typing import Final
 
-from ledgerfed.tasks.statistics.plans.expressions import LONGEST
+from ledgerfed.data.tables.conditions.expressions import LONGEST
 
 _TEXT_OR_SIGN: Final = re.compile(r"""('{3}|"{3}|'|").*?\1| ?(?P<sign>[&|]) ?""")
 _WORDS: Final = {"&": " and ", "|": " or "}

@@ -11,13 +11,14 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from ledgerfed.data.modalities.encoder import Flags, Texts
-from ledgerfed.data.modalities.reading.distinct import for_each
+from ledgerfed.data.series.arrays import Booleans
+from ledgerfed.data.tables.values.distinct import for_each
 
 if TYPE_CHECKING:
     import pandas as pd
 
 Codes = npt.NDArray[np.intp]
+_Texts = npt.NDArray[np.object_]
 _WHOLE: Final = re.compile(r"(-?(?:0|[1-9][0-9]*))\.0+")
 _NAMED: Final = 5
 
@@ -34,7 +35,7 @@ def label(value: object) -> str:
     return whole[1] if (whole := _WHOLE.fullmatch(text)) else text
 
 
-def coded(column: pd.Series) -> tuple[Codes, Texts]:
+def coded(column: pd.Series) -> tuple[Codes, _Texts]:
     """Return each cell's place among the different labels, and those; an empty cell has the label ""."""
     import pandas as pd
 
@@ -51,13 +52,13 @@ def coded(column: pd.Series) -> tuple[Codes, Texts]:
     return codes, names
 
 
-def labels(column: pd.Series) -> Texts:
+def labels(column: pd.Series) -> _Texts:
     """Return the label of each cell, "" for an empty one."""
     codes, names = coded(column)
     return names[codes]
 
 
-def positions(known: Iterable[str], wanted: Texts) -> Codes:
+def positions(known: Iterable[str], wanted: _Texts) -> Codes:
     """Return the place of each wanted label among the `known` ones, which differ; -1 if it is not there."""
     import pandas as pd
 
@@ -65,7 +66,7 @@ def positions(known: Iterable[str], wanted: Texts) -> Codes:
     return for_each(np.asarray(wanted, object), lambda some: index.get_indexer(pd.Index(some, dtype=object)))
 
 
-def among(known: Iterable[str], wanted: Texts) -> Flags:
+def among(known: Iterable[str], wanted: _Texts) -> Booleans:
     """Return whether each wanted label is one of the `known` ones, which differ."""
     return for_each(wanted, lambda some: positions(known, some) >= 0)
 
