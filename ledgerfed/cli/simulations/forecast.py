@@ -60,7 +60,13 @@ def trained(line: Line, cost: int = 1) -> Iterator[tuple[Found, Simulation]]:
     # 1. Read the flags, so that a mistyped one is refused before any table is read.
     horizon = line.forecast_horizon()
     timing = Timing(
-        line.freq, line.agg, line.timezone, countries(line.country), line.season, line.time_format
+        line.freq,
+        line.agg,
+        line.timezone,
+        countries(line.country),
+        line.season,
+        line.time_format,
+        line.condition,
     )
     byzantine = dict(map(_attack, line.byzantine or ()))
     privacy = None if line.privacy is None else require_mode(line.privacy)

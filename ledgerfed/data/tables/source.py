@@ -55,7 +55,9 @@ class Source:
         """What the member says about the table's times."""
         from ledgerfed.data.tables.dates.timing import Timing
 
-        return Timing(self.freq, self.agg, self.timezone, self.country, self.season, self.time_format)
+        return Timing(
+            self.freq, self.agg, self.timezone, self.country, self.season, self.time_format, self.where
+        )
 
     def read(self) -> Table:
         """Return the table; NotFoundError, InvalidValueError: there is none, or it cannot be read."""

@@ -28,6 +28,7 @@ from ledgerfed.data.modalities.table_encoders.cells import MARKS, NO_LEVEL, Cell
 from ledgerfed.data.modalities.table_encoders.missing_words import rare_words
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.data.tables.conditions.levels import are_numbers, level_of, no_and_yes, number_of, read_yes_no
+from ledgerfed.data.tables.dates.empty_dates import spells_no_date
 from ledgerfed.data.tables.dates.times import is_time
 from ledgerfed.data.tables.values.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.tables.values.missing_codes import CODES, is_code
@@ -146,8 +147,8 @@ def read_days(cells: pd.Series, place: str) -> tuple[pd.Series, list[str]]:
     notes: list[str] = []
     if cells.dtype.kind != "M":
         codes, texts = coded(cells)
-        is_empty = np.array([text.lower() in NOT_AVAILABLE for text in texts])
-        is_date = np.array([*map(is_time, texts)])
+        is_empty = np.array([text.lower() in NOT_AVAILABLE or spells_no_date(text) for text in texts])
+        is_date = np.array([*map(is_time, texts)]) & ~is_empty
         is_word = ~is_date & ~is_empty
         counts = np.bincount(codes, minlength=len(texts))
         means_missing = rare_words(texts, counts, words=is_word, values=is_date, is_known=True)

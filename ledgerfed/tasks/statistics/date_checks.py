@@ -61,9 +61,12 @@ def read_checked_days(
         notes.append(Note(text, "missing values", weight_of_loss(count, len(days))))
         days[days == code] = np.nan
 
-    today = float(np.datetime64(date.today(), "D").astype(np.int64))
-    earliest = np.fmin.reduce(others, axis=0, initial=today)
-    signs = [(days > today + _YEAR).any(), (days < earliest - _LONG_BEFORE).any()]
+    present = float(np.datetime64(date.today(), "D").astype(np.int64))
+    known = others[~np.isnan(others)]
+    if len(known) and np.median(known) > present:  # its dates were shifted, to hide who the patients are
+        present = float(known.max())
+    earliest = np.fmin.reduce(others, axis=0, initial=present)
+    signs = [(days > present + _YEAR).any(), (days < earliest - _LONG_BEFORE).any()]
     are_births = any(signs) if has_word(str(cells.name), _BIRTH) else all(signs)
     ahead = days - earliest
     is_late = are_births & (ahead > _YEAR / 12) & (ahead < 100 * _YEAR)  # a mother may come before a birth
@@ -71,7 +74,7 @@ def read_checked_days(
         later = days[is_late]
         days[is_late] = _century_before(later)
         text = (
-            f"{place}: {counted(len(later), 'birth')} would lie after the row's other dates, and are read a "
+            f"{place}: {counted(len(later), 'date')} would lie after the row's other dates, and are read a "
             f"century earlier, such as {_spell(later[0])} as {_spell(days[is_late][0])}"
         )
         notes.append(Note(text, "two-digit years", weight_of_loss(len(later), len(days))))

@@ -59,7 +59,7 @@ def as_proposed(
         raise InvalidValueError(
             f"{place}: {codes_text} may be a value or a code for a missing one; if it is a value, give the "
             f"column a range or levels that hold it; if not, empty those cells, or write the column setting "
-            f"missing = [{codes_text}]"
+            f"missing = [{codes_text}] (in NAME.columns.toml beside a file)"
         )
 
     # 1. Find which of the different texts seem missing. Of numbers, only the codes need a text.

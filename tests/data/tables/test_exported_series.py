@@ -120,3 +120,14 @@ def test_a_value_in_doubt_is_asked_about_and_can_be_confirmed():
     with pytest.raises(InvalidValueError, match=r"850 comes 5 times.*--keep-unusual"):
         read_series(table, 0)
     assert read_series(table, 0, keep_unusual=True).panels[0].target.max() == 850
+    with pytest.raises(InvalidValueError, match="850 comes 5 times"):
+        read_series(table, 0, timing=Timing("D", "mean"))
+
+
+@pytest.mark.parametrize("first_year", [1946, 1960, 1995])
+def test_a_format_reads_two_digit_years_and_the_hour_24_as_the_guess_does(tmp_path, first_year):
+    months = pd.date_range(f"{first_year}-01-01", periods=300, freq="MS")
+    cells = (months - pd.Timedelta("1D")).strftime("%d/%m/%y 24:00")
+    pd.DataFrame({"time": cells, "load": flow()[:300]})[1:].to_csv(file := tmp_path / "t.csv", index=False)
+    (panel,) = panels_of(file, timing=Timing(time_format="%d/%m/%y %H:%M"))
+    np.testing.assert_array_equal(panel.times, months[1:])

@@ -10,12 +10,15 @@ from support.forecast.exports import HOURS, WAVE, flow, gas, historian, some_row
 from support.harness.node_processes import called
 
 from ledgerfed.data.regression import Basis
-from ledgerfed.data.series.frequency import HOUR
+from ledgerfed.data.series.frequency import DAY, HOUR
+from ledgerfed.data.tables.conditions.where import passing_rows
 from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.data.tables.dates.timing import Timing
+from ledgerfed.data.tables.formats.simulation_files import read_files
 from ledgerfed.data.tables.layout.unlike_rows import UnlikeRowsError
 from ledgerfed.data.tables.member import read_member
 from ledgerfed.data.tables.source import Source
+from ledgerfed.errors import NotFoundError
 from ledgerfed.membership.settings_file import read_founder
 
 RANDOM = np.random.default_rng(3)
@@ -48,6 +51,8 @@ UNLIKE = {
     "plausible values that are uncertain": (series(flow(), x=np.where(MARKED, "Uncertain", "Good")), None),
     "the codes of OPC": (series(flow(), Quality=np.where(MARKED, 0, 192)), None),
     "zeros under any heading": (series(np.where(MARKED, 0, flow()), x=np.where(MARKED, "E", None)), None),
+    "a status beside wrong values": (series(flow() * np.where(MARKED, 0.4, 1), Status=~MARKED * 192), None),
+    "a heading that says bad": (series(flow(), Questionable=MARKED), None),
     "stuck values under any heading": (series(stuck(), x=MARKED * 8), None),
 }
 BIN = pd.cut(flow(), [0, 50, 70, 200], labels=["Good", "Moderate", "Unhealthy"]).astype(str)
@@ -64,6 +69,11 @@ ALIKE = {
     ),
     "two spellings of a unit": (series(flow(), unit=np.where(LATER, "m3", "m³")), None),
     "the shops of a region": (pd.concat(series(flow(k) * (k + 1), shop=f"s{k}") for k in range(6)), "sum"),
+    "a status of sound values": (series(flow(), status=np.where(MARKED, "provisional", "final")), None),
+    "a second measurement": (
+        series(np.where(MARKED, 1, flow()), far=np.where(MARKED, 1, np.minimum(flow() // 3, 20))),
+        None,
+    ),
     "counted rows": (both(series(flow(), x="in"), series(flow(1), x="out")), "count"),
 }
 
@@ -130,3 +140,38 @@ def test_a_running_node_leaves_out_values_that_have_come_to_be_marked_and_asks(t
         )
         == 0
     )
+
+
+@pytest.mark.parametrize("others", [["Good", "Clamped"], ["Good", None], [None]])
+def test_the_suggested_condition_leaves_out_the_marked_rows_and_no_others(others):
+    table = series(flow(), x=np.where(MARKED, "Bad", np.resize(np.array(others, object), 336)))
+    with pytest.raises(UnlikeRowsError) as asked:
+        read_series(table, 0)
+    passes, _ = passing_rows(asked.value.division.condition, "t", {"x": table.x.tolist()})
+    np.testing.assert_array_equal(passes, ~MARKED)
+
+
+def test_a_column_of_marks_is_no_series_and_a_file_without_it_is_read_whole(tmp_path):
+    files = [tmp_path / "a.csv", tmp_path / "b.csv"]
+    table = pd.DataFrame({"time": HOURS, "flow": flow(), "flow_qc": MARKED * 1})
+    table.to_csv(files[0], index=False)
+    table.drop(columns="flow_qc").to_csv(files[1], index=False)
+    assert read_files(files[:1]).names.target == "flow"
+    found = read_files(files, where="flow_qc == 0")
+    assert found.frame.groupby("series").size().to_dict() == {"a": (~MARKED).sum(), "b": 336}
+    with pytest.raises(NotFoundError, match="no column 'qc'"):
+        read_files(files, where="qc == 0")
+
+
+@pytest.mark.parametrize("zone", [None, "Europe/Rome"])
+@pytest.mark.parametrize("where", ["Quality == 'Good'", None], ids=["left out", "empty"])
+def test_bad_readings_do_not_count_as_zero_in_a_sum(tmp_path, where, zone):
+    is_bad = some_rows(0.2) & (HOURS.day > 2) & (HOURS.day < 15) | (HOURS.day == 9)
+    table = pd.DataFrame({"time": HOURS, "flow": np.where(is_bad, np.nan, flow())})
+    (table.assign(Quality=np.where(is_bad, "Bad", "Good")).fillna(0) if where else table).to_csv(
+        file := tmp_path / "meter.csv", index=False
+    )
+    rows = read_member(Source(str(file), agg="sum", where=where, timezone=zone), Basis("flow", "", DAY, (1,)))
+    expected = np.where(np.arange(14) == 7, np.nan, flow().reshape(14, 24).sum(axis=1))
+    np.testing.assert_allclose(rows.panels[0].target, expected, rtol=0.01)
+    assert any("usual value of that time" in note for note in rows.notes)

@@ -4,7 +4,7 @@ import pandas as pd
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
-from ledgerfed_api.readers import admit
+from ledgerfed_api.readers import EVERYTHING, admit
 from support.federations.consortium import NAMES, running
 from support.forecast.crossed_features import HORIZON, draw, require_right
 
@@ -63,9 +63,11 @@ def test_every_member_gets_a_forecast_that_uses_its_driver(nodes, tmp_path, seed
     require_right(drawn, pd.concat(made))
 
     home = nodes.home(founder)
-    key = {"Authorization": f"Bearer {admit(home, f'planner-{seed}')}"}
-    with TestClient(create_app(Settings(workspace=home)), headers=key) as client:
-        first = client.get(f"/studies/{study}/v1/forecasts").json()["items"][0]
+    key = {"Authorization": f"Bearer {admit(home, f'planner-{seed}', EVERYTHING)}"}
+    with TestClient(create_app(Settings(workspace=home)), "http://localhost", headers=key) as client:
+        answer = client.get(f"/studies/{study}/v1/forecasts")
+    assert answer.is_success, answer.text
+    first = answer.json()["items"][0]
     last_known = drawn.table[(drawn.table.unique_id == members[founder]) & drawn.table.y.notna()].ds.max()
     has_clock = drawn.freq in ("h", "15min")
     expected = last_known if has_clock else last_known.tz_localize(None)

@@ -38,7 +38,17 @@ EARLY = 'entry = {date = true}\ndied = {date = true}\nearly = "died - entry <= 3
 
 
 @pytest.mark.parametrize(
-    "empty", ["1900-01-01", "1899-12-30", "1970-01-01", "1753-01-01", "9999-12-31", "2099-12-31"]
+    "empty",
+    [
+        "1900-01-01",
+        "1899-12-30",
+        "1970-01-01",
+        "1753-01-01",
+        "9999-12-31",
+        "2099-12-31",
+        "0000-00-00",
+        "9999-99-99",
+    ],
 )
 @pytest.mark.parametrize("dead", [120, 2, 1, 0])
 def test_an_empty_date_is_missing_at_a_site_with_any_number_of_deaths(tmp_path, empty, dead):
@@ -107,7 +117,8 @@ def weights(heading, name="weight", units=("kg", "lb"), factor=2.2):
 
 
 @pytest.mark.parametrize(
-    ("heading", "name"), [("weight_unit", "weight"), ("Unit", "weight"), ("AVALU", "AVAL")]
+    ("heading", "name"),
+    [("weight_unit", "weight"), ("Unit", "weight"), ("AVALU", "AVAL"), ("VALUEUOM", "VALUE")],
 )
 def test_two_units_are_asked_about_and_the_printed_answers_are_taken(tmp_path, heading, name):
     table, columns = weights(heading, name), f"{name} = {{range = [0, 400]}}"
@@ -153,3 +164,15 @@ def test_the_advice_on_an_exposure_of_zero_can_be_followed():
         study.glm("n ~ arm", family="poisson", exposure="years")
     subset = re.search('subset = "(.*)"', str(refused.value))[1]
     assert np.isfinite(study.glm("n ~ arm", family="poisson", exposure="years", subset=subset).params).all()
+
+
+def test_births_among_dates_that_were_shifted_into_the_future_stay(tmp_path):
+    died = ENTRY + pd.DateOffset(years=130)
+    table = pd.DataFrame(
+        {"dob": died - pd.to_timedelta((AGE * 365.25).round(), "D"), "dod": died.where(HAS_DIED)}
+    )
+    columns = "dob = {date = true}\ndod = {date = true}\n"
+    columns += (
+        'year = {expression = "dob / 365.25 + 1970 + 0 * where(missing(dod), 0, 1)", range = [1900, 2200]}'
+    )
+    assert at_site(tmp_path, table, columns, "year") == pytest.approx(table.dob.dt.year + 0.5, abs=0.51)

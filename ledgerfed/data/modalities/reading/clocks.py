@@ -16,6 +16,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Clock
 from ledgerfed.data.series.arrays import ONE_SECOND, Floats
+from ledgerfed.data.tables.dates.empty_dates import spells_no_date
 from ledgerfed.data.tables.dates.named_format import format_advice
 from ledgerfed.data.tables.dates.times import read_times
 from ledgerfed.data.tables.values.labels import coded
@@ -65,7 +66,7 @@ def read_clock(column: pd.Series, place: str, *, local: bool = False) -> Times:
         values = column.to_numpy(dtype=np.float64, na_value=np.nan)
         return Times(np.where(np.isfinite(values), values, np.nan), Clock.NUMBERS)
     codes, cells = coded(column)
-    filled = np.array([cell.lower() not in NOT_AVAILABLE for cell in cells])
+    filled = np.array([not (cell.lower() in NOT_AVAILABLE or spells_no_date(cell)) for cell in cells])
     first = pd.Series(codes).drop_duplicates()
     rows = dict(zip(first.tolist(), first.index.tolist(), strict=True))
     where = [f"row {rows[at] + 1}" for at in np.flatnonzero(filled)]

@@ -128,12 +128,17 @@ def columns_in(text: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(filter(None, names)))
 
 
-def texts_in(text: str) -> list[str]:
-    """Return the quoted texts of an expression that are no names; InvalidValueError: it cannot be read."""
-    nodes = [*ast.walk(_parse(text))]
-    names = {node.args[0] for node in nodes if isinstance(node, ast.Call) and _read_column_name(node)}
-    constants = (node for node in nodes if isinstance(node, ast.Constant) and node not in names)
-    return [node.value for node in constants if isinstance(node.value, str)]
+def texts_by_column(text: str) -> dict[str, list[str]]:
+    """Return the quoted texts with which each column is compared; InvalidValueError: it cannot be read."""
+    texts: dict[str, list[str]] = {}
+    for comparison in (node for node in ast.walk(_parse(text)) if isinstance(node, ast.Compare)):
+        nodes = [*ast.walk(comparison)]
+        names = {node.args[0] for node in nodes if isinstance(node, ast.Call) and _read_column_name(node)}
+        constants = (node.value for node in nodes if isinstance(node, ast.Constant) and node not in names)
+        quoted = [value for value in constants if isinstance(value, str)]
+        for name in filter(None, map(_read_column_name, nodes)):
+            texts.setdefault(name, []).extend(quoted)
+    return texts
 
 
 def conditions_in(text: str) -> list[str]:

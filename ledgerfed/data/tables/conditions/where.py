@@ -19,9 +19,11 @@ import numpy as np
 
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.data.series.frequency import DAY
-from ledgerfed.data.tables.conditions.expressions import columns_in, evaluate_filter, texts_in
+from ledgerfed.data.tables.conditions.expressions import columns_in, evaluate_filter, texts_by_column
 from ledgerfed.data.tables.conditions.levels import level_of, no_and_yes
 from ledgerfed.data.tables.conditions.precedence import disambiguate
+from ledgerfed.data.tables.dates.spellings import Spelling
+from ledgerfed.data.tables.dates.time_columns import read_time_column
 from ledgerfed.data.tables.dates.times import read_dates
 from ledgerfed.data.tables.holidays import is_flag
 from ledgerfed.data.tables.layout.new_study import is_new_study
@@ -33,6 +35,12 @@ from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.protocol.statistics.analysis_plan import MILLION
 
 _DATE: Final = re.compile(r"\d{4}-\d\d-\d\d")
+_UNQUOTED_DATE: Final = re.compile(r"\b\d+([-/])\d\d?\1\d+\b|\b(19|20)\d\d-\d\d?\b")
+_QUOTED: Final = re.compile(r"""'[^']*'|"[^"]*\"""")
+
+
+class NoSuchColumnError(NotFoundError):
+    """A table lacks a column of the condition."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,16 +64,27 @@ def passing_rows(
         InvalidValueError: the condition is malformed, does not fit the columns, or leaves no row.
     """
     text = disambiguate(condition)
+    if unquoted := _UNQUOTED_DATE.search(_QUOTED.sub("", text)):
+        raise InvalidValueError(
+            f"--where would compute {unquoted[0]}; write a date in quotes, as '2026-01-31'"
+        )
+    texts = texts_by_column(text)
     values: dict[str, Floats] = {}
     described: dict[str, _Described] = {}
     for name in columns_in(text):
         heading = _require_column(place, columns, name)
         cells = cells_of(columns[heading])
         values[name], described[name] = _read_column(
-            cells, f"{place}, {heading!r}", separator, texts_in(text)
+            heading, cells, f"{place}, {heading!r}", separator, texts.get(name, ())
         )
     if not values:
         raise InvalidValueError(f"--where {condition!r:.80} names no column; write such as \"unit == 'kWh'\"")
+
+    dated = [name for name, column in described.items() if column.is_date and name in texts]
+    if len(dated) == 1 and not texts[dated[0]]:
+        raise InvalidValueError(
+            f"{place}: {dated[0]!r} holds dates; compare it with one such as '2026-01-31'"
+        )
 
     truth = evaluate_filter(text, values, described)
     passes: Booleans = truth == 1
@@ -111,8 +130,21 @@ def equals(heading: str, level: str) -> str:
     name = name_in_condition(heading)
     if not level:
         return f"missing({name})"
+    return f"{name} == {_spell_level(level)}"
+
+
+def differs(heading: str, levels: Sequence[str], *, keeps_empty: bool) -> str:
+    """Return the condition that a column has none of some levels; with `keeps_empty` it may be empty."""
+    name, named = name_in_condition(heading), [*map(_spell_level, filter(None, levels))]
+    if not named:
+        return f"not missing({name})"
+    condition = f"{name} != {named[0]}" if len(named) == 1 else f"{name} not in [{', '.join(named)}]"
+    return f"{condition} or missing({name})" if keeps_empty else condition
+
+
+def _spell_level(level: str) -> str:
     is_plain_number = re.fullmatch(r"-?(0|[1-9]\d*)(\.\d+)?", level) is not None
-    return f"{name} == {level if is_plain_number else _quote(level)}"
+    return level if is_plain_number else _quote(level)
 
 
 def _quote(text: str) -> str:
@@ -123,7 +155,7 @@ def _quote(text: str) -> str:
 def _require_column(place: str, columns: Collection[str], name: str) -> str:
     heading = find_name(columns, name)
     if heading is None:
-        raise NotFoundError(
+        raise NoSuchColumnError(
             f"{place} has no column {name!r} for --where, only {listed(columns)}; write a text in quotes, as "
             "in \"unit == 'kWh'\""
         )
@@ -131,16 +163,21 @@ def _require_column(place: str, columns: Collection[str], name: str) -> str:
 
 
 def _read_column(
-    cells: Sequence[str], place: str, separator: str, texts: Sequence[str]
+    heading: str, cells: Sequence[str], place: str, separator: str, texts: Sequence[str]
 ) -> tuple[Floats, _Described]:
-    """Return a column's numbers, days or levels; `texts` are those that the condition quotes."""
+    """Return a column's numbers, days or levels; `texts` are those that it is compared with."""
     spellings, codes = coded(cells)
     different = ["" if cell.lower() in NOT_AVAILABLE else cell for cell in spellings]
     where = Places("row", np.unique(codes, return_index=True)[1] + 1)
 
-    is_compared_with_date = any(map(_DATE.fullmatch, texts))
-    dates = read_dates(different, where, expected=is_compared_with_date)
-    if dates is not None and (is_compared_with_date or not any(map(is_number, different))):
+    dates = None
+    if any(map(_DATE.fullmatch, texts)):
+        dates = read_time_column(heading, different, where)
+        if dates.spelling is Spelling.COUNT:
+            raise InvalidValueError(f"{place} holds numbers and no dates; compare it with a number")
+    elif not any(map(is_number, different)):
+        dates = read_dates(different, where)
+    if dates is not None:
         if dates.doubt:
             raise InvalidValueError(f"{place}, {dates.doubt}")
         seconds = dates.values.astype(np.int64) + (0 if dates.offsets is None else dates.offsets)

@@ -10,6 +10,7 @@ Rules, for the earliest and the latest date of a column:
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 import numpy as np
@@ -20,6 +21,12 @@ _YEAR: Final = 365.25
 _APART, _DECADES = 10 * _YEAR, 25 * _YEAR
 _HEAPED: Final = 3
 _TWICE: Final = 2.0
+_NO_DATE: Final = re.compile(r"([09])\1+([-/.])\1\1\2\1\1+([ T]00:00(:00)?)?")
+
+
+def spells_no_date(cell: str) -> bool:
+    """Return whether a cell is a date of zeros or nines, such as MySQL's 0000-00-00."""
+    return _NO_DATE.fullmatch(cell) is not None
 
 
 def find_empty_dates(days: Floats, of_others: Floats | None = None) -> tuple[list[float], list[float]]:

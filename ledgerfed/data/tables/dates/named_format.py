@@ -2,7 +2,8 @@
 
 Rules:
 - a cell has the time that `strptime` gives it, and is passed on as ISO 8601 text (`IsoTime`);
-- a cell that says UTC, GMT or Z is in UTC;
+- a cell that says UTC, GMT or Z is in UTC, and hours from 24 on are in the next day;
+- years of two digits that lead up to 69 are in its century;
 - a cell that was stored as a time, as in a workbook, stays as it is;
 - under a format of digits alone, such as `%d%m%Y`, a number gets back the leading zeros that it has lost.
 
@@ -15,10 +16,13 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from functools import cache
 from typing import Final
 
+import numpy as np
+
+from ledgerfed.data.tables.dates.centuries import four_digits
 from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import InvalidValueError
 
@@ -29,6 +33,9 @@ _DIGITS_ALONE: Final = re.compile(r"(?:%[dmyYjHMS])+")
 _DAY_THEN_CLOCK: Final = re.compile(r"((?:%[aAbBdjmyY]|[^%])+?)([^%\d]?)(%[HI](?:%[MSfpz]|[^%])*)")
 _CODE: Final = re.compile(r"%[-_^#\d]*[EO]?(.)")
 _WITH_YEAR: Final = frozenset("YyGcxDF")
+_AFTER_MIDNIGHT: Final = re.compile(r"(?<=[ T])(?:2[4-9]|[34]\d)(?=:[0-5]\d)")
+_PIVOT: Final = 69
+"""From this year on, `strptime` reads two digits as 19xx."""
 _IN_UTC: Final = re.compile(r"\b(?:UTC|GMT)\b(?! ?[+-])|\dZ$", re.IGNORECASE)
 _FIELD: Final = re.compile(r"\d+|[^\W\d_]{3,}|(?<=\d )[AP]M")
 
@@ -90,16 +97,29 @@ def iso_cells(cells: Sequence[str]) -> list[str]:
     assert time_format is not None
     parse = _make_parser(time_format)
     has_clock = re.search("%[HIMSzcX]", time_format) is not None
-    read: dict[str, str] = {}
+    times: dict[str, datetime] = {}
     for cell in {cell for cell in cells if not isinstance(cell, IsoTime)}:
-        try:
-            time = parse(cell)
-        except ValueError:
-            continue
+        with suppress(ValueError):
+            times[cell] = _parse_past_midnight(parse, cell) if "%H" in time_format else parse(cell)
+    if "%y" in time_format and times:  # strptime would put 1960 to 1968 after 1969
+        years = four_digits(np.array([time.year % 100 for time in times.values()]), _PIVOT).tolist()
+        times = {
+            cell: time.replace(year=year) for (cell, time), year in zip(times.items(), years, strict=True)
+        }
+    read: dict[str, str] = {}
+    for cell, time in times.items():
         if time.tzinfo is None and has_clock and _IN_UTC.search(cell):  # strptime drops a zone's name
             time = time.replace(tzinfo=UTC)
         read[cell] = IsoTime(time.isoformat(" ") if has_clock else time.date().isoformat())
     return [cell if isinstance(cell, IsoTime) else read.get(cell, cell) for cell in cells]
+
+
+def _parse_past_midnight(parse: Callable[[str], datetime], cell: str) -> datetime:
+    """Return a cell's time; an hour from 24 on is in the next day."""
+    late = _AFTER_MIDNIGHT.search(cell)
+    if late is None:
+        return parse(cell)
+    return parse(f"{cell[: late.start()]}{int(late[0]) - 24:02}{cell[late.end() :]}") + timedelta(days=1)
 
 
 def format_like(cell: str) -> str | None:

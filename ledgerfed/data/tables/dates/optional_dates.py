@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 
+from ledgerfed.data.tables.dates.empty_dates import spells_no_date
 from ledgerfed.data.tables.dates.times import read_dates
 from ledgerfed.data.tables.table import Column, Kind, Places, Table
 from ledgerfed.data.tables.values.numbers import ERRORS, NOT_AVAILABLE, on_errors
@@ -22,6 +23,7 @@ def _as_dates(column: Column) -> Column:
         return column
     # A registry exports a missing date as its empty mask, "/  /".
     gaps = {cell for cell in set(column.cells) if cell.strip("/.- ").lower() in NOT_AVAILABLE}
+    gaps |= set(filter(spells_no_date, set(column.cells)))
     cells = ["" if cell in gaps else cell for cell in column.cells]
     dates = read_dates(cells, Places("row", np.arange(1, len(cells) + 1))) if gaps else None
     if dates is None or dates.doubt or dates.offsets is not None:

@@ -18,10 +18,11 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from ledgerfed.data.series.arrays import ONE_DAY, Integers, Times
+from ledgerfed.data.tables.dates.centuries import four_digits
 from ledgerfed.data.tables.dates.month_names import NAME, month_named
 from ledgerfed.data.tables.dates.spellings import Spelling
 from ledgerfed.data.tables.dates.time_names import Role
-from ledgerfed.data.tables.dates.times import NO_TIME, days_of, four_digits, sample
+from ledgerfed.data.tables.dates.times import NO_TIME, days_of, sample
 from ledgerfed.data.tables.table import Column, Kind, coded
 
 _YEAR: Final = r"(?P<year>[12]\d{3})"

@@ -17,11 +17,12 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.series.arrays import ONE_DAY, Integers, Times
+from ledgerfed.data.tables.dates.centuries import four_digits
 from ledgerfed.data.tables.dates.month_names import month_named
 from ledgerfed.data.tables.dates.periods import starts
 from ledgerfed.data.tables.dates.spellings import Spelling
 from ledgerfed.data.tables.dates.time_names import Role
-from ledgerfed.data.tables.dates.times import NO_TIME, days_of, filled_down, four_digits, read_dates
+from ledgerfed.data.tables.dates.times import NO_TIME, days_of, filled_down, read_dates
 from ledgerfed.data.tables.table import Column, Kind, coded
 
 _NUMBER: Final = re.compile(r"[^\W\d]{0,7} ?(\d{1,4})(?:\.0*|st|nd|rd|th|\.? ?[^\W\d]{1,8})?")

@@ -23,6 +23,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.series.arrays import ONE_DAY, ONE_MONTH, ONE_SECOND, Integers, Times
+from ledgerfed.data.tables.dates.centuries import four_digits
 from ledgerfed.data.tables.dates.month_names import NAME, month_named
 from ledgerfed.data.tables.dates.named_format import IsoTime, format_advice, iso_cells, named_format
 from ledgerfed.data.tables.table import Column, Kind, coded
@@ -189,14 +190,6 @@ def days_of(year: Integers, month: Integers, day: Integers | int = 1) -> Times:
         (year >= 1) & (year <= 9999) & (month >= 1) & (month <= 12) & (days.astype("datetime64[M]") == months)
     )
     return np.where(good, days.astype("datetime64[s]"), NO_TIME)
-
-
-def four_digits(year: Integers) -> Integers:
-    """Return years with their century: 50 to 99 and the years that lead up to them are 19xx, others 20xx."""
-    short, first = set(np.unique(year[year < 100]).tolist()), 50
-    while first in short and first - 1 in short:
-        first -= 1
-    return np.where(year < 100, year + np.where(year < (first or 50), 2000, 1900), year)
 
 
 def filled_down(values: np.ndarray, known: np.ndarray) -> np.ndarray:

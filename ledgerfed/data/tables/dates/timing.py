@@ -46,7 +46,8 @@ class Timing:
     as `sum`. `timezone` names the member's local clock, such as `Europe/Berlin`, and `country` whose public
     holidays apply, such as `DE` or `DE-BY`; in a simulation it may give one for each series, by name.
     `season` is the length of a cycle that is not the calendar's: rows, or words such as `47 minutes`.
-    `time_format` says how times are written, in the codes of `strptime`.
+    `time_format` says how times are written, in the codes of `strptime`. `where` is the condition by which
+    the rows were chosen.
     """
 
     freq: str | int | pd.DateOffset | None = None
@@ -55,6 +56,7 @@ class Timing:
     country: str | Mapping[str, str] | None = None
     season: str | float | None = None
     time_format: str | None = None
+    where: str | None = None
 
     def checked(self) -> Timing:
         """Return the options; InvalidValueError: one has no meaning, and the message gives examples."""

@@ -12,14 +12,16 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from ledgerfed.data.series.arrays import ONE_SECOND, Integers, Times
+from ledgerfed.data.tables.conditions.where import NoSuchColumnError
 from ledgerfed.data.tables.dates.named_format import times_in
 from ledgerfed.data.tables.dates.spellings import Spelling
 from ledgerfed.data.tables.dates.timing import Timing
@@ -44,6 +46,7 @@ from ledgerfed.data.tables.layout.series_keys import holds_several
 from ledgerfed.data.tables.read import read_dated, writing_of
 from ledgerfed.data.tables.table import Kind, Table, free_name, names_among
 from ledgerfed.data.tables.values.faulty_rows import without_faulty_rows
+from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import some_of
 
@@ -87,7 +90,7 @@ def read_files(
     """
     given = (target, series, member, *ignore)
     with times_in(timing.time_format):
-        tables = [read_dated(str(path), sheet=sheet, time=time, named=given, where=where) for path in paths]
+        tables = _read_each(paths, partial(read_dated, sheet=sheet, time=time, named=given), where)
     ignored = names_among(tables[0].columns, ignore)
     if len(tables) == 1:
         found = _from_one(tables[0], target, series, timing, member and tables[0].require(member), ignored)
@@ -101,6 +104,22 @@ def read_files(
             "number of rows with --agg count, or name the column with --target"
         )
     return replace(found, writing=writing_of(tables[0], found.names.target))
+
+
+def _read_each(paths: Sequence[Path], read: Callable[..., Table], where: str | None) -> list[Table]:
+    """Return the files' tables; one that lacks a column of the condition stays whole, unless all do."""
+    tables, lacking = [], []
+    for path in paths:
+        try:
+            tables.append(read(str(path), where=where))
+        except NoSuchColumnError as error:
+            lacking.append(error)
+            table = read(str(path))
+            note = f"{path} lacks a column of --where, so all its rows are read"
+            tables.append(replace(table, notes=(*table.notes, decisive(note, "rows kept"))))
+    if len(lacking) == len(paths):
+        raise lacking[0]
+    return tables
 
 
 def member_names(paths: Sequence[Path]) -> list[str]:

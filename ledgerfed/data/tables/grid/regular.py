@@ -230,7 +230,9 @@ class Regulariser:
                 periods = Periods.dated(frequency, own.nearest(longest.times[:1])[0])
         chosen = "" if wanted else "; --freq names other periods"
         self.remarks.add("periods", "", f"each row is the {how} of a period of {frequency}{chosen}")
-        return resampled(series, periods, how, self.remarks, keep_unusual=self.keep_unusual), frequency
+        return resampled(
+            series, periods, how, self.remarks, keep_unusual=self.keep_unusual, where=self.timing.where
+        ), frequency
 
     def _sensible(self, rows: SeriesRows, own: Spacing | None) -> Frequency:
         """Return the frequency for `agg` alone: the rows' own, unless they are events with a time stamp."""

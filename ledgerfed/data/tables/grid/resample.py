@@ -7,6 +7,7 @@ Rules:
   dates;
 - a sum or count is 0 for a period without rows, from the series' first period to the table's last. A metered
   series that has next to no such periods ends with its own last one: it reports late;
+- a meter's unknown readings are estimated in a sum (`tables.grid.unknown_steps`);
 - an incomplete first or last period is left out (`tables.grid.partial_periods`, which defines *metered*);
 - in periods of an hour or less, the hour that a clock repeats is averaged, and one that it skips is empty.
 """
@@ -36,15 +37,19 @@ from ledgerfed.data.tables.grid.period_bounds import Periods
 from ledgerfed.data.tables.grid.repeats import clock_passes, note_hour_twice
 from ledgerfed.data.tables.grid.runs import aggregated, run_starts
 from ledgerfed.data.tables.grid.series_rows import MAX_ROWS, SeriesRows, too_long
+from ledgerfed.data.tables.grid.unknown_steps import chooses_by_quality, with_estimates
 from ledgerfed.data.tables.holidays import is_flag
+from ledgerfed.data.tables.questions import DOUBTFUL_CODES
 from ledgerfed.data.tables.remarks import Remarks, some_times
-from ledgerfed.data.tables.values.missing_codes import coded
+from ledgerfed.data.tables.values.missing_codes import coded, far_repeats, on_doubtful_code
+from ledgerfed.display.notes import Weight
 from ledgerfed.limits import MOST_ROWS, require_at_most
 
 _ADDED: Final = ("sum", "count")
 _ENOUGH: Final = 14
 """The fewest periods that are worth a forecast."""
 _FEW: Final = 0.05
+_MOSTLY_UNKNOWN: Final = "has no period in which most readings are known; give a shorter --freq"
 
 
 def sensible_frequency(times: Times) -> Frequency:
@@ -63,9 +68,15 @@ def sensible_frequency(times: Times) -> Frequency:
 
 
 def resampled(
-    series: Sequence[SeriesRows], periods: Periods, how: str, remarks: Remarks, *, keep_unusual: bool
+    series: Sequence[SeriesRows],
+    periods: Periods,
+    how: str,
+    remarks: Remarks,
+    *,
+    keep_unusual: bool,
+    where: str | None = None,
 ) -> list[SeriesRows]:
-    """Return the series, which all have values, with one row for each period.
+    """Return the series, which all have values, with one row for each period; `where` is `Timing`'s.
 
     InvalidValueError: their periods are more than a table may have rows.
     """
@@ -76,6 +87,12 @@ def resampled(
     flags = {n for n in series[0].columns if is_flag(np.concatenate([rows.columns[n] for rows in series]))}
     if how in OVER_TIME:
         return _over_time(series, periods, how, flags, remarks, keep_unusual=keep_unusual)
+    if how == "sum":
+        lacks_bad_rows = chooses_by_quality(where)
+        series = [with_estimates(rows, periods, remarks, lacks_bad_rows=lacks_bad_rows) for rows in series]
+        remarks.left_out.update({rows.name: _MOSTLY_UNKNOWN for rows in series if not rows.values})
+        if not (series := [rows for rows in series if rows.values]):
+            return []
     pooled = _distinct(series)
     partial = find_incomplete(pooled, periods, meter_step(pooled, pooled))
     end = int(periods.numbers(pooled[-1:])[0])
@@ -193,6 +210,12 @@ def _without_codes(rows: SeriesRows, remarks: Remarks) -> SeriesRows:
 
     columns = {name: plain(values, f" in {name!r}") for name, values in rows.columns.items()}
     found = replace(rows, target=plain(rows.target, ""), columns=columns)
+    for value in far_repeats(found.target)[1]:
+        is_code = found.target == value
+        if meter_step(np.unique(rows.instants), rows.instants):  # a receipt may be of any round sum
+            said = on_doubtful_code(value, int(is_code.sum()))
+            remarks.add(DOUBTFUL_CODES, rows.name, said, lost=True, weight=Weight.DECISIVE)
+            found = replace(found, target=np.where(is_code, np.nan, found.target))
     if not found.values:
         remarks.left_out[rows.name] = "has no value that can be used"
     return found

@@ -28,11 +28,13 @@ from ledgerfed.data.tables.layout.keys import key_name
 from ledgerfed.data.tables.layout.series_keys import Keys, find_keys, groups_of, repeats_within
 from ledgerfed.data.tables.table import JOIN, UNNAMED, Kind, Table, columns_named
 from ledgerfed.data.tables.values.numbers import NOT_AVAILABLE, is_number
+from ledgerfed.data.tables.values.quality_marks import names_quality
 from ledgerfed.display.notes import decisive
 from ledgerfed.errors import InvalidValueError
 
 EACH_COLUMN: Final = "columns"
 """Given as `series` when each column is a series of its own."""
+_MOST_MARKS: Final = 10
 _COUNTING: Final = 0.95
 """A row counter steps by one in this share of the rows: a logger may lose some, or begin again."""
 
@@ -126,10 +128,11 @@ def lay_out(
 
 
 def measures(table: Table, free: Collection[str]) -> list[str]:
-    """Return the `free` columns of numbers, without parts of dates and row numbers unless they are all."""
+    """Return the `free` columns of numbers, but no parts of dates, counters or marks beside others."""
     among = set(free)
     numbers = [name for name in table.of(Kind.NUMBER) if name in among]
     numbers = [name for name in numbers if not _is_position(name, table.columns[name].values)] or numbers
+    numbers = [name for name in numbers if not _marks_quality(name, table.columns[name].values)] or numbers
     counters = [name for name in numbers if name != "y" and _counts_rows(table.columns[name].values)]
     return [name for name in numbers if [name] != counters] or numbers  # a table has one counter at most
 
@@ -221,6 +224,10 @@ def _is_position(name: str, values: Floats) -> bool:
         return len(values) > 2 and bool((np.diff(values) > 0).all())
     is_numbered = role is Role.COUNTER or name.lower() in ("id", "_id", "no", "nr", "#", "instant")
     return is_numbered and _counts_rows(values)
+
+
+def _marks_quality(name: str, values: Floats) -> bool:
+    return names_quality(name) and len(np.unique(values)) <= _MOST_MARKS
 
 
 def _counts_rows(values: Floats) -> bool:

@@ -6,8 +6,8 @@ Rules, for a column with a few levels that change within a series:
 3. Rows are aggregated, and two levels are each a series of their own, with other values than the other.
    Series on the same times may be summed, as the shops of a region are.
 4. It marks a minority of rows, by a heading or a level that speaks of quality. Under any other name, the
-   marked values must be stuck or all the same, unlike the others, and neither on a weekly schedule nor
-   known ahead.
+   marked values must be stuck or all the same, unlike the others; or, under a status, far from their
+   neighbours. They must then be neither on a weekly schedule nor known ahead.
 
 A simulation, and a member that has not signed yet, refuse such a table (`tables.questions`). A study that is
 under way leaves out the values that rule 4 marks, and asks in a note.
@@ -23,7 +23,7 @@ import numpy as np
 
 from ledgerfed.data.series.arrays import Booleans, Floats, Integers
 from ledgerfed.data.series.frequency import WEEK
-from ledgerfed.data.tables.conditions.where import equals
+from ledgerfed.data.tables.conditions.where import differs, equals
 from ledgerfed.data.tables.dates.time_names import role_of
 from ledgerfed.data.tables.dates.times import REGULAR, is_clock, regularity
 from ledgerfed.data.tables.frame_columns import Columns
@@ -36,6 +36,7 @@ from ledgerfed.data.tables.layout.schema import Layout
 from ledgerfed.data.tables.questions import UNLIKE_ROWS
 from ledgerfed.data.tables.table import Kind, Table
 from ledgerfed.data.tables.values.labels import coded, listed
+from ledgerfed.data.tables.values.quality_marks import names_quality, names_status, says_bad
 from ledgerfed.data.tables.values.unit_columns import UNIT, differ_in_size
 from ledgerfed.display.notes import Note, decisive
 from ledgerfed.display.shell import shell_words
@@ -52,26 +53,29 @@ _FEWEST_MARKED: Final = 3
 _FEWEST_OF_SERIES: Final = 20
 _RARE: Final = 0.1
 _DIRECTION: Final = r"((flow|travel|energy|power) )?(direction|richtung)( id)?"
-_QUALITY: Final = (
-    r"(data |tag |opc |signal |reading )?quality( code| flag)?|(\w+ )*(valid|validity|invalid|qc)"
-)
-_BAD: Final = r"bad|invalid|uncertain|questionable|suspect"
+_MOST_MARKS: Final = 5
+"""A column with more levels is a measurement or a category, unless it speaks of quality."""
+_ASTRAY: Final = 3.0
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Division:
     """A `column` that divides the values into `levels`, the commonest first.
 
-    `marked` are the rows that a mark of quality sets apart, bool [n]; None if the levels are all sound.
+    If it marks their quality, those are the sound levels. `bad` are the others, and `marked` their rows,
+    bool [n].
     """
 
     column: str
     levels: tuple[str, ...]
+    bad: tuple[str, ...] = ()
     marked: Booleans | None = None
 
     @property
     def condition(self) -> str:
-        """The condition that keeps the commonest level."""
+        """The condition that keeps the sound levels, or else the commonest."""
+        if self.bad and len(self.levels) > 1:
+            return differs(self.column, self.bad, keeps_empty="" in self.levels)
         return equals(self.column, self.levels[0])
 
     def question(self, target: str) -> str:
@@ -80,7 +84,7 @@ class Division:
         if self.marked is not None:
             count = int(self.marked.sum())
             return (
-                f"{self.column!r} marks {count:,} of the values of {target!r} as {listed(self.levels[1:])}. "
+                f"{self.column!r} marks {count:,} of the values of {target!r} as {listed(self.bad)}. "
                 f"Leave those rows out with {where}, or use them with {ignore} (in Python, where= or ignore=)"
             )
         return (
@@ -162,19 +166,18 @@ def find_divisions(rows: LongRows, unused: Mapping[str, Any], agg: str | None) -
             continue
 
         usual, *others = present  # 4
-        is_named = is_called(name, _QUALITY) and counts[usual] > len(codes) / 2
+        has_usual_level = counts[usual] > len(codes) / 2
         is_known_ahead = (levels[all_codes[is_to_come]] != "").any()
-        bad = [level for level in present if has_word(levels[level], _BAD)]
-        good = [level for level in present if level not in bad]
-        if bad and good:
-            usual, others = good[0], bad
-        elif not is_named and is_known_ahead:
-            continue
-        elif not is_named:
-            others = [level for level in others if any(_are_faulty(*one, level) for one in in_series)]
-        if others:
-            marked = np.isin(all_codes, others) & ~np.isnan(rows.target)
-            yield Division(name, tuple(levels[[usual, *others]]), marked)
+        bad = [level for level in present if says_bad(levels[level])]
+        if not bad and has_usual_level and names_quality(name):
+            bad = others
+        elif not bad and has_usual_level and len(present) <= _MOST_MARKS and not is_known_ahead:
+            is_status = names_status(name)
+            bad = [level for level in others if any(_are_faulty(*one, level, is_status) for one in in_series)]
+        sound = [level for level in present if level not in bad]
+        if bad and sound:
+            marked = np.isin(all_codes, bad) & ~np.isnan(rows.target)
+            yield Division(name, tuple(levels[sound]), tuple(levels[bad]), marked)
 
 
 def _are_parallel(time_of_row: Integers, codes: Integers, present: list[int]) -> bool:
@@ -200,7 +203,7 @@ def _are_quantities(seconds: Integers, values: Floats, codes: Integers, agg: str
     return bool(takes_turns and ranges and max(low for low, _ in ranges) > min(high for _, high in ranges))
 
 
-def _are_faulty(seconds: Integers, values: Floats, codes: Integers, level: int) -> bool:
+def _are_faulty(seconds: Integers, values: Floats, codes: Integers, level: int, is_status: bool) -> bool:
     """Return whether the rows of a level look like failed readings, in one series."""
     marked = codes == level
     if marked.sum() < _FEWEST_MARKED or marked.mean() >= 1 / 3:
@@ -210,6 +213,11 @@ def _are_faulty(seconds: Integers, values: Floats, codes: Integers, level: int) 
     is_unlike = any(
         sign[marked].mean() >= _MOST and sign[~marked].mean() <= _RARE for sign in (is_stuck, is_filler)
     )
+    if is_status:
+        sound = np.flatnonzero(~marked)
+        usual_jump = np.median(np.abs(values[sound[1:-1]] - (values[sound[:-2]] + values[sound[2:]]) / 2))
+        expected = np.interp(seconds[marked], seconds[sound], values[sound])
+        is_unlike |= bool(np.median(np.abs(values[marked] - expected)) > _ASTRAY * usual_jump)
     is_scheduled = np.isin(seconds[marked] - WEEK, seconds[marked]).mean() >= 1 / 2
     varies = len(np.unique(values[~marked])) >= _FEWEST_OF_SERIES
     return bool(is_unlike and varies and not is_scheduled)

@@ -89,6 +89,15 @@ def far_repeats(values: Floats) -> tuple[list[float], list[float]]:
     return certain, doubtful
 
 
+def on_doubtful_code(value: float, count: int) -> str:
+    """Return the question on a value of a series that may be a code."""
+    return (
+        f"{value:.10g} comes {count:,} times, far outside all other values. If it stands for a missing "
+        "value, empty those cells or leave their rows out with --where; if it is real, confirm it with "
+        "--keep-unusual"
+    )
+
+
 def _usual_codes(values: Floats, fewest: int) -> Booleans:
     nearest = _nearest(values)
     suspect = is_code(values, nearest)

@@ -28,7 +28,7 @@ from ledgerfed.data.tables.dates.far_dates import FAR, far_away, usual_step
 from ledgerfed.data.tables.grid.series_rows import SeriesRows
 from ledgerfed.data.tables.questions import DOUBTFUL_CODES
 from ledgerfed.data.tables.values.last_period import Shortfall, incomplete
-from ledgerfed.data.tables.values.missing_codes import coded, far_repeats
+from ledgerfed.data.tables.values.missing_codes import coded, far_repeats, on_doubtful_code
 from ledgerfed.data.tables.values.stuck_runs import stuck_runs
 from ledgerfed.display.notes import Note, Weight, decisive, weight_of_loss
 from ledgerfed.limits import MOST_NAMED
@@ -140,7 +140,9 @@ def _without_codes(
         for value in far_repeats(target)[1]:
             found = np.flatnonzero(target == value)
             if not _intermittent(rows, frequency or _frequency_of(rows.times)):
-                questions.append(decisive(_on_doubtful_code(rows.name, value, len(found)), DOUBTFUL_CODES))
+                questions.append(
+                    decisive(f"{rows.name}: {on_doubtful_code(value, len(found))}", DOUBTFUL_CODES)
+                )
                 target = _without(target, found)
         columns = {c: cleaned(v, rows.times, f"{c!r} of {rows.name}") for c, v in rows.columns.items()}
         kept.append(replace(rows, target=target, columns=columns))
@@ -148,14 +150,6 @@ def _without_codes(
         return kept, questions
     on_codes = _on_codes(sorted(codes), places, frequency or Frequency(1))
     return kept, [*questions, Note(on_codes, "codes", max(weights))]
-
-
-def _on_doubtful_code(series: str, value: float, count: int) -> str:
-    return (
-        f"{series}: {value:.10g} comes {count:,} times, far outside all other values. If it stands for a "
-        "missing value, empty those cells or leave their rows out with --where; if it is real, confirm it "
-        "with --keep-unusual"
-    )
 
 
 def _on_codes(codes: Sequence[str], places: Sequence[tuple[str, Times]], frequency: Frequency) -> str:

@@ -11,7 +11,7 @@ import numpy as np
 from ledgerfed.data.series.arrays import Floats, Integers
 from ledgerfed.data.tables.layout.headings import has_word, words_of
 
-UNIT: Final = r"units?|uom|(mass)?einheit|unite|unidad"
+UNIT: Final = r"\w*(units?|uom|einheit)|unite|unidad|\w\w(or|st)resu"
 _CLEARLY: Final = 1.5
 """The least ratio of two units where only the values can show that a column has units, and not wards."""
 _AT_ALL: Final = 1.2
@@ -38,8 +38,8 @@ def names_unit_of(heading: str, variable: str) -> bool:
     """Return whether a heading is that of a variable's unit, as `weight_unit` and CDISC's `AVALU` are."""
     if variable.isupper() and heading in (f"{variable}U", f"{variable.removesuffix('N')}U"):
         return True
-    rest = [word for word in words_of(heading) if not re.fullmatch(UNIT, word)]
-    return has_word(heading, UNIT) and not {*rest}.isdisjoint(words_of(variable))
+    rest = {re.sub(r"(units?|uom|einheit)$", "", word) for word in words_of(heading)}
+    return has_word(heading, UNIT) and not rest.isdisjoint(words_of(variable))
 
 
 def may_be_units(heading: str, levels: Collection[str]) -> bool:
