@@ -21,7 +21,7 @@ from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.tasks.risk.cohort_files import risk_data
 
 CELLS = {
-    "Unit": ["kWh", "m³", "KWH", ""],
+    "Unit": ["kWh.", "m³", "ＫWH", ""],
     "Value (raw)": ["1,5", "Bad Input", "20", "3"],
     "day": ["31.01.2026", "01.02.2026", "", "15.02.2026"],
     "service_date": ["20260131", "20260201", "20260202", "20260203"],
@@ -65,7 +65,7 @@ def test_conditions_on_cells_as_people_write_them(condition, rows):
         ("Unit = 'kWh'", InvalidValueError, "write == to compare"),
         ("Unit == kWh", NotFoundError, "quote"),
         ("Unit != 'kwH '  + 1", InvalidValueError, "expression"),
-        ("Unit != 'MWh'", InvalidValueError, "choose among 'kWh', 'm³'"),
+        ("Unit != 'MWh'", InvalidValueError, "choose among 'kWh.', 'm³'"),
         ("day >= 2026-10-15", InvalidValueError, "write a date in quotes"),
         ("day >= 20260201", InvalidValueError, "'day' holds dates"),
         ("ok >= '2026-02-01'", InvalidValueError, "no dates"),

@@ -26,6 +26,7 @@ from ledgerfed.data.tables.dates.spellings import Spelling
 from ledgerfed.data.tables.dates.time_columns import read_time_column
 from ledgerfed.data.tables.dates.times import read_dates
 from ledgerfed.data.tables.holidays import is_flag
+from ledgerfed.data.tables.layout.headings import plain
 from ledgerfed.data.tables.layout.new_study import is_new_study
 from ledgerfed.data.tables.table import Places, Table, coded, find_name
 from ledgerfed.data.tables.values.labels import label, listed
@@ -191,12 +192,15 @@ def _read_column(
         described = _Described(low=0, high=MILLION) if is_flag(numbers.values) else _Described()
         return numbers.values[codes], described
 
-    # Among texts, a dash is a level. Spellings that differ only in letter case are one.
+    # Among texts, a dash is a level. Spellings that are the same when `plain` are one.
     different = ["" if cell.lower() in MISSING and cell not in texts else cell for cell in spellings]
-    spelled = {label(cell).casefold(): label(cell) for cell in reversed(different) if cell}
-    levels = sorted(spelled.values())
-    index = {level.casefold(): at for at, level in enumerate(levels)}
-    indices = np.array([index.get(label(cell).casefold(), np.nan) for cell in different])
+    keys = [plain(label(cell)) or cell for cell in different]
+    spelled = dict(zip(reversed(keys), map(label, reversed(different)), strict=True))
+    spelled |= {key: text for text in texts if (key := plain(label(text))) in spelled}
+    spelled.pop("", None)
+    levels = [spelled[key] for key in sorted(spelled)]
+    index = {key: at for at, key in enumerate(sorted(spelled))}
+    indices = np.array([index.get(key, np.nan) for key in keys])
     if not (is_new_study() and levels) and not no_and_yes(levels):
         levels += [text for text in texts if level_of(text, levels) is None]
     if not levels:

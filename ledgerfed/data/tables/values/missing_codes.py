@@ -33,7 +33,7 @@ _APART: Final = 3.0
 _FEWEST: Final = 4
 _MANY: Final = 10
 """Among fewer different values, such as doses, a far one is no surprise."""
-_DOUBTFUL, _CERTAIN, _CERTAIN_ABOVE = 2.0, 10.0, 100.0
+_DOUBTFUL, _CERTAIN, _CERTAIN_ABOVE = 3.0, 10.0, 100.0
 """How many times the others' range a repeated value lies outside it."""
 _COMMON: Final = 0.1
 """A largest value in this share of the rows may be a limit, such as the end of follow-up."""
@@ -54,8 +54,8 @@ def far_repeats(values: Floats) -> tuple[list[float], list[float]]:
     """Return the values that repeat far outside all others: those that are codes, and those that may be.
 
     A low one is a code if it is negative and 10 times their range below them. A high one must be 100 times
-    above, and not round, since an order of 1,000 can be real. From twice the range on, three rows raise a
-    doubt; but a high value that is common raises none unless it is 100 times above.
+    above, and not round, since an order of 1,000 can be real. From 3 times the range on, three rows raise
+    a doubt; but a high value that is common raises none unless it is 100 times above.
     """
     values = values[np.isfinite(values)]
     if not len(values) or max((values == values.min()).sum(), (values == values.max()).sum()) < 2:
@@ -64,11 +64,13 @@ def far_repeats(values: Floats) -> tuple[list[float], list[float]]:
     if len(different) <= _MANY:
         return [], []
 
-    # Either end may have two codes, so the range is first taken without the outer two values of each.
-    inner = np.ptp(different[2:-2])
-    is_apart = np.diff(different) >= _DOUBTFUL * inner
-    first = max((at + 1 for at in (0, 1) if is_apart[at]), default=0)
-    last = min((len(different) - 2 - at for at in (0, 1) if is_apart[-1 - at]), default=len(different) - 1)
+    # Either end may have two codes, if both repeat and lie very far from the values further in.
+    gaps, inner = np.diff(different), np.ptp(different[2:-2])
+    first, last = int(gaps[0] >= _DOUBTFUL * inner), len(different) - 1 - int(gaps[-1] >= _DOUBTFUL * inner)
+    if gaps[1] >= _CERTAIN * inner and counts[:2].min() > 1:
+        first = 2
+    if gaps[-2] >= _CERTAIN * inner and counts[-2:].min() > 1:
+        last = len(different) - 3
     low, high = different[first], different[last]
 
     certain, doubtful = [], []
