@@ -47,6 +47,8 @@ def require_same(found, said, tolerance=1e-9, where=""):
             require_same(*pair, tolerance, f"{where}/{index}")
     elif "/headline/" in where and said.startswith("The AUROC is"):  # that within sites now comes first
         assert sorted(_FIGURE.findall(found)) == sorted(_FIGURE.findall(said)), where
+    elif isinstance(found, str) and "a series took part" in found:  # its study used to speak of patients
+        assert found == said.replace("a patient took part", "a series took part"), where
     elif "/doubts" in where:  # the predictors that could not be read now follow the released doubts
         before_0_3_0 = re.sub("(^|; )[^;]*: missing or unreadable, so taken as unknown$", "", found)
         assert said in (found, before_0_3_0), where

@@ -125,7 +125,7 @@ def columns_in(text: str) -> tuple[str, ...]:
     if any(isinstance(node, ast.Attribute) and node not in functions for node in nodes):
         raise _make_error(text, "has a name with a dot", 'write it as Q("the.name")')
     names = (_read_column_name(node) for node in nodes if node not in functions)
-    return tuple(dict.fromkeys(filter(None, names)))
+    return tuple(dict.fromkeys(name for name in names if name is not None))
 
 
 def texts_by_column(text: str) -> dict[str, list[str]]:

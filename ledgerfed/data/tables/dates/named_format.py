@@ -20,9 +20,6 @@ from datetime import UTC, datetime, timedelta
 from functools import cache
 from typing import Final
 
-import numpy as np
-
-from ledgerfed.data.tables.dates.centuries import four_digits
 from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import InvalidValueError
 
@@ -102,6 +99,10 @@ def iso_cells(cells: Sequence[str]) -> list[str]:
         with suppress(ValueError):
             times[cell] = _parse_past_midnight(parse, cell) if "%H" in time_format else parse(cell)
     if "%y" in time_format and times:  # strptime would put 1960 to 1968 after 1969
+        import numpy as np  # not before a table is read
+
+        from ledgerfed.data.tables.dates.centuries import four_digits
+
         years = four_digits(np.array([time.year % 100 for time in times.values()]), _PIVOT).tolist()
         times = {
             cell: time.replace(year=year) for (cell, time), year in zip(times.items(), years, strict=True)

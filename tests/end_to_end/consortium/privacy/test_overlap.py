@@ -89,7 +89,7 @@ def test_tables_without_ids_are_matched_by_rows_or_by_file_and_never_ruled_out(s
     assert said(patients(sites.root / "b.csv", range(100, 120), None)) == "it has all 20"
     assert said(patients(sites.root / "b.csv", range(120))).startswith("cannot tell")
     rows.assign(ward="A").to_csv(table, index=False)
-    assert said(table) == "it has read the same table; count on the same ones"
+    assert said(table) == "it has read the same table; count on the same patients"
 
 
 @pytest.mark.threat("Y2")

@@ -191,6 +191,11 @@ def expression(rng, depth):
     return rng.choice(FORMS).format(*(expression(rng, depth - 1) for _ in range(3)))
 
 
+def test_a_column_without_a_name_is_refused():
+    with pytest.raises(InvalidValueError):
+        require_described("Q('') > 1", CODEBOOK)
+
+
 @settings(max_examples=15)
 @given(seed=st.integers(0, 2**32), noise=st.binary(max_size=6))
 def test_no_text_raises_anything_but_one_line_and_a_filter_that_a_plan_takes_has_a_value(seed, noise):

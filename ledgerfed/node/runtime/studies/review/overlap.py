@@ -260,13 +260,14 @@ def overlap_of(others: Sequence[SiteStudy], outline: Outline, patients: Patients
 
 def shared_with(study: SiteStudy, outline: Outline, patients: Patients, source: Source) -> Shared:
     """Return which of the patients a study has had; they are brought to the one with this `outline`."""
+    many = outline.in_its_words("{many}")
     try:
         record = read_patients(study.path)
     except ConfigurationError as error:
-        return Shared(study=study, said=f"cannot tell which: {error}")
+        return Shared(study=study, said=f"cannot tell which {many}: {error}")
     if record is None:
         later = "; the running node writes it" if study.standing is not Standing.ENDED else ""
-        return Shared(study=study, said=f"cannot tell which: there is no record of them{later}")
+        return Shared(study=study, said=f"cannot tell which {many}: there is no record of them{later}")
     matches = record.among(patients.names, is_compact=True)
     if patients.known_by in _LISTS and record.about.known_by == (patients.known_by,):
         if outline.role is not None and record.plain_only and len(matches) < len(patients.names):
@@ -280,7 +281,7 @@ def shared_with(study: SiteStudy, outline: Outline, patients: Patients, source: 
         if alone and matches:
             said += f"; {alone:,} {'is' if alone == 1 else 'are'} in only one of the two"
         return Shared(study=study, said=said, found=matches, is_exact=True)
-    return Shared(study=study, said=_in_doubt(record, patients, len(matches), source), found=matches)
+    return Shared(study=study, said=_in_doubt(record, patients, len(matches), source, many), found=matches)
 
 
 def recorded_ids(study: SiteStudy, ids: Sequence[str], *, is_compact: bool = False) -> tuple[set[str], str]:
@@ -300,18 +301,18 @@ def recorded_ids(study: SiteStudy, ids: Sequence[str], *, is_compact: bool = Fal
     return recorded, record.about.how if KnownBy.NOTHING in record.about.known_by else ""
 
 
-def _in_doubt(record: PatientRecord, patients: Patients, matches: int, source: Source) -> str:
+def _in_doubt(record: PatientRecord, patients: Patients, matches: int, source: Source, many: str) -> str:
     if matches and matches == patients.count:
         return f"it has {_share(matches, matches)}"
     if record.has_read(source):
         same = f", and has {matches:,} of these as they are now" if matches else ""
-        return f"it has read the same table{same}; count on the same ones"
+        return f"it has read the same table{same}; count on the same {many}"
     if matches:
         return f"it has at least {matches:,} of these; cannot tell for the others"
     if patients.count is None:
         return ""
     if KnownBy.NOTHING in record.about.known_by:
-        return f"cannot tell which: {record.about.how}"
+        return f"cannot tell which {many}: {record.about.how}"
     return f"cannot tell: its own are known by {record.about.how}, and none matches"
 
 
