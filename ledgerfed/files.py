@@ -11,7 +11,8 @@ import tempfile
 import time
 import tomllib
 import warnings
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from functools import partial
 from glob import escape
 from pathlib import Path
@@ -20,6 +21,7 @@ from typing import IO, Any, Final
 from ledgerfed.errors import ConfigurationError, NotFoundError, StoreError
 from ledgerfed.saved_text import decode_text
 
+DRAFT_DIGITS: Final = 16
 _NO_ROOM: Final = {
     errno.ENOSPC: "the disk is full",
     errno.EDQUOT: "the disk is full for this account (quota)",
@@ -145,13 +147,20 @@ def write_whole(path: Path, data: bytes | Iterable[bytes], *, private: bool = Fa
     Raises:
         OSError: the disk refuses; a DiskFullError if it has no room.
     """
-    draft = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
     mode = 0o600 if private else 0o666
     if path.exists():
         mode &= stat.S_IMODE(path.stat().st_mode) | 0o600
+    with drafted(path, mode) as file:
+        file.writelines([data] if isinstance(data, bytes | bytearray | memoryview) else data)
+
+
+@contextmanager
+def drafted(path: Path, mode: int) -> Iterator[IO[bytes]]:
+    """Yield a new file with this `mode`, which replaces `path` after the block; raises as `write_whole`."""
+    draft = draft_beside(path)
     try:
         with open(draft, "xb", opener=partial(os.open, mode=mode)) as file:
-            file.writelines([data] if isinstance(data, bytes | bytearray | memoryview) else data)
+            yield file
             sync_file(file)
         replace_file(draft, path)
     except BaseException as error:
@@ -162,13 +171,9 @@ def write_whole(path: Path, data: bytes | Iterable[bytes], *, private: bool = Fa
     sync_directory(path.parent)
 
 
-def write_output(path: Path, data: bytes) -> None:
-    """Write a file that a user has asked for, and that may hold patients' rows.
-
-    A new file is its owner's alone from the first byte. One that exists keeps its mode, group and links.
-    """
-    with open(path, "wb", opener=partial(os.open, mode=0o600)) as file:
-        file.write(data)
+def draft_beside(path: Path) -> Path:
+    """Return a hidden name for what will become `path`; it ends in DRAFT_DIGITS random hexadecimal ones."""
+    return path.with_name(f".{path.name}.{secrets.token_hex(DRAFT_DIGITS // 2)}")
 
 
 def read_toml(path: Path, remedy: str, revised: Callable[[str], str] = str) -> dict[str, Any]:
@@ -183,6 +188,10 @@ def read_toml(path: Path, remedy: str, revised: Callable[[str], str] = str) -> d
         return tomllib.loads(revised(read_saved(path)))
     except FileNotFoundError as error:
         raise NotFoundError(f"there is no {path}; {remedy}") from error
+    except RecursionError:
+        raise ConfigurationError(
+            f"{path} cannot be read: its brackets are nested too deeply; correct it"
+        ) from None
     except (OSError, ValueError) as error:
         hints = (f"; {hint}" for begin, hint in _TOML_HINTS.items() if str(error).startswith(begin))
         raise ConfigurationError(f"{path} cannot be read: {error}{next(hints, '')}") from error

@@ -19,7 +19,7 @@ from cryptography.x509 import Certificate, load_pem_x509_certificates
 
 from ledgerfed.audit.stamp_order import in_der_order
 from ledgerfed.errors import ConfigurationError, NotFoundError, VerificationError, without_secrets
-from ledgerfed.files import write_whole
+from ledgerfed.outputs import write_output
 from ledgerfed.transport.web_client import WEB_ERRORS, web_client
 
 try:
@@ -78,7 +78,7 @@ def obtain_stamp(archive: Path, authority: str) -> Path:
         raise VerificationError(f"the authority has refused, or answers no time stamp: {error}") from error
     if (stamp.message_imprint.message, stamp.nonce) != (digest, request.nonce):
         raise VerificationError("the authority has stamped something else; ask again, or another one")
-    write_whole(stamp_of(archive), answer)
+    write_output(stamp_of(archive), answer, private=False)
     return stamp_of(archive)
 
 

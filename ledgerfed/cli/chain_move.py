@@ -9,6 +9,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
+from ledgerfed.display.shell import shell_words
 
 
 def move(
@@ -76,7 +77,8 @@ def move(
     if cast.is_cut_off:
         lines.append(
             f"this node reaches the others only through the present host. If that is lost, every member, "
-            f"{name} too, runs: ledgerfed chain move {name} --at HOST:PORT, with an address of {name}"
+            f"{name} too, runs: ledgerfed chain move {shell_words(name)} --at HOST:PORT, with an address of "
+            f"{name}"
         )
     if cast.state in (VOTED, GIVEN_UP):
         lines += unless_running(consortium_home(directory))

@@ -17,6 +17,8 @@ from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
 from ledgerfed.node.simulation.progress import progress_bar
+from ledgerfed.outputs import require_replaceable, write_output
+from ledgerfed.report.picture_file import write_picture
 
 if TYPE_CHECKING:
     from ledgerfed.cli.evaluation.tables import Case
@@ -86,6 +88,7 @@ def run_cases(
     from ledgerfed.version import VERSION
 
     require_spared(model_files(), [directory / name for name in FILES])
+    require_replaceable(*(directory / name for name in FILES))
     work = plan(cases, quick=quick, baselines=bool(cases) and _has_baselines(), risk=risk)
     kept = directory / "parts"
     if fresh:
@@ -95,10 +98,10 @@ def run_cases(
     series = found["series"]
     long = rows(series)
     results, table, picture = (directory / name for name in FILES)
-    results.write_text(json.dumps(found, separators=(",", ":")) + "\n", "utf-8")
-    table.write_text(as_csv(long), "utf-8", newline="")
+    write_output(results, (json.dumps(found, separators=(",", ":")) + "\n").encode(), private=False)
+    write_output(table, as_csv(long).encode(), private=False)
     if series:
-        draw(series).savefig(picture, dpi=100)
+        write_picture(picture, draw(series), dpi=100)
     lines = {line: {r: asdict(one) for r, one in of.items()} for line, of in beside_all(series).items()}
     return {
         "lines": lines,

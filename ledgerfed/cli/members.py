@@ -11,9 +11,11 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.config import tell_moved
 from ledgerfed.cli.output import aligned, emit, say
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
 from ledgerfed.node.runtime.storage.inputs import node_inputs
+from ledgerfed.outputs import require_replaceable
 
 
 def approve(
@@ -82,6 +84,7 @@ def remove(
     from ledgerfed.node.runtime.members.governance import remove_member
 
     require_spared(node_inputs(directory), [output])
+    require_replaceable(output)
     tell_moved(remove_member(directory, name, rpc, output, halt=halt), as_json=as_json)
 
 
@@ -120,5 +123,5 @@ def _compare(name: str, shown: str) -> None:
     sys.stderr.write(f"{name} asks with the key {shown}. Does {name}'s screen say the same? [y/N] ")
     if sys.stdin.readline().strip().lower() not in ("y", "yes"):
         raise ConfigurationError(
-            f"{name} was not approved; invite it anew with `ledgerfed invite {name} --again`"
+            f"{name} was not approved; invite it anew with `ledgerfed invite {shell_words(name)} --again`"
         )

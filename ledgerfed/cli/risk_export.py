@@ -6,7 +6,7 @@ from pathlib import Path
 
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.files import write_whole
+from ledgerfed.outputs import write_output
 
 
 def export_risk_model(directory: Path, path: Path, number: int | None, *, as_json: bool) -> None:
@@ -27,7 +27,7 @@ def export_risk_model(directory: Path, path: Path, number: int | None, *, as_jso
     found = export_model(basis, certified.model, certified.fit, certified.round, unlearned=unlearned)
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        write_whole(path, export_bytes(found))
+        write_output(path, export_bytes(found), private=False)
     except OSError as error:
         raise ConfigurationError(f"cannot write {path}: {error.strerror or error}") from error
     document = {"file": str(path), **{key: found[key] for key in ("round", "model", "notes")}}

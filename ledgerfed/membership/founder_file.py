@@ -163,7 +163,7 @@ class Founder:
     `modalities` are the `[modalities.NAME]` tables. `private` is None where the file leaves it to the
     directory (`runtime.storage.closing`). `plan` is what the founder writes for its task and sends to nobody.
     `client` names its own code and options. `inputs` are the settings of another task, whose files it reads.
-    `ports` say how its node listens.
+    `ports` say how its node listens. With `keep_owner` it owns a federation of four or more, too.
     """
 
     decisions: Settings
@@ -181,6 +181,7 @@ class Founder:
     client: OwnClient | None = None
     inputs: Settings | None = None
     ports: OwnPorts = field(default_factory=OwnPorts)
+    keep_owner: bool = False
 
     @property
     def task(self) -> str:

@@ -96,6 +96,11 @@ def quorum[Member: Hashable](committee: Collection[Member]) -> Threshold[Member]
     return at_least(quorum_among(len(committee)), committee)
 
 
+def sealing_quorum[Member: Hashable](validators: Collection[Member]) -> Threshold[Member]:
+    """Return the threshold of a QBFT chain's validators for a block: two thirds, rounded up."""
+    return at_least((2 * len(validators) + 2) // 3, validators)
+
+
 def handing_over[Member: Hashable](committee: Collection[Member]) -> Threshold[Member]:
     """Return the threshold of handovers to the next epoch: a quorum, but all except one of two or three.
 

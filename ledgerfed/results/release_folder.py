@@ -15,8 +15,8 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConflictError
-from ledgerfed.files import write_output
 from ledgerfed.limits import some_of
+from ledgerfed.outputs import write_output
 
 LIST: Final = "release.sha256"
 _MAY_BE_EXACT: Final = (".csv", ".warnings.txt", ".zip")

@@ -430,7 +430,7 @@ class UpKeywords(RunKeywords, ClientKeywords, PortKeywords, total=False):
     following: Annotated[
         Sequence[Place],
         Option(
-            "The federation file after a coming change of members or rules; repeatable.",
+            "The file of the federation or a study after a change of members or rules; repeatable.",
             python_help="The federation files after coming changes of members or rules.",
             default=(),
             flag="--next",

@@ -30,6 +30,29 @@ class Certificate:
     manifest: bytes
 
 
+@dataclass(frozen=True, slots=True, order=True)
+class Decision:
+    """A transaction that has changed more of a contract than a round (`runtime.chain.decisions`).
+
+    Attributes:
+        contract: the contract's address.
+        block: the number of the block in which this site has it.
+        what: its name for people, such as "the beginning of epoch 2".
+        content: a hash that is the same on every branch which has the decision.
+        transaction: the transaction's hash.
+    """
+
+    contract: bytes
+    block: int
+    what: str
+    content: bytes
+    transaction: bytes
+
+
+type Lacking = Certificate | Decision
+"""What a chain must not lack, once a site has seen it."""
+
+
 @dataclass(frozen=True, slots=True)
 class NewestRound:
     """The newest certified round that a node has read of one contract.
@@ -74,14 +97,14 @@ class FinalRounds:
 
     Attributes:
         newest: one for each contract on which the node has read a certificate.
-        lacking: the certificates that the chain lacks; while there are any, the node has stopped.
+        lacking: the certificates and decisions that the chain lacks; with any, the node has stopped.
         may_give_up: the site's people have decided to go on without those.
         given_up: all such decisions that took effect, oldest first.
         invalid_block: why the node has stopped, if the embedded chain has one.
     """
 
     newest: tuple[NewestRound, ...] = ()
-    lacking: tuple[Certificate, ...] = ()
+    lacking: tuple[Lacking, ...] = ()
     may_give_up: bool = False
     given_up: tuple[GivenUp, ...] = ()
     invalid_block: InvalidBlock | None = None
@@ -99,7 +122,7 @@ def read_final_rounds(directory: Path) -> FinalRounds:
         if document["version"] <= VERSION:
             return FinalRounds(
                 newest=tuple(map(_newest_round, document["newest"])),
-                lacking=tuple(map(_certificate, document["lacking"])),
+                lacking=tuple(map(_lacking, document["lacking"])),
                 may_give_up=bool(document["may_give_up"]),
                 given_up=tuple(map(_given_up, document["given_up"])),
                 invalid_block=_invalid_block(document.get("invalid_block")),
@@ -131,11 +154,33 @@ def record_given_up(home: Path, what: str, certificates: Collection[Certificate]
     write_final_rounds(home, replace(rounds, given_up=(*rounds.given_up, decision)))
 
 
+def certificates_among(lacking: Collection[Lacking]) -> list[Certificate]:
+    """Return the certificates, by contract and round."""
+    return sorted(one for one in lacking if isinstance(one, Certificate))
+
+
+def decisions_among(lacking: Collection[Lacking]) -> list[Decision]:
+    """Return the decisions, by contract and block."""
+    return sorted(one for one in lacking if isinstance(one, Decision))
+
+
 def _certificate(fields: dict[str, Any]) -> Certificate:
     return Certificate(
         contract=bytes.fromhex(fields["contract"]),
         round=int(fields["round"]),
         manifest=bytes.fromhex(fields["manifest"]),
+    )
+
+
+def _lacking(fields: dict[str, Any]) -> Lacking:
+    if "round" in fields:
+        return _certificate(fields)
+    return Decision(
+        contract=bytes.fromhex(fields["contract"]),
+        block=int(fields["block"]),
+        what=str(fields["what"]),
+        content=bytes.fromhex(fields["content"]),
+        transaction=bytes.fromhex(fields["transaction"]),
     )
 
 

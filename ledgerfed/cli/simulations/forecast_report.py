@@ -22,6 +22,7 @@ from ledgerfed.data.tables.formats.write import FOR_PEOPLE, plain, write_table
 from ledgerfed.display.numbers import format_for
 from ledgerfed.display.printed_notes import printed_notes
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.report.picture_file import write_picture
 from ledgerfed.tasks.forecast.model.frame import CLOSED, for_people, forecast_columns
 from ledgerfed.tasks.forecast.simulation import comparison
 from ledgerfed.tasks.forecast.simulation.comparison import ALONE, MODEL_NAMES, NO_DIFFERENCE, OWN, gain_of
@@ -95,7 +96,7 @@ def print_comparison(line: Line, found: Found, federation: Simulation) -> None:
         from ledgerfed.tasks.forecast.simulation.plots import draw_worth  # matplotlib is slow to import
 
         line.plot.parent.mkdir(parents=True, exist_ok=True)
-        draw_worth(worths, said[0]).savefig(line.plot, dpi=110)
+        write_picture(line.plot, draw_worth(worths, said[0]), dpi=110)
         said.append(f"wrote a picture to {line.plot}")
 
     notes = [*found.notes, *federation.notes]

@@ -152,6 +152,10 @@ class Handovers:
         """Return why `give` has not handed over to an epoch; None if it has, or has had no reason to."""
         return self._branch.refusal(epoch)
 
+    def has_left_office(self) -> bool:
+        """Return whether this validator has handed the present round over, on a branch that is lost."""
+        return self._branch.has_left_office()
+
     def take(self, view: FederationState, told: Iterable[Handover]) -> bool:
         """Keep those of the `told` handovers that fit a state's epochs; return whether any was new."""
         self._load(view)

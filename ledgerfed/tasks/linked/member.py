@@ -14,12 +14,13 @@ from typing import TYPE_CHECKING, Any, Final
 from ledgerfed.data.modalities.reading.source_tables import further_tables
 from ledgerfed.display.notes import Weight, alarm, decisive, distinct, kind_of, weight_of
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
-from ledgerfed.files import require_spared, write_whole
+from ledgerfed.files import require_spared
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.directory import remembered, require_founded
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.node.runtime.studies.proposals.roles import is_proposer
+from ledgerfed.outputs import write_output
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.replay.words import Names, namer
 from ledgerfed.results.risk.odds_ratios import MEAN_DEVIATION
@@ -170,7 +171,7 @@ class LinkedMember:
         document["mean_deviation"] = MEAN_DEVIATION
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
-            write_whole(path, (json.dumps(document, indent=1) + "\n").encode())
+            write_output(path, (json.dumps(document, indent=1) + "\n").encode(), private=False)
         except OSError as error:
             raise ConfigurationError(f"cannot write {path}: {error.strerror or error}") from error
         return document

@@ -18,6 +18,7 @@ from ledgerfed.display.numbers import readable
 from ledgerfed.display.text import without_middle
 from ledgerfed.protocol.statistics.analysis_plan import Curves, Regression
 from ledgerfed.protocol.statistics.validation import Validation
+from ledgerfed.report.picture_file import write_picture
 from ledgerfed.results.statistics.fits import ratio_name
 from ledgerfed.results.statistics.incidence import estimate_name
 from ledgerfed.results.statistics.kinds.curves import by_group, curve_of
@@ -42,7 +43,9 @@ _TIMES: Final = 12
 
 def save_figure(figure: Figure, path: str | Path | IO[bytes] | None) -> Figure:
     """Return the figure, after writing it to `path` if there is one."""
-    if path is not None:
+    if isinstance(path, str | Path):
+        write_picture(Path(path), figure, dpi=150)
+    elif path is not None:
         figure.savefig(path, dpi=150)
     return figure
 

@@ -15,8 +15,8 @@ import pandas as pd
 
 from ledgerfed.consensus.totals.statistics.named_sites import SITES
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
-from ledgerfed.files import write_output
 from ledgerfed.node.simulation.verdicts import round_table, verdict_table
+from ledgerfed.outputs import write_output
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.statistics.analysis_plan import INTERCEPT, Regression

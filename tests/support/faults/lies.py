@@ -3,6 +3,7 @@
 | kind | the host |
 |---|---|
 | true blocks | shows rival, shorter or faster branches, sends the members' calls, and convicts itself |
+| history | rebuilds the whole chain with transactions left out or moved, and opens a voted epoch early |
 | forged blocks | says that a block did something else: events, receipts, state, senders, signatures |
 | raw blocks | hands out other headers, transactions or bytes than its branch has |
 | answers | changes any JSON value, refuses, misleads about gas, waiting transactions and its newest block |
@@ -64,6 +65,13 @@ REFUSALS = (
 )
 FAILURES = (ChainAwayError, ChainUnreachableError, RequestRefusedError)
 """What `ledger.middleware` makes of a lost line, of HTTP status 403, and of a body that is no JSON-RPC."""
+_STEPS_OF_ROUNDS = (
+    TransactionKind.SEAL,
+    TransactionKind.FORCE,
+    TransactionKind.SCORES,
+    TransactionKind.CERTIFY,
+    TransactionKind.ABORT,
+)
 _REVERT = to_hex(keccak(b"Error(string)")[:4] + encode(("string",), ("not your turn",)))
 
 
@@ -238,6 +246,42 @@ class Liar:
             seats = self.random.sample(range(len(self.world.members)), len(committee))
             self.voted_change = self.world.change(tuple(sorted(seats)))
         self.world.propose_by_quorum(branch, self.voted_change, committee[-3:])
+        self._show(kind, branch, victims)
+
+    def early_epoch(self, kind, victims):
+        """The host opens the voted change before a round that validators may have signed; it takes five."""
+        self.hidden_change(kind, victims)
+        branch = self.world.endpoints[victims[0]].branch
+        branch.mine(2 * WINDOWS.commit)
+        self.world.open_epoch(branch, self.voted_change)
+
+    def decide(self):
+        """Let the members truly vote on the owner, on the branch that most of them are shown."""
+        world = self.world
+        shown = Counter(self._true_branch_of(member.index) for member in world.honest)
+        ((branch, _),) = shown.most_common(1)
+        state = world.state(branch)
+        others = [member.index for member in world.honest]
+        successor = self.random.choice((world.contract, key(self.random.choice(others)).address))
+        if state.owner == key(HOST).address:
+            world.offer_ownership(branch, successor)
+        world.replace_owner(branch, successor, state.active_validators[-3:])
+        self.story.append(f"step {self._steps}: the members vote on the owner")
+
+    def rebuilt_history(self, kind, victims):
+        """Any transactions since the founding are left out, or come in other blocks; mostly decisions."""
+
+        def edit(blocks):
+            places = [(at, sent) for at, block in enumerate(blocks) for sent in block]
+            decisions = [(at, sent) for at, sent in places if kind_of(sent.data) not in _STEPS_OF_ROUNDS]
+            among = decisions if decisions and self.random.random() < 0.8 else places
+            for at, sent in self.random.sample(among, min(len(among), self.random.randint(1, 2))):
+                blocks[at].remove(sent)
+                if self.random.random() < 0.5:
+                    self.random.choice(blocks).append(sent)
+
+        branch = self.world.rebuilt(self._true_branch_of(victims[0]), edit)
+        branch.mine(self.random.randint(0, 3))
         self._show(kind, branch, victims)
 
     def _challenged_round(self, branch):
@@ -496,6 +540,8 @@ KINDS = {
         Liar.imitated_certificate,
         Liar.own_fault,
         Liar.hidden_change,
+        Liar.early_epoch,
+        Liar.rebuilt_history,
         Liar.false_challenge,
         Liar.false_sender,
         Liar.false_epoch,

@@ -4,17 +4,27 @@
 2. No round has two results, unless a fault was proved in it.
 3. No honest member is removed.
 4. `chain.final` has the newest round that the agent has read, and never gives a settled one up.
+5. No decision that a member has seen goes back: a vote, an owner, an epoch or a removal.
 
-Rounds that a site's people have given up are exempt.
+Rounds and decisions that a site's people have given up are exempt.
 """
 
 from collections import defaultdict
 
+from ledgerfed.store.final_rounds import certificates_among, decisions_among
 from support.faults.lying_world import HOST, NAMES
 
 
 class BrokenInvariantError(AssertionError):
     """The host has changed something."""
+
+
+def _decided(state):
+    """Return in words what has been decided for good, by a contract's state alone."""
+    decided = {f"vote {nonce} on the owner" for nonce in range(state.owner_nonce)}
+    decided |= {f"vote {nonce} on a change" for nonce in range(state.change_nonce)}
+    decided |= {f"epoch {epoch.number} with the committee {epoch.committee}" for epoch in state.epochs}
+    return decided | {f"the removal of {dispute.culprits}" for dispute in state.disputes}
 
 
 class Invariants:
@@ -23,6 +33,7 @@ class Invariants:
     def __init__(self):
         self._held = defaultdict(dict)  # by member and round: the certificate, and if its window has ended
         self._views = {}
+        self._decided = defaultdict(set)  # by member
         self._settled = {}  # by member: the newest settled certificate in its file
         self._results = defaultdict(dict)  # by round and member: the manifest that no dispute came before
 
@@ -39,9 +50,11 @@ class Invariants:
         """Return the number of the newest round that any member holds as certified."""
         return max((number for held in self._held.values() for number in held), default=0)
 
-    def give_up(self, index, certificates):
-        """Note that a member's people have given certificates up."""
-        for certificate in certificates:
+    def give_up(self, index, lacking):
+        """Note that a member's people have given certificates or decisions up."""
+        if decisions_among(lacking):
+            self._decided[index].clear()
+        for certificate in certificates_among(lacking):
             self._held[index].pop(certificate.round, None)
             self._results[certificate.round].pop(index, None)
         self._settled.pop(index, None)
@@ -80,6 +93,11 @@ class Invariants:
             if is_settled or before.transcript not in overturned:
                 raise BrokenInvariantError(f"round {number} has gone back in {where}")
             del held[number]
+
+        decided = _decided(state)
+        if lost := self._decided[index] - decided:
+            raise BrokenInvariantError(f"{min(lost)} has gone back in {where}")
+        self._decided[index] = decided
 
         contestable = state.contestable(state.block + 1)
         for certified in state.certified:

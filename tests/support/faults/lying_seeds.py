@@ -1,9 +1,10 @@
 """Plays seeds of a lying host in one process: `make test-faults ARGS="--in-one-process 200"`.
 
-1. For TURNS, the host tells lies of a few kinds (`lies`). Members restart, and export, at random.
+1. For TURNS, the host tells lies of a few kinds (`lies`). Members restart, export, and vote on the
+   owner, at random. In every second seed the host is the owner at first.
 2. The honest members move the chain to one of them, and must certify a further round without the host.
-3. One that was shown a certificate which the others lack may have to give it up (ADR 81); that is counted.
-   So is a change of committee that people must make again, because only a lost branch had it.
+3. People do what `status` prints, and that is counted: a member that alone was shown a certificate or a
+   decision gives it up (ADR 81); all make a lost change again, or confirm an epoch that gets no handovers.
 
 `lying_invariants` are checked after every step. An error that leaves a step would have ended a node.
 """
@@ -19,27 +20,32 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from random import Random
 
-from ledgerfed.store.final_rounds import write_final_rounds
+from ledgerfed.node.runtime.chain.lacking_rounds import lacking_in_words
+from ledgerfed.store.final_rounds import certificates_among, write_final_rounds
 from support.faults.lies import KINDS, Liar
 from support.faults.lying_invariants import BrokenInvariantError, Invariants
-from support.faults.lying_world import NAMES, WINDOWS, World, foundings_in
+from support.faults.lying_world import HOST, NAMES, World, foundings_in
 from support.harness.memory_files import MEMORY, has_room
 
 TURNS = 34
 """Of all members, before the move. Without lies, rounds are certified in the 10th and the 24th."""
 MOST_HONEST_TURNS = 16
 """The host begins to lie after up to so many."""
-TURNS_AFTER_MOVE = 150
+TURNS_AFTER_MOVE = 200
 KINDS_OF_A_SEED = 5
 """Few kinds, told repeatedly, reach deeper than all at once, which only stop the members."""
 LIE_CHANCE = 0.06
 """After each step."""
 LIE_CHANCE_AT_CERTIFICATE = 0.6
 """After a step in which a member has read a certificate first."""
+VOTE_CHANCE = 0.015
 RESTART_CHANCE = 0.01
 EXPORT_CHANCE = 0.02
 GIVEN_UP = "members that gave up a certificate which the others lack"
-HANDED_OVER = "Make the same change of members or rules again"
+DECISION_GIVEN_UP = "members that gave up a decision which could not be given back"
+CONFIRMED = "members that confirmed an epoch with --next"
+PATIENCE_TURNS = 12
+"""People act on what `status` has shown for so long."""
 
 
 @dataclass
@@ -55,7 +61,9 @@ def play_seed(seed, foundings, folder, outcome, *, believe=False):
     """Play a seed, and note in `outcome` what happens; raises if an invariant breaks or a node would end."""
     random, invariants = Random(seed), Invariants()
     kinds = random.sample(sorted(KINDS), KINDS_OF_A_SEED)
-    founding = foundings(5 if "hidden change" in kinds else 4)
+    if random.random() < 0.5:
+        kinds.append("rebuilt history")
+    founding = foundings(5 if {"hidden change", "early epoch"} & {*kinds} else 4, random.choice((None, HOST)))
     with World(founding, folder, believe=believe) as world:
         liar = Liar(world, random)
         outcome.lies, outcome.story = liar.told, liar.story
@@ -92,6 +100,8 @@ def _lie(world, liar, kinds, invariants, outcome):
             liar.begin(random.choice(("hidden certificate", random.choice(kinds))))
         elif random.random() < LIE_CHANCE:
             liar.begin(random.choice(kinds))
+        if random.random() < VOTE_CHANCE:
+            liar.decide()
         chosen = random.choice(world.honest)
         if random.random() < RESTART_CHANCE:
             outcome.events["restarts"] += 1
@@ -122,16 +132,24 @@ def go_on(world, voted_change, invariants, outcome):
         certified = () if member.service is None else member.view.certified
         return bool(certified) and certified[-1].block > moved_in
 
+    shown_for = Counter()  # by member: for how many turns `status` has shown that it is held up
     for _ in range(TURNS_AFTER_MOVE):
-        world.seen.clear()
         world.turn()
         if all(map(has_further_round, world.honest)):
             return
-        if any(HANDED_OVER in progress.detail for progress in world.seen):
-            _vote_again(world, branch, voted_change, outcome)
-        if branch.newest > moved_in + 2 * WINDOWS.challenge:  # by then no window is open again
-            for member in world.honest:
+        for member in world.honest:
+            stall = member.stall
+            shown_for[member] = shown_for[member] + 1 if stall or member.final.lacking else 0
+            if shown_for[member] < PATIENCE_TURNS:
+                continue
+            if stall is None:
                 _give_up_lacking(member, world.state(branch), invariants, outcome)
+            elif stall.missing:
+                outcome.events[CONFIRMED] += 1
+                outcome.story.append(f"{NAMES[member.index]} confirms epoch {stall.epoch}")
+                member.start_with_next()
+            else:
+                _vote_again(world, branch, voted_change, outcome)
     raise BrokenInvariantError("the honest members certify no further round after the move")
 
 
@@ -141,7 +159,7 @@ def _vote_again(world, branch, change, outcome):
     if state.next_epoch is None:
         outcome.events["changes that were made again, after handovers on a lost branch"] += 1
         outcome.story.append("the members vote for their change again")
-        assert world.propose_by_quorum(branch, change, state.committee[-3:])
+        assert world.propose_by_quorum(branch, change, state.active_validators[-3:])
 
 
 def _give_up_lacking(member, state, invariants, outcome):
@@ -150,7 +168,8 @@ def _give_up_lacking(member, state, invariants, outcome):
     if not final.lacking or final.may_give_up:
         return
     faulty_rounds = {dispute.event.round for dispute in state.disputes if dispute.fell is not None}
-    for certificate in final.lacking:
+    certificates = certificates_among(final.lacking)
+    for certificate in certificates:
         if certificate.contract != member.world.contract:
             raise BrokenInvariantError(f"{NAMES[member.index]} stops for a round that no member has signed")
         holders = invariants.holders(certificate) & {*config.committee} & {*state.committee}
@@ -158,8 +177,8 @@ def _give_up_lacking(member, state, invariants, outcome):
             raise BrokenInvariantError(
                 f"round {certificate.round} is passed over, although {len(holders)} honest validators have it"
             )
-    outcome.events[GIVEN_UP] += 1
-    outcome.story.append(f"{NAMES[member.index]} gives up {[lost.round for lost in final.lacking]}")
+    outcome.events[GIVEN_UP if certificates else DECISION_GIVEN_UP] += 1
+    outcome.story.append(f"{NAMES[member.index]} gives up {lacking_in_words(member.home, final.lacking)}")
     invariants.give_up(member.index, final.lacking)
     write_final_rounds(member.home, replace(final, may_give_up=True))
 

@@ -15,6 +15,7 @@ from ledgerfed.cli.evaluation.attacks.tables import attack_table, summary_table,
 from ledgerfed.cli.evaluation.attacks.trials import NOBODY, Part, do
 from ledgerfed.cli.jobs import jobs_for
 from ledgerfed.node.simulation.progress import progress_bar
+from ledgerfed.outputs import write_output
 
 FILES: Final = ("attacks.json", "attacks.csv")
 QUICK: Final = ("sign flip", "ALIE", "target shift", "copy", "colluding scorers, noise")
@@ -53,8 +54,8 @@ def computed(wanted: Sequence[pieces.Piece], directory: Path, workers: int, *, f
 def write(found: Record, directory: Path) -> dict[str, Any]:
     """Write FILES, and return the document of `--json`."""
     results, table = (directory / name for name in FILES)
-    results.write_text(json.dumps(found, separators=(",", ":")) + "\n", "utf-8")
-    table.write_text(as_csv(found), "utf-8", newline="")
+    write_output(results, (json.dumps(found, separators=(",", ":")) + "\n").encode(), private=False)
+    write_output(table, as_csv(found).encode(), private=False)
     return {**found, "results": str(results)}
 
 

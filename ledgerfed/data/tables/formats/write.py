@@ -23,8 +23,9 @@ from ledgerfed.data.tables.dates.time_formats import is_day
 from ledgerfed.data.tables.formats.dialect import PLAIN, Writing
 from ledgerfed.display.text import in_cell, is_formula, visible
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.files import disk_full, write_output
+from ledgerfed.files import disk_full
 from ledgerfed.limits import require_at_most
+from ledgerfed.outputs import write_output
 
 Columns = Mapping[str, Sequence[Any]]
 FOR_PEOPLE: Final = (".csv", ".xlsx")

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from pathlib import Path
 
+from ledgerfed.display.shell import shell_words
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.chain.forks import Entry
@@ -81,8 +82,10 @@ class Awaited:
 
     def _command(self, members: Iterable[int]) -> str:
         names = self._file.names
-        without = " ".join(f"--without {names[index]}" for index in sorted({*members, *self.left_out()}))
-        return f"ledgerfed chain move {names[self._index]} {without}"
+        words = ["ledgerfed", "chain", "move", names[self._index]]
+        for index in sorted({*members, *self.left_out()}):
+            words += ["--without", names[index]]
+        return shell_words(*words)
 
     def _names(self, members: Iterable[int]) -> str:
         return ", ".join(self._file.names[index] for index in sorted(members))

@@ -15,11 +15,12 @@ from shutil import disk_usage
 from typing import Any, Final
 
 from ledgerfed.display.remedies import in_study
+from ledgerfed.display.shell import shell_words
 from ledgerfed.display.wording import Wording, join
 from ledgerfed.errors import RESTORE, LedgerFedError
 from ledgerfed.membership.ballot_box import in_words, open_motions
 from ledgerfed.membership.consent import open_offers
-from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.membership.federation_file import ANNOUNCED, FOUNDED, read_federation_file
 from ledgerfed.membership.studies.policy import read_policy
 from ledgerfed.membership.studies.waiting import HOUR, Awaits, Wait
 from ledgerfed.node.runtime.chain.lacking_rounds import (
@@ -55,11 +56,11 @@ from ledgerfed.node.runtime.studies.overview import (
 )
 from ledgerfed.node.runtime.studies.running.lost_contract import is_contract_lost, remedy_for_lost_contract
 from ledgerfed.node.runtime.studies.running.start_failure import start_failure
-from ledgerfed.protocol.quorum import at_least, quorum
+from ledgerfed.protocol.quorum import at_least, sealing_quorum
 from ledgerfed.protocol.replay.words import Names, namer
 from ledgerfed.store.chain_place import read_host_wait
 from ledgerfed.store.drift_note import read_drift_note
-from ledgerfed.store.final_rounds import read_final_rounds
+from ledgerfed.store.final_rounds import certificates_among, read_final_rounds
 from ledgerfed.store.mail_state import read_state
 from ledgerfed.store.names import read_names
 from ledgerfed.store.port_note import read_port_note
@@ -95,7 +96,7 @@ TITLES: Final = {
     DISK_FULL: "The disk of this directory is full.",
     NODE_STOPPED: "This member's node does not run.",
     INVALID_BLOCK: "The chain's host has handed out an invalid block, so this member's node signs nothing.",
-    ROUNDS_LACKING: "The chain lacks rounds that this site has as certified, so its node signs nothing.",
+    ROUNDS_LACKING: "The chain lacks rounds or decisions that this site has seen, so its node signs nothing.",
     HOST_WAITS: "This member's node waits for the others' copies before it runs the chain.",
     CHAIN_AWAY: "The chain does not answer, or makes no blocks.",
     CERTIFICATE_EXPIRES: "The certificate of this node's port expires soon, has expired, or cannot be used.",
@@ -223,8 +224,8 @@ def _with_lost_blocks(home: Path, found: tuple[Concern, ...], *, at_home: bool) 
         what = invalid_block_in_words(home, final.invalid_block)
         cause = Concern(INVALID_BLOCK, what, remedy_for_invalid_block(home), stops=True)
     elif lacking := final.lacking:
-        rounds = tuple(sorted({certificate.round for certificate in lacking}))
-        what, remedy = lack_in_words(home, lacking), remedy_for_lack(home)
+        rounds = tuple(sorted({certificate.round for certificate in certificates_among(lacking)}))
+        what, remedy = lack_in_words(home, lacking), remedy_for_lack(home, lacking)
         cause = Concern(ROUNDS_LACKING, what, remedy, stops=True, rounds=rounds)
     else:
         return found
@@ -237,11 +238,11 @@ def _with_validators(home: Path, chain_away: Concern) -> Concern:
     if sight is None or not sight.validators or not (folder / FOUNDED).exists():
         return chain_away
     failing = failing_validators(sight, read_federation_file(folder / FOUNDED))
-    if quorum(sight.validators).is_met(sight.running):
+    if sealing_quorum(sight.validators).is_met(sight.running):
         failing.append("enough validators answer, so check that they reach each other (Besu: port 30303)")
     cause = "; ".join(failing)
     remedy = (
-        "The chain needs more than two thirds of its validators, linked to each other. Start those that are "
+        "The chain needs two thirds of its validators, linked to each other. Start those that are "
         "missing, and their members' nodes; rounds then go on by themselves. QBFT's timeout doubles while it "
         "waits, so restart all validators if no block comes soon after that."
     )
@@ -490,6 +491,9 @@ def _of_contract(
     of_drift = (_for_reader(concern, at_home) for concern in _of_drift(home))
     found = (*terms, *of_federation, *unread, *of_drift)
     if node is not None and node.runs:
+        if stall := node.note.get("stall"):  # the announced epoch, and aborted rounds, follow from it
+            others = (one for one in found if one.kind not in (CHANGE_WAITS, ROUNDS_ABORT, TOO_FEW_UPDATES))
+            found = (_for_reader(_of_stall(home, stall), at_home), *others)
         roster = None if node.standing is None else node.standing.roster
         is_told = any(one.stops for one in terms) or (roster is not None and bool(roster.halted_by))
         is_told |= node.standing is not None and node.standing.finish is not None
@@ -497,6 +501,23 @@ def _of_contract(
     if is_bare(home) or _refusal(home):
         return tuple(one for one in found if one.kind not in _OF_ROUNDS)
     return found
+
+
+def _of_stall(home: Path, stall: Mapping[str, Any]) -> Concern:
+    """Return that handovers keep the node from signing, as it has noted down a `witnesses.Stall`."""
+    what = f"This node {stall['words']}."
+    if not stall["missing"]:
+        remedy = "Make the same change of members or rules again; rounds go on in that epoch."
+        return Concern(RULES_MISSING, what, remedy, stops=True)
+    announced = home.absolute() / ANNOUNCED
+    command = shell_words("ledgerfed", "up", "--dir", consortium_home(home).absolute(), "--next", announced)
+    remedy = (
+        "Start the nodes of the validators that are away. If the handovers can never come, compare the "
+        f"members and rules in {announced} with the other members' files. If all agree, each member stops "
+        f"its node, and starts it once with `{command}`."
+    )
+    plain = "Tell your IT. If the handovers can never come, all sites' IT confirm the change together."
+    return Concern(RULES_MISSING, what, Wording(remedy, plain, is_for_it=True), stops=True)
 
 
 def _refusal(home: Path) -> str:
@@ -619,6 +640,8 @@ def _chain_away(seen: ChainSight, now: float) -> Concern:
     else:
         what = f"The chain has made no block after {seen.block} for {span(now - seen.moved)}"
     remedy = "Start the node or the validators that run it; rounds then go on by themselves."
+    if seen.looked is None:
+        remedy += " If it runs, ask the others whether this member was removed: it then has no access."
     return Concern(CHAIN_AWAY, what if what.endswith((".", "?")) else f"{what}.", remedy, stops=True)
 
 

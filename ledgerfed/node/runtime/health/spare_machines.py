@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 from ledgerfed.membership.federation_file import FederationFile, name_of
 from ledgerfed.node.runtime.health.standing import LedgerSummary
-from ledgerfed.protocol.quorum import FEWEST_TOLERANT, at_least, quorum
+from ledgerfed.protocol.quorum import FEWEST_TOLERANT, at_least, sealing_quorum
 from ledgerfed.store.validator_sight import Health, ValidatorSight
 
 
@@ -45,7 +45,7 @@ def spare_machines(
     sight: ValidatorSight, file: FederationFile, standing: LedgerSummary | None, away: Collection[int]
 ) -> SpareMachines:
     """Return how many machines may fail; `away` are the members that the node does not hear."""
-    chain, running = quorum(sight.validators), sight.running
+    chain, running = sealing_quorum(sight.validators), sight.running
     spare = chain.spare(running)
     missing = failing_validators(sight, file)
     if len(sight.validators) < FEWEST_TOLERANT:

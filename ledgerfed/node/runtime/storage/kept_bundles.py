@@ -23,8 +23,9 @@ from typing import Final
 
 from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import VerificationError
-from ledgerfed.files import replace_file, write_whole
+from ledgerfed.files import replace_file
 from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.outputs import Kept, write_output
 from ledgerfed.store.study_folders import is_study, study_folders, study_name
 
 FOLDER: Final = "bundles"
@@ -111,10 +112,10 @@ def export_copy(bundle: Path, sha256: bytes, output: Path) -> Path | None:
         if digest.digest() != sha256:
             raise VerificationError(f"{bundle} is damaged; write a new report with `ledgerfed audit report`")
 
-    write_whole(output, read_checked(), private=True)
+    write_output(output, read_checked(), kind=Kept.BUNDLE)
     if not _stamp_of(bundle).exists():
         return None
-    write_whole(_stamp_of(output), _stamp_of(bundle).read_bytes())
+    write_output(_stamp_of(output), _stamp_of(bundle).read_bytes(), private=False)
     return _stamp_of(output)
 
 

@@ -19,7 +19,7 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.node.runtime.chain.devnet import own_chain
 from ledgerfed.node.runtime.chain.differences import ChainDiffersError
 from ledgerfed.node.runtime.chain.embedded import is_current, is_host, known_place
-from ledgerfed.node.runtime.chain.lacking_rounds import rounds_in_words
+from ledgerfed.node.runtime.chain.lacking_rounds import lacking_in_words
 from ledgerfed.node.runtime.chain.round_check import lacking_at
 from ledgerfed.node.runtime.chain.stopped import stopped_chain
 from ledgerfed.node.runtime.storage.directory import founded, require_founded
@@ -68,6 +68,37 @@ def chain_of(directory: Path, rpc: str | None, *, or_copy: bool = False) -> Iter
                     raise
                 url = stack.enter_context(_own_copy(home, copy_home, file, place, None))
         yield url
+
+
+@contextmanager
+def chain_to_sign_on(directory: Path, rpc: str | None) -> Iterator[JsonRpc]:
+    """Yield the connection of a command that signs; `rpc` is as in `chain_of`.
+
+    A member of an embedded chain reads only its own copy, and sends through the host. Nothing is signed while
+    the host's chain differs from that copy.
+    """
+    home = consortium_home(directory)
+    file = require_founded(home)
+    place = known_place(home, file)
+    if place is None or is_host(home, place):
+        with chain_of(directory, rpc) as url:
+            yield JsonRpc(url)
+        return
+    from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
+    from ledgerfed.node.runtime.chain.full_node import FullNode
+
+    url = rpc or _present_host(home, place)
+    with closing(ExecutedCopy(upgrade_raw_copy(home, file), file.federation.chain_id)) as copy:
+        try:
+            _catch_up(copy, url)
+        except ChainDiffersError as error:
+            raise ChainUnreachableError(
+                f"the chain {error.difference}, so nothing was signed; `ledgerfed status` has the way out "
+                "while the node runs"
+            ) from error
+        if lacking := lacking_at(copy, home):
+            raise _lacks(home, lacking)
+        yield FullNode(url, copy)
 
 
 @contextmanager
@@ -160,7 +191,7 @@ def _away(directory: Path, known: str | None, place: ChainPlace | None) -> Chain
 
 def _lacks(home: Path, lacking: Collection[Certificate]) -> ChainUnreachableError:
     return ChainUnreachableError(
-        f"the chain lacks {rounds_in_words(home, lacking)}, which this site has as certified; "
+        f"the chain lacks {lacking_in_words(home, lacking)}, which this site has as certified; "
         "`ledgerfed status` has the way out while the node runs"
     )
 

@@ -11,7 +11,7 @@ import numpy as np
 from ledgerfed.consensus.aggregation.sharded import model_values
 from ledgerfed.data.safetensors import header, stored
 from ledgerfed.errors import StoreError
-from ledgerfed.files import write_whole
+from ledgerfed.outputs import write_output
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.network.basis import VARIANCE, NetworkBasis
@@ -86,7 +86,7 @@ def write_arrays(path: Path, arrays: Mapping[str, Array], *, private: bool = Fal
 
 def _write(path: Path, pieces: Iterator[bytes], *, private: bool = False) -> None:
     try:
-        write_whole(Path(path), pieces, private=private)
+        write_output(Path(path), pieces, private=private)
     except StoreError:
         raise
     except OSError as error:

@@ -13,6 +13,7 @@ from ledgerfed.errors import (
     StoreError,
 )
 from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.ledger.keys import LocalSigner
 from ledgerfed.node.rounds.history import History
 from ledgerfed.node.runtime.chain import move
 from ledgerfed.node.runtime.chain.executed_copy import ExecutedCopy
@@ -32,6 +33,7 @@ from ledgerfed.store.final_rounds import FILE, read_final_rounds
 from ledgerfed.store.site_record import entries
 
 pytestmark = [pytest.mark.integration, pytest.mark.threat("C9")]
+SIGNER = LocalSigner(bytes(31) + b"\1")
 
 
 class Member:
@@ -54,7 +56,7 @@ class Member:
     def acts(self):
         """Return whether the node takes part, once it has compared the chain where it must."""
         for _ in range(2):
-            if self.guard.is_in_doubt and not self.guard.admits_host(self.follower):
+            if self.guard.is_in_doubt and not self.guard.admits_host(self.follower, SIGNER):
                 return False
             try:
                 self.follower.follow()
@@ -183,7 +185,7 @@ def test_bytes_that_are_no_block_leave_the_copy_as_it_is(host, south, monkeypatc
     monkeypatch.setattr(host.rpc, "batch", lambda calls: [nonsense] * len(calls))
     host.server.chain.mine(1)
     with suppress(ChainAwayError):
-        assert not south.guard.admits_host(south.follower)
+        assert not south.guard.admits_host(south.follower, SIGNER)
     assert south.guard.is_in_doubt
     assert south.copy() == host.branches["true"].blocks
 

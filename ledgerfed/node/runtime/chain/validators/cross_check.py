@@ -21,7 +21,10 @@ from ledgerfed.transport.tunnel.address import is_tunnelled
 CHECKED: Final = frozenset({"eth_getLogs", "eth_getTransactionByBlockHashAndIndex"})
 PAUSES: Final = (0.0, 0.3, 0.7, 1.0)
 """Before each round of asking: the others may get a block a moment later."""
-_COMPARED: Final = ("hash", "input", "address", "topics", "data", "blockHash", "transactionHash")
+_COMPARED: Final = (
+    *("hash", "number", "parentHash", "input", "address", "topics", "data"),
+    *("blockHash", "blockNumber", "transactionHash", "transactionIndex", "logIndex"),
+)
 """Of blocks, transactions and logs; clients differ in the other keys."""
 Calls = Sequence[tuple[str, Sequence[object]]]
 

@@ -30,7 +30,7 @@ from ledgerfed.errors import (
     VerificationError,
     WaitTimeoutError,
 )
-from ledgerfed.files import require_spared, write_whole
+from ledgerfed.files import require_spared
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import Stage, StudyRecord
@@ -44,6 +44,7 @@ from ledgerfed.node.runtime.studies.ending.final_bundle import FINAL, FinalBundl
 from ledgerfed.node.runtime.studies.overview import summary_named
 from ledgerfed.node.runtime.studies.proposals.answering import answer_study
 from ledgerfed.node.runtime.studies.running.lost_contract import is_contract_lost
+from ledgerfed.outputs import Kept, require_replaceable, write_output
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.store.study_folders import study_folders, study_held
@@ -237,9 +238,14 @@ def _with_bundle(closing: Closing, folder: Path, output: Path | None, rpc: str |
     if not final.passed:
         raise VerificationError(f"{final.words(path)}; it is kept, and nothing is erased or copied")
     if output is not None:
+        from ledgerfed.audit.bundle import open_archive
+        from ledgerfed.audit.older_bundle import require_nothing_lost
+
+        if output.exists():
+            require_nothing_lost(output, open_archive(path).history())
         try:
             with path.open("rb") as file:
-                write_whole(output, iter(partial(file.read, _PIECE), b""), private=True)
+                write_output(output, iter(partial(file.read, _PIECE), b""), kind=Kept.BUNDLE)
         except OSError as error:
             raise StoreError(f"{output} cannot be written: {error.strerror}; nothing is erased") from error
     return replace(closing, bundle=output or path, final=final)
@@ -250,6 +256,7 @@ def require_output_fit(output: Path, home: Path) -> None:
     if output.is_dir() or not output.parent.is_dir():
         raise InvalidValueError(f"-o names a file in a folder that exists, such as final.zip; got {output}")
     require_spared([*node_inputs(home), home / FINAL], [output])
+    require_replaceable(output, kind=Kept.BUNDLE)
 
 
 @contextmanager

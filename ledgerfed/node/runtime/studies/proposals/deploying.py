@@ -53,6 +53,7 @@ def deploy_study(
         kept=record.folder / KEPT,
         store=running.store.outbox,
         pause=pause,
+        what="the study's deployment",
     )
     start = Start(
         proposal=record.proposal.hash(),

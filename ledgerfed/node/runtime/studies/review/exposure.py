@@ -27,6 +27,7 @@ from itertools import product
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.display.shell import shell_words
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
 from ledgerfed.membership.studies.book import StudyBook
@@ -68,12 +69,13 @@ class Exposure:
     may_answer: bool = True
 
     def __str__(self) -> str:
-        own_way = f"{self.site} can allow that with --expose {self.site} in its answer; else"
+        expose = shell_words("--expose", self.site)
+        own_way = f"{self.site} can allow that with {expose} in its answer; else"
         if not self.may_answer:
             own_way = f"{self.site} has no part in it and can sign nothing, so"
         return (
             f"its difference from {self.earlier!r} would show the figures of {self.site}. {own_way} each of "
-            f"{', '.join(self.awaited)} must run `ledgerfed study approve {self.study} --expose {self.site}`"
+            f"{', '.join(self.awaited)} must run `ledgerfed study approve {self.study} {expose}`"
         )
 
 

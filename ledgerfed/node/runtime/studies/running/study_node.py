@@ -343,7 +343,8 @@ class StudyNode:
         consortium, folder, record = self._shared.consortium, self._folder, self._record()
         lane, file = self._open_lane(), read_federation_file(folder / FOUNDED)
         setup = replace(consortium.setup, path=folder / FOUNDED, file=file, site=None)
-        run = Run(rounds=0 if self._has_closed else None, poll=consortium.run.poll)
+        rounds = 0 if self._has_closed else None
+        run = Run(rounds=rounds, poll=consortium.run.poll, following=consortium.run.following)
         ledger = ledger_of(setup, run, self._control, consortium.store.outbox, self._shared.rpc)
         if self._me not in present_members(ledger, file):
             raise NoMemberError(f"this member is out of {record.name!r}")

@@ -23,8 +23,10 @@ from ledgerfed.data.modalities.table_encoders.columns import (
 from ledgerfed.data.tables.values.labels import listed
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.payload import MAX_WIDTH
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.tasks.risk.model.cases.data import RiskData
+from ledgerfed.tasks.risk.model.cases.units import FEWEST_VALUES
 from ledgerfed.tasks.risk.model.data_checks.role_checks import LogError, RoleChecks
 
 ATTRIBUTES: Final = "attributes"
@@ -93,7 +95,10 @@ def split_off_attributes(data: RiskData, name: str | None, roles: Roles) -> Risk
     """
     if name is None or name in data.modalities:
         return data
-    table = open_patients("outcomes", data.outcomes, roles).for_training()
+    table = open_patients("outcomes", data.outcomes, roles)
+    if not roles.predictors:
+        _require_not_too_wide(table.attributes())
+    table = table.for_training()
     if not data.modalities:
         table = table.with_ids_by_member()
     elif not table.has_ids or table.source.find(roles.id_col) is None:
@@ -117,6 +122,19 @@ def split_off_attributes(data: RiskData, name: str | None, roles: Roles) -> Risk
         has_ids=table.has_ids,
         checks=RoleChecks.of(table, data.recoded),
     )
+
+
+def _require_not_too_wide(attributes: Source) -> None:
+    """Refuse more measured columns than a model can have, before the checks that take long for each."""
+    numbers = attributes.frame.select_dtypes("number")
+    if len(numbers.columns) <= MAX_WIDTH:
+        return
+    measured = int((numbers.nunique() >= FEWEST_VALUES).sum())
+    if measured > MAX_WIDTH:
+        raise InvalidValueError(
+            f"{attributes.origin} has {measured:,} columns of numbers that vary, and a risk model has at "
+            f"most {MAX_WIDTH:,} coefficients; choose some with --predictors, or `variables`"
+        )
 
 
 def roles_of(data: RiskData, outcome: str, horizon: object, member_col: str | None = None) -> Roles:
