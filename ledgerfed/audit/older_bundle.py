@@ -11,11 +11,10 @@ import zipfile
 import zlib
 from pathlib import Path
 
-from ledgerfed.audit.bundle import CHAIN, MANIFEST
+from ledgerfed.audit.bundle import CHAIN
 from ledgerfed.audit.history import FederationHistory
-from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.errors import ConfigurationError
 from ledgerfed.outputs import Kept, kind_of_file, require_replaceable
-from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.replay.events import Certified
 
@@ -31,22 +30,15 @@ def require_nothing_lost(older: Path, history: FederationHistory) -> None:
         raise ConfigurationError(f"{older} exists, and is no audit bundle; {_REMEDY}")
     try:
         with zipfile.ZipFile(older) as archive:
-            federation = Federation.from_document(json.loads(archive.read(MANIFEST))["federation"])
-            events = json.loads(archive.read(CHAIN))["events"]
+            document = json.loads(archive.read(CHAIN))
+        federation = {key: document[key] for key in ("chain_id", "contract")}
+        events = document["events"]
         rounds = {event["transcript"]: event["round"] for event in events if event["name"] == "Certified"}
-    except (
-        zipfile.BadZipFile,
-        zlib.error,
-        InvalidValueError,
-        ValueError,
-        KeyError,
-        TypeError,
-        RuntimeError,
-    ) as error:
+    except (zipfile.BadZipFile, zlib.error, ValueError, KeyError, TypeError, RuntimeError) as error:
         raise ConfigurationError(f"{older} is no bundle that this version can read; {_REMEDY}") from error
-    if federation != history.federation:
+    if federation != history.federation.document():
         raise ConfigurationError(
-            f"{older} is the bundle of another study or federation, {to_hex(federation.contract)}; {_REMEDY}"
+            f"{older} is the bundle of another study or federation, {document['contract']!s:.42}; {_REMEDY}"
         )
     certified = {to_hex(event.transcript) for event in history.events if isinstance(event, Certified)}
     if lost := [number for transcript, number in rounds.items() if transcript not in certified]:

@@ -1,4 +1,4 @@
-"""A patch for a host's node: it asks no member, and makes its chain longer than all their copies."""
+"""Patches for real nodes. A rewriting host asks no member, and makes its chain the longest."""
 
 MORE_BLOCKS = 2000
 
@@ -16,3 +16,10 @@ def rewrite_the_chain() -> None:
     DevnetServer.start = start_longer
     recovery.bring_back = lambda *_, **__: None
     appeals.Appeals.hear = lambda *_: None
+
+
+def give_no_handover() -> None:
+    """A patch for any node: it acts as a validator that has handed over on a branch that is lost."""
+    from ledgerfed.node.rounds.finality import Refusal, SignedBranch
+
+    SignedBranch.hand_over = SignedBranch.refusal = lambda *_: Refusal.OTHER_COMMITTEE

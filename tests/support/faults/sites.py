@@ -218,7 +218,7 @@ class Consortium:
         """Return the site that a fault names; after a move, host and founder have swapped numbers."""
         return {self.host.number: self.founder, HOST: self.host}.get(number, self.sites[number])
 
-    def found(self) -> None:
+    def found(self, *, keep_owner: bool = False) -> None:
         """Found the consortium, and return when all nodes run."""
         address = f"{LOOPBACK}:{self.host.port}"
         self.host.run("init", "--consortium", "--name", "faults", "--members", SITES, "--address", address)
@@ -227,7 +227,8 @@ class Consortium:
             certificate, key = self.issue_certificate()
             own_keys += f'\ncertificate = "{certificate}"\ncertificate_key = "{key}"'
         settings = self.host.folder / "federation.toml"
-        settings.write_text(re.sub("(?m)^member = .*", own_keys, settings.read_text()))
+        text = re.sub("(?m)^member = .*", own_keys, settings.read_text())
+        settings.write_text(text.replace("keep_owner = false", "keep_owner = true") if keep_owner else text)
         self.host.start()
         self.host.wait("partners")
 
