@@ -31,7 +31,7 @@ groups:
       - alert: RoundsLacking
         expr: ledgerfed_rounds_lacking == 1
         annotations:
-          summary: The chain lacks rounds that this site has as certified. `ledgerfed status` names them, and the way out.
+          summary: The chain lacks rounds or decisions that this site has seen. `ledgerfed status` names them, and the way out.
       - alert: RulesMissing
         expr: ledgerfed_rules_missing == 1
         annotations:
