@@ -7,8 +7,6 @@ import tomllib
 from pathlib import Path
 
 import pytest
-import rlp
-from eth_account import Account
 from support.harness.node_processes import called
 
 from ledgerfed.membership.besu_settings import CONFIG_TEXT
@@ -110,16 +108,10 @@ def test_a_database_that_an_edited_compose_file_keeps_elsewhere_keeps_its_format
     assert _files(running)["config.toml"] == CONFIG_0_4_0
 
 
-def test_the_genesis_has_the_contract_of_eip_4788(tmp_path):
-    """The EIP's deploying transaction has no known key: only its exact code leads to the address."""
+def test_the_code_that_cancun_calls_in_each_block_writes_nothing(tmp_path):
     _init(tmp_path)
     ((address, account),) = json.loads(_files(tmp_path)["genesis.json"])["alloc"].items()
-    creation = bytes.fromhex("60618060095f395ff3" + account["code"][2:])
-    sender = Account.recover_transaction(
-        rlp.encode([0, 10**12, 250_000, b"", 0, creation, 27, 0x539, 0x1B9B6EB1F0])
-    )
-    assert keccak(rlp.encode([bytes.fromhex(sender[2:]), 0]))[12:].hex() == address[2:].lower()
-    assert address == "0x000F3df6D732807Ef1319fB7B8bB8522d0Beac02"
+    assert (address, account["code"]) == ("0x000F3df6D732807Ef1319fB7B8bB8522d0Beac02", "0x00")  # STOP
 
 
 @pytest.mark.parametrize("has_started", [True, False])

@@ -56,7 +56,10 @@ def test_calls_are_mined_behind_a_gap_that_the_pool_does_not_show(chain):
             nonces = {waiting.nonce for waiting in chain.waiting}  # only gaps among these count
             return {"result": hex(min(nonce + 1 for nonce in nonces if nonce + 1 not in nonces))}
         if method == "eth_sendRawTransaction":
-            return {"result": to_hex(chain.submit(data(params[0])))}
+            (outcome,) = chain.submit_each([data(params[0])])
+            if isinstance(outcome, bytes):
+                return {"result": to_hex(outcome)}
+            return {"error": {"code": -32000, "message": str(outcome)}}
         return None
 
     def is_mined(number):

@@ -139,3 +139,16 @@ def test_the_founder_may_set_the_time_of_a_phase(tmp_path: Path) -> None:
     path.write_text(path.read_text().replace("window_seconds = 600", "window_seconds = 5"))
     with pytest.raises(ConfigurationError, match=r"window_seconds.*10.*3600.*5"):
         read_founder(path)
+
+
+def test_a_founder_keeps_an_owner_only_by_a_line_above_its_own_settings(tmp_path: Path) -> None:
+    path = tmp_path / "federation.toml"
+    write_founder(path, replace(FOUNDER, keep_owner=True))
+    assert read_founder(path).keep_owner
+    text = path.read_text()
+    path.write_text(text.replace("keep_owner = true", 'keep_owner = "no"'))
+    with pytest.raises(ConfigurationError, match="keep_owner is true or false"):
+        read_founder(path)
+    path.write_text(text.replace("keep_owner", "# keep_owner") + "keep_owner = true\n")
+    with pytest.raises(ConfigurationError, match=r"move it above \[own\]"):
+        read_founder(path)

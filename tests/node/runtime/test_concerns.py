@@ -172,3 +172,23 @@ def test_a_fit_without_a_spare_member_names_who_is_awaited_and_the_way_out() -> 
     assert "needs 3 of its 3 members in each sum" in found
     assert "UTC: isle." in found
     assert "`ledgerfed config propose`" in found
+
+
+@pytest.mark.parametrize(("seats", "advice"), [(3, "Keep it for now"), (4, "the members need no owner")])
+def test_status_says_when_the_committee_has_grown_enough_to_end_the_ownership(
+    seats: int, advice: str
+) -> None:
+    standing = replace(STANDING, committee=tuple(range(seats)))
+    found = weak_points(replace(SOUND, standing=standing, owner="north"), NAME)
+    assert advice in next(point.remedy for point in found if point.kind == "owner")
+
+
+def test_a_members_name_is_one_word_of_a_suggested_command() -> None:
+    (point,) = weak_points(replace(SOUND, chain_host="north; echo X"), NAME)
+    assert "`ledgerfed remove 'north; echo X'`" in point.remedy
+
+
+def test_a_node_that_has_never_reached_the_chain_asks_whether_its_member_was_removed() -> None:
+    refused = ChainSight(looked=None, block=None, moved=0.0, patience=30.0, error="refused", is_away=True)
+    (away,) = concerns(None, refused, None, [], NAME, 100.0)
+    assert "whether this member was removed" in away.remedy

@@ -228,7 +228,7 @@ class Consortium:
             own_keys += f'\ncertificate = "{certificate}"\ncertificate_key = "{key}"'
         settings = self.host.folder / "federation.toml"
         text = re.sub("(?m)^member = .*", own_keys, settings.read_text())
-        settings.write_text(text.replace("keep_owner = false", "keep_owner = true") if keep_owner else text)
+        settings.write_text(f"keep_owner = true\n{text}" if keep_owner else text)
         self.host.start()
         self.host.wait("partners")
 
