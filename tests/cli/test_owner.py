@@ -44,7 +44,7 @@ def _ledger(members: Federation) -> LedgerGateway:
 
 @pytest.mark.slow
 def test_ownership_changes_hands_in_two_steps(members: Federation) -> None:
-    members.found()
+    members.found(keep_owner=True)
     first, second = ("0x" + own_signer(members.home(index)).address.hex() for index in (0, 1))
 
     def call(*arguments: str, index: int) -> Ended:
@@ -63,7 +63,7 @@ def test_ownership_changes_hands_in_two_steps(members: Federation) -> None:
 
 @pytest.mark.slow
 def test_nobody_changes_a_federation_that_was_founded_closed(members: Federation) -> None:
-    members.found(closed=True)
+    members.found(closed=True, keep_owner=True)
     assert not any(_ledger(members).owner())
     place = ("--dir", str(members.home(0)), "--rpc", members.url)
     refused = called("remove", "low", *place)
@@ -77,7 +77,7 @@ def test_nobody_changes_a_federation_that_was_founded_closed(members: Federation
 def test_an_epoch_that_cannot_be_is_refused_before_anything_is_sent(
     members: Federation, tmp_path: Path
 ) -> None:
-    members.found()
+    members.found(keep_owner=True)
     document = json.loads(members.file.read_text())
     following = tmp_path / "next.json"
 
@@ -104,7 +104,7 @@ def test_an_epoch_that_cannot_be_is_refused_before_anything_is_sent(
 @pytest.mark.slow
 def test_a_member_gets_a_new_key_between_rounds(members: Federation, tmp_path: Path) -> None:
     """It starts with the new key in a new directory; the others know of it by the file for the next epoch."""
-    members.found()
+    members.found(keep_owner=True)
     new = tmp_path / "new"
     document = json.loads(members.file.read_text())
     document["members"][3] |= called("key", "show", "--dir", str(new), "--json").document
@@ -129,7 +129,7 @@ def test_a_member_gets_a_new_key_between_rounds(members: Federation, tmp_path: P
 
 @pytest.mark.slow
 def test_a_partner_joins_after_the_founding_and_leaves_again(members: Federation, tmp_path: Path) -> None:
-    members.found()
+    members.found(keep_owner=True)
     (members.home(0) / JOINED).unlink()  # it is the founder's again
     decided = ("--file", str(members.decisions))
     members.start(0, *decided, "--rpc", members.url)

@@ -11,7 +11,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(900
 def test_a_quorum_admits_a_holder_and_the_sums_go_on(tmp_path):
     founders = MEMBERS[:4]
     with consortium(tmp_path) as members:
-        members.found(founders, ("--privacy", "secure-sum"))
+        members.found(founders, ("--privacy", "secure-sum"), keep_owner=True)
         members.invite(FOUNDER, NEWCOMER, listens=True)
         members.command(FOUNDER, "approve", NEWCOMER, "--yes")
         members.nodes[FOUNDER].expect(lambda line: line["event"] == "motion")

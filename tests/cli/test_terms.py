@@ -27,7 +27,7 @@ def found_with_min_series(members, names, least):
         return start(name)
 
     with patch.object(members, "start", edited), patch.object(members, "certified"):
-        members.found(names)
+        members.found(names, keep_owner=True)
     for node in members.nodes.values():
         node.expect(lambda line: line["event"] == "no update")
 

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from end_to_end.test_networks_on_nodes import done, nodes, verified  # noqa: F401
+from support.federations.founding_settings import let_founder_own
 from support.network.flower_apps import calls, flower_python, write_app
 
 import ledgerfed as lf
@@ -28,6 +29,7 @@ def test_an_app_keeps_its_state_and_its_schedule_over_a_restart_and_a_late_join(
     assert "rule = median as you chose, in place of the app's mean" in said
     assert not calls(app, "central")
 
+    let_founder_own()
     nodes.found({"south": client(1, 3), "east": client(2, 3), "west": client(3, 5)})
     nodes.hear("west", "note", "has rounds = 5, but 3 is in force")
     for name in nodes:

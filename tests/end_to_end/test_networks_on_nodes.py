@@ -134,10 +134,12 @@ def test_rounds_go_on_through_a_hang_a_kill_a_newcomer_and_new_rules(nodes: Node
     nodes.join("late", tiny(4))
     assert "reconstructed" in nodes.hear("late", "privacy")["detail"]
     nodes.hear("late", "asked")
-    done("approve late --yes")
+    for voter in ("ledgerfed-node", "south", "east"):
+        done(f"approve late --yes --dir {voter}")
     nodes.hear("late", "round", "^5 members trained together")
 
-    done("config propose --rule median --top-k 1 --bits 16")
+    for voter in ("ledgerfed-node", *PARTNERS):
+        done(f"config propose --rule median --top-k 1 --bits 16 --dir {voter}")
     nodes.hear("late", "round", "trained together", anew=True)
     while open_network("late").manifests()[-1].aggregation.rule != "median":
         nodes.hear("late", "round", "trained together", anew=True)

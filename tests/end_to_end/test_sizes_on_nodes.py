@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from end_to_end.test_networks_on_nodes import Nodes, done, nodes, refusal, settle, tiny  # noqa: F401
 from support.federations.consortium import running
+from support.federations.founding_settings import let_founder_own
 from support.histories.second_verifier import refusal as second_refusal
 
 from ledgerfed.node.runtime.storage.directory import require_founded
@@ -28,6 +29,7 @@ def require_replayed() -> None:
 def test_sizes_bound_founders_and_newcomers_and_a_quorum_exempts(nodes: Nodes) -> None:
     done(f"init {tiny(0, 'Counting')} --option rows=600 --size 480 --privacy open")
     settle(member="north")
+    let_founder_own()
     nodes.found({"south": tiny(1, "Counting"), "east": tiny(2, "Counting"), "west": tiny(3)})
     nodes.hear("south", "size", "^you state the size 60,")
     nodes.hear("west", "note", "will stand for your size.*--size N")

@@ -25,7 +25,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(900
 @pytest.fixture
 def members(tmp_path: Path) -> Iterator[Federation]:
     with running_anvil("--block-time", "1") as url, federation(url, tmp_path, NAMES[:5]) as members:
-        members.found(block_seconds=0.6)
+        members.found(block_seconds=0.6, keep_owner=True)
         for index in range(5):
             members.start(index)
         yield members

@@ -296,7 +296,8 @@ def test_nodes_halt_without_a_member_that_has_not_agreed(nodes):
     assert not Path("next.json").exists()
     assert Path("north", FOUNDED).read_bytes() == founded
 
-    assert "without hill the plan halts for good" in done("remove hill --halt --dir north")
+    for name in FOUR:
+        assert "without hill the plan halts for good" in done(f"remove hill --halt --dir {name}")
     halted = concern("east", "The plan is halted: hill left without having agreed to a restart.")
     assert status("east")["concerns"] == [halted]
     hear(nodes["east"], "no update", "the plan is halted: hill left")

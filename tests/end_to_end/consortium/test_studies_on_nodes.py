@@ -175,7 +175,8 @@ def test_the_chain_stays_awake_for_a_study_without_its_host(nodes):
 
 
 def test_a_member_removed_from_the_consortium_is_removed_from_its_studies(nodes):
-    nodes.done("north", "remove", "west", "-o", nodes.root / "next.json")
+    for name in ALL[:3]:
+        nodes.done(name, "remove", "west")
     await_members(nodes, "deaths", ALL[:3])
     until(lambda: "west" not in founded(nodes.home("south")).places, seconds=studies.SECONDS)
     assert studies.condition(nodes, "south", "line").state == "finished"

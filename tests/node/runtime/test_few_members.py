@@ -110,7 +110,7 @@ def test_three_members_forecast_and_go_on_as_two(tmp_path):
 
 def test_four_members_take_rules_7_as_three_and_keep_them_as_four(tmp_path):
     with consortium(tmp_path) as members:
-        members.found(MEMBERS[:4])
+        members.found(MEMBERS[:4], keep_owner=True)
         members.command(FOUNDER, "remove", "west")
         members.nodes.pop("west").kill()
         members.await_members(MEMBERS[:3])

@@ -24,6 +24,7 @@ import requests
 
 from support.faults import machine
 from support.faults.schedule import HOST, SITES
+from support.federations.founding_settings import let_founder_own
 from support.harness.command_line import Ended
 from support.harness.ports import reserved_port
 from support.harness.preloaded import PROGRAM, Copy, Preloaded, adopt_orphans
@@ -227,8 +228,9 @@ class Consortium:
             certificate, key = self.issue_certificate()
             own_keys += f'\ncertificate = "{certificate}"\ncertificate_key = "{key}"'
         settings = self.host.folder / "federation.toml"
-        text = re.sub("(?m)^member = .*", own_keys, settings.read_text())
-        settings.write_text(f"keep_owner = true\n{text}" if keep_owner else text)
+        settings.write_text(re.sub("(?m)^member = .*", own_keys, settings.read_text()))
+        if keep_owner:
+            let_founder_own(settings)
         self.host.start()
         self.host.wait("partners")
 

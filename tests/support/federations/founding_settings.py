@@ -1,5 +1,7 @@
 """What the founders of a federation of clinics decide."""
 
+from pathlib import Path
+
 from ledgerfed.tasks.forecast.settings import Decisions
 
 DECISIONS = Decisions(
@@ -15,3 +17,8 @@ DECISIONS = Decisions(
     every=86_400,
     members=4,
 )
+
+
+def let_founder_own(file="federation.toml"):
+    """Add the line with which a founder stays the owner among four or more."""
+    Path(file).write_text(f"keep_owner = true\n{Path(file).read_text()}")

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from support.federations.founding_settings import let_founder_own
 from support.harness.command_line import PROGRAM, Ended
 from support.harness.node_processes import Running, called, write_tables
 from support.harness.ports import reserved_port
@@ -42,7 +43,13 @@ class Consortium:
         self._days = 120
         write_tables(place, (*MEMBERS, NEWCOMER), self._days)
 
-    def found(self, names: Sequence[str] = MEMBERS, options: Sequence[str] = ("--privacy", "open")) -> None:
+    def found(
+        self,
+        names: Sequence[str] = MEMBERS,
+        options: Sequence[str] = ("--privacy", "open"),
+        *,
+        keep_owner: bool = False,
+    ) -> None:
         """Found it with further `options` of `init`, and wait for the first round.
 
         Updates are open by default, since each new row then gives a round.
@@ -53,6 +60,8 @@ class Consortium:
         _ok(called("init", table, *chosen, "--file", str(file)))
         address = f'address = "127.0.0.1:{three_ports()}"'
         file.write_text(re.sub(r'(?m)^address = "\S+"', address, file.read_text()))
+        if keep_owner:
+            let_founder_own(file)
         self.start(FOUNDER)
         for name in names[1:]:
             self.invite(FOUNDER, name, listens=name == LISTENER)

@@ -142,14 +142,23 @@ class Federation:
         self.url, self.directory, self.names = url, directory, names
         self.nodes: dict[int, Running] = {}
 
-    def found(self, block_seconds: float = 0.2, pause: Pause = time.sleep, **decided: Any) -> None:
+    def found(
+        self,
+        block_seconds: float = 0.2,
+        pause: Pause = time.sleep,
+        *,
+        keep_owner: bool = False,
+        **decided: Any,
+    ) -> None:
         """Found it as `up` does for approved partners; with few seconds between blocks, windows are long."""
         directories = [self.home(index) for index in range(len(self.names))]
         ports = [reserved_port() for _ in directories]
         write_tables(self.directory, self.names)
         source = Source(str(self.table(0)), "riders")
         decisions = replace(decide(survey(source), None, len(self.names)), **decided)
-        founder = Founder(decisions, self.names[0], source, "127.0.0.1", ports[0] - NODE_PORT)
+        founder = Founder(
+            decisions, self.names[0], source, "127.0.0.1", ports[0] - NODE_PORT, keep_owner=keep_owner
+        )
         guests = [
             Peer(signer.address, peer_url(f"127.0.0.1:{port}"), name, TlsKey(signer).vouched)
             for signer, port, name in zip(map(own_signer, directories), ports, self.names, strict=True)

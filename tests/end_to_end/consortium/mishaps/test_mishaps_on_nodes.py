@@ -146,7 +146,8 @@ def test_the_others_go_on_without_a_member_that_is_lost_before_the_first_sum(nod
 
 def test_a_finished_study_is_left_alone_when_a_member_is_removed(nodes):
     before = len(nodes.nodes["east"].said)
-    nodes.done("north", "remove", "coast", "-o", nodes.root / "next.json")
+    for name in (*FOUR[:3], "coast"):  # west's node is killed
+        nodes.done(name, "remove", "coast")
     until(lambda: "coast" not in founded(nodes.home("east")).places, seconds=studies.SECONDS)
     time.sleep(5)
     assert "coast" in founded(nodes.home("east") / "studies" / "guest").places
