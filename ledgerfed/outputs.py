@@ -2,8 +2,8 @@
 
 Rules:
 1. An output replaces its file in one step. After a full disk or a killed process, the older file is whole.
-2. No output replaces a key. Only a backup replaces a backup, and only a bundle a bundle; their writers also
-   compare whose it is. `files.require_spared` keeps a command's inputs.
+2. No output replaces a key, or a file of any node. Only a backup replaces a backup, and only a bundle
+   a bundle; their writers also compare whose it is. `files.require_spared` keeps a command's inputs.
 3. A file that exists keeps its mode and group, and a symbolic link stays one. A backup or a bundle is always
    its owner's alone.
 4. What a killed process has left beside an output goes when that output is written again.
@@ -25,6 +25,7 @@ from typing import IO, Final
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import DRAFT_DIGITS, draft_beside, drafted
+from ledgerfed.node_files import is_nodes_file
 
 _KEY_ENDINGS: Final = (".key", ".password")
 _KEY_MARKS: Final = (b'"ciphertext"', b"PRIVATE KEY-----")
@@ -36,18 +37,21 @@ class Kept(StrEnum):
     """The kinds of file that are kept from other outputs."""
 
     KEY = "a key"
+    OF_A_NODE = "a node's file"
     BACKUP = "a backup"
     BUNDLE = "an audit bundle"
 
 
 def kind_of_file(path: Path) -> Kept | None:
-    """Return what a file is, by its content; None for any other file, an empty one, or none at all."""
+    """Return what a file is; None for any other file, an empty one, or none at all."""
     if not path.is_file() or not (size := path.stat().st_size):
         return None
     if size <= _LONGEST_KEY:
         content = path.read_bytes()
         if path.suffix in _KEY_ENDINGS or any(mark in content for mark in _KEY_MARKS):
             return Kept.KEY
+    if is_nodes_file(path):
+        return Kept.OF_A_NODE
     with suppress(zipfile.BadZipFile), zipfile.ZipFile(path) as archive:
         names = set(archive.namelist())
         if "backup.json" in names:

@@ -55,7 +55,10 @@ def invite(
     guests = Invitees(directory).read()
     for name in names:
         if guests[name].approved and guests[name].replaces is None:
-            say(f"{name} has joined already; another partner needs a name of its own, a lost key --new-key.")
+            say(
+                f"{name} is approved already, and this line is for the directory that has its key; another "
+                "partner needs a name of its own, a lost key --new-key."
+            )
     studies = {name: studies_of(directory, name) for name in names} if new_key else {}
     for name, lost in studies.items():
         if lost:

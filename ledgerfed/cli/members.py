@@ -17,6 +17,8 @@ from ledgerfed.files import require_spared
 from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.outputs import require_replaceable
 
+_NO_GUESTS = "this member has invited nobody yet; `ledgerfed motions` lists what others have asked for"
+
 
 def approve(
     names: Annotated[
@@ -54,7 +56,7 @@ def approve(
     stakes = [guest.node and guest.node.stake for guest in guests.values()]
     if any(stakes):
         shown["size"] = [str(stake.size) if stake else "" for stake in stakes]
-    lines = [*map(in_words, votes)] or (aligned(shown) if guests else ["nobody was invited yet"])
+    lines = [*map(in_words, votes)] or (aligned(shown) if guests else [_NO_GUESTS])
     emit({"guests": shown, "motions": votes}, as_json=as_json, lines=lines)
 
 

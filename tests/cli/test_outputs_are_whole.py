@@ -148,6 +148,15 @@ def test_what_a_killed_restore_leaves_is_hidden_from_git_and_goes_with_the_next(
     assert list(tmp_path.rglob("key.json")) == [tmp_path / "east" / "key.json"]
 
 
+@pytest.mark.parametrize("name", ["east/founded.json", "east/studies/visits/joined.json"])
+def test_no_output_replaces_a_file_of_another_node(here, name):
+    before = Path(name).read_bytes()
+    ended = called("forecast", "--dir", "south", "--study", "visits", "-o", name)
+    assert (ended.code, "is a node's file" in ended.err, Path(name).read_bytes()) == (2, True, before)
+    for _ in range(2):  # people may keep their own files there
+        write_output(Path("east/forecasts.json"), b"[]")
+
+
 def test_a_bundle_replaces_only_an_empty_file_or_one_whose_rounds_it_has(here):
     Path("out.zip").write_text("somebody's notes")
     assert "out.zip exists, and is no audit bundle" in write("out.zip").err

@@ -134,6 +134,12 @@ def test_rounds_go_on_through_a_hang_a_kill_a_newcomer_and_new_rules(nodes: Node
     nodes.join("late", tiny(4))
     assert "reconstructed" in nodes.hear("late", "privacy")["detail"]
     nodes.hear("late", "asked")
+    assert "has asked to join, and is not admitted yet" in refusal("status --dir late")
+    nodes.hear("north", "partners", "`ledgerfed approve late` is your vote for it")
+    nodes["late"].kill()
+    assert "run its `ledgerfed join` line again" in refusal("up --dir late")
+    nodes.join("late", tiny(4))
+    nodes.hear("late", "asked")
     for voter in ("ledgerfed-node", "south", "east"):
         done(f"approve late --yes --dir {voter}")
     nodes.hear("late", "round", "^5 members trained together")

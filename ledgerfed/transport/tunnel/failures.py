@@ -93,7 +93,8 @@ _LINES: Final = {
     "a member's directory with --dir",
     Cause.NOT_A_MEMBER: "{place} refuses this key: it is not a member's there; a removed member has no "
     "access, and a new one has it once that node, or the relay's copy of founded.json, lists it",
-    Cause.NOT_INVITED: "there is no such invitation at {place} any more; ask a member for another",
+    Cause.NOT_INVITED: "there is no such invitation at {place} any more; ask a member to invite the same "
+    "name again, and join in the same directory",
 }
 _REFUSALS: Final[dict[int, Cause]] = {
     Refusal.MALFORMED: Cause.OTHER_SERVER,

@@ -93,6 +93,14 @@ def test_a_founder_that_has_renounced_cannot_rebuild_the_chain_and_remove_a_memb
         until(lambda site=site: "rounds-lacking" not in [one["kind"] for one in stopping(site)], pause=1)
         assert (owner_at(site), len(members_at(site))) == (None, 4)
 
+    # A member that starts while the new host is away names that host's address, and not the founder's.
+    for site in (host, *partners[:2]):
+        site.kill()
+    partners[1].start()
+    away = until(lambda: [one for one in stopping(partners[1]) if one["kind"] == "chain-away"], pause=1)[0]
+    assert (str(partners[0].port) in away["what"], str(host.port) in away["what"]) == (True, False)
+    assert "`ledgerfed chain move NAME`" in away["remedy"]
+
 
 def test_a_study_whose_change_gets_no_handovers_goes_on_by_the_command_of_status(consortium):
     sites = consortium.sites

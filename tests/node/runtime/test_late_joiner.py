@@ -75,7 +75,8 @@ def test_a_partners_invitation_outlasts_its_node(tmp_path: Path, monkeypatch: py
         nodes.start("fifth", lf.join, line, "west.csv")
         key = nodes.said("fifth", "key").fields["key"]
         (keeper,) = (home for home in (north, east) if "fifth" in Invitees(home).read())
-        lf.approve("fifth", key, directory=keeper)
+        for voter in (keeper, *({north, east, west} - {keeper})):
+            lf.approve("fifth", key, directory=voter)
         assert nodes.said("fifth", "started").fields["node"] == 4
         until(lambda: Invitees(keeper).read()["fifth"].arrived and read_endpoint_note(west))
     assert founded(fifth).members[4].address == own_signer(fifth).address

@@ -233,8 +233,11 @@ def _with_lost_blocks(home: Path, found: tuple[Concern, ...], *, at_home: bool) 
 
 
 def _with_validators(home: Path, chain_away: Concern) -> Concern:
-    """Return the concern with the validators that fail, if members run them."""
+    """Return the concern with the way past a lost host, or with the members' validators that fail."""
     sight, folder = read_validator_sight(home), consortium_home(home)
+    if home == folder and (folder / FOUNDED).exists() and host_of(folder):
+        moving = "If its host is lost, a quorum moves it with `ledgerfed chain move NAME`."
+        return replace(chain_away, remedy=f"{chain_away.remedy} {moving}")
     if sight is None or not sight.validators or not (folder / FOUNDED).exists():
         return chain_away
     failing = failing_validators(sight, read_federation_file(folder / FOUNDED))

@@ -13,8 +13,8 @@ from ledgerfed.errors import LedgerFedError
 from ledgerfed.files import read_toml, require_spared
 from ledgerfed.gitignore import GITIGNORE
 from ledgerfed.node.runtime.storage.default_paths import DEFAULT_FILE
-from ledgerfed.node.runtime.storage.own_names import FILES, FOLDERS
 from ledgerfed.node.runtime.storage.places import with_present_places
+from ledgerfed.node_files import FILES, FOLDERS
 
 if TYPE_CHECKING:
     from ledgerfed.node.runtime.task import Task
