@@ -3,6 +3,7 @@
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <semaphore.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -28,6 +29,15 @@ int clock_gettime(clockid_t id, struct timespec *now) {
     int result = real(id, now);
     if (shift && (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE)) now->tv_sec += *shift;
     return result;
+}
+
+/* A Python without sem_clockwait gives the kernel its deadlines by the wall clock, whose shift the kernel does not
+ * know. With this its waits last as long as those of any other Python. */
+int sem_timedwait(sem_t *semaphore, const struct timespec *deadline) {
+    static int (*real)(sem_t *, const struct timespec *);
+    if (!real) real = dlsym(RTLD_NEXT, "sem_timedwait");
+    struct timespec unshifted = {deadline->tv_sec - (shift ? *shift : 0), deadline->tv_nsec};
+    return real(semaphore, &unshifted);
 }
 
 int gettimeofday(struct timeval *now, void *zone) {

@@ -296,7 +296,7 @@ def test_the_invariants_break_at_members_that_believe_the_host(foundings, tmp_pa
 @pytest.mark.ci
 def test_a_seed_fails_if_the_members_believe_the_host(foundings, tmp_path):
     with pytest.raises(BrokenInvariantError, match="is removed in the view of"):
-        play_seed(2, foundings, tmp_path, Outcome(), believe=True)
+        play_seed(11, foundings, tmp_path, Outcome(), believe=True)
 
 
 @pytest.mark.ci
