@@ -11,10 +11,13 @@ Rules:
 3. A member gives back the first decision that a contract lacks, as soon as the contract would take it. It
    sends the signed transaction again. If that one's nonce is used, it makes the same call itself; anybody may
    send a quorum's votes, or a proof.
+4. It gives nothing back to a contract that has decided otherwise meanwhile. That could not restore the order,
+   and a member that is the owner there would sign what another owner has chosen.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from itertools import groupby
 from typing import TYPE_CHECKING, Final
@@ -73,16 +76,24 @@ def lacking_decisions(held: Sequence[Decision], told: Sequence[Decision]) -> lis
     return lacking
 
 
+def next_decisions(held: Sequence[Decision], told: Sequence[Decision]) -> list[Decision]:
+    """Return the first decision that each contract lacks, unless another has taken its place (rule 4)."""
+    lacking = lacking_decisions(held, told)
+    shared = Counter(decision.contract for decision in held if decision not in lacking)
+    made = Counter(decision.contract for decision in told)
+    first_of_contract = {decision.contract: decision for decision in reversed(lacking)}
+    return [first for contract, first in first_of_contract.items() if made[contract] == shared[contract]]
+
+
 def to_give_back(
-    lacking: Sequence[Decision], blocks: Sequence[bytes], branch: ExecutedCopy, signer: Signer
+    decisions: Sequence[Decision], blocks: Sequence[bytes], branch: ExecutedCopy, signer: Signer
 ) -> Iterator[bytes]:
-    """Yield the signed transactions that bring the next decision of each contract back (rule 3).
+    """Yield the signed transactions that bring the `next_decisions` back (rule 3).
 
     `blocks` are those that the copy had after the fork, and `branch` is the copy on trial.
     """
     dropped = [transaction for raw in blocks for transaction in decode_block(raw)[1]]
-    first_of_contract = {decision.contract: decision for decision in reversed(lacking)}
-    for decision in first_of_contract.values():
+    for decision in decisions:
         sent = next(transaction for transaction in dropped if transaction.hash == decision.transaction)
         if sent.to is None:  # a contract in another block is not the one that the start names
             continue

@@ -140,6 +140,20 @@ def test_a_founder_cannot_put_a_change_of_its_own_before_its_renunciation(world_
     assert [(member.service, member.export().proposed) for member in world.honest] == 3 * [(None, None)]
 
 
+def test_a_new_owner_does_not_sign_the_change_that_the_former_one_has_taken_back(world_of):
+    world = world_of(4, HOST)
+    world.last_round, rival = 0, world.fork(world.branch)
+    alone = functions()[TransactionKind.PROPOSE].selector + world.change((HOST,)).to_bytes()
+    assert world.branch.send(key(HOST), world.contract, alone)
+    world.only(1)
+    world.step(1)
+    assert world.replace_owner(rival, key(1).address, voters=(0, 1, 2))
+    world.show(rival, [1])
+    take_turns(world, 12)
+    assert lacking(world.members[1]) == ["the announcement of epoch 1"]
+    assert world.state(rival).proposed is None
+
+
 @pytest.mark.parametrize("is_nonce_used", [False, True])
 def test_a_vote_that_a_snapshot_has_lost_comes_back_without_a_command(world_of, is_nonce_used):
     """Only west has seen the vote, so the host would not take its block."""
