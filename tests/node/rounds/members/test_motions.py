@@ -245,7 +245,8 @@ def test_too_few_validators_follow_the_owners_change_only_if_given_its_file(
     files = [members.home(index) / ANNOUNCED for index in (0, 1)]
     members.until(lambda: all(file.exists() for file in files))
     assert (members.world.gateway().state().epoch, tuple(members.file(0).places)) == (0, NAMES)
-    assert any("--next and the announced.json" in progress.detail for progress in members.world.seen)
+    assert any("`ledgerfed status` has the way on" in progress.detail for progress in members.world.seen)
+    assert members.world.agents[0].witnesses.stall().missing > 0
     for index, file in enumerate(files):
         members.start(index, None, file)
     members.until_known(range(2), *NAMES, "fir")
