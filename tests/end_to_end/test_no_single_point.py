@@ -11,14 +11,13 @@ pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(120
 
 
 def _replace(members, lost):
-    """Remove a member and admit the newcomer, with no restart; the owner's word is enough while it lives."""
+    """Remove a member and admit the newcomer, with no restart; five have no owner, so the rest vote."""
     rest = [name for name in MEMBERS if name != lost]
-    voters = rest if lost == FOUNDER else [FOUNDER]
-    for name in voters:
+    for name in rest:
         members.command(name, "remove", lost)
     members.await_members(rest)
-    members.invite(voters[0], NEWCOMER, listens=True)
-    for name in voters:
+    members.invite(rest[0], NEWCOMER, listens=True)
+    for name in rest:
         members.command(name, "approve", NEWCOMER, "--yes")
     members.await_members([*rest, NEWCOMER])
     members.next_round()
