@@ -1,7 +1,7 @@
 """A member's own forecasts for programs: the stored ones, or new ones as `ledgerfed forecast` makes them.
 
 Rules:
-- without `horizon`, `level` and `series`, the answer is what the node has stored, and nothing is fitted;
+- without `horizon`, `level`, `series` and `total`, the answer is what the node has stored: nothing is fitted;
 - a request is refused before any fit if it asks for more than MOST_SERIES, MOST_ROWS or MOST_LEVELS;
 - one request is computed at a time, in this process, and at most MOST_WAITING wait for their turn.
 """
@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from ledgerfed.data.tables.member import MemberRows
     from ledgerfed.tasks.forecast.member import Member
     from ledgerfed.tasks.forecast.model.result import Forecast
+    from ledgerfed.tasks.forecast.totals.total import Total
 
 MOST_SERIES: Final = 200
 MOST_ROWS: Final = 20_000
@@ -34,6 +35,7 @@ MOST_ROWS: Final = 20_000
 MOST_LEVELS: Final = 10
 MOST_WAITING: Final = 3
 """Each holds one of the threads that the other resources need."""
+_PARAMETERS: Final = ("horizon", "level", "series", "total", "limit", "cursor")
 _STORED_DECIMALS, _ALL_DECIMALS = 10, 15
 _ELSEWHERE: Final = "name one with series=, or run `ledgerfed forecast` on the member's machine"
 _turn: Final = Lock()
@@ -48,30 +50,33 @@ class Asked:
     levels: tuple[float, ...] = ()
     series: tuple[str, ...] = ()
     unknown: tuple[str, ...] = ()
+    total: Total | None = None
 
     @classmethod
     def of(cls, query: Sequence[tuple[str, str]]) -> Asked:
         """Read a query's names and values; InvalidValueError: a value is not allowed."""
         from ledgerfed.tasks.forecast.model.predict import checked_levels
+        from ledgerfed.tasks.forecast.totals.total import read_total
 
         horizon = dict(query).get("horizon")
         series = tuple(dict.fromkeys(text for name, text in query if name == "series"))
         levels = checked_levels(_level(text) for name, text in query if name == "level")
         require_at_most("there are {} levels", len(levels), MOST_LEVELS, "ask for fewer")
-        unknown = sorted({name for name, _ in query} - {"horizon", "level", "series", "limit", "cursor"})
-        return cls(None if horizon is None else _horizon(horizon), levels, series, tuple(unknown))
+        total = read_total([text for name, text in query if name == "total"])
+        unknown = sorted({name for name, _ in query} - {*_PARAMETERS})
+        return cls(None if horizon is None else _horizon(horizon), levels, series, tuple(unknown), total)
 
     @property
     def is_plain(self) -> bool:
         """Whether the request is for what the node has stored."""
-        return self.horizon is None and not self.levels and not self.series
+        return self.horizon is None and not self.levels and not self.series and self.total is None
 
     @property
     def notes(self) -> list[str]:
         """A note on unknown parameters; they are no error, since clients add some to get past caches."""
         names = some_of([repr(name) for name in self.unknown])
         return (
-            [f"ignored: {names}; the parameters are horizon, level, series, limit and cursor"]
+            [f"ignored: {names}; the parameters are {', '.join(_PARAMETERS[:-1])} and {_PARAMETERS[-1]}"]
             if names
             else []
         )
@@ -106,7 +111,7 @@ def models_document(directory: Path, asked: Asked) -> dict[str, Any]:
     if not asked.is_plain:
         with _in_turn():
             member = open_node(directory)
-            found, _, notes = _made(member, asked)
+            found, _, notes = _made(member, replace(asked, total=None))  # a total has its rows' models
         kept = KeptModels(member.data.family, tried(found))
     elif (stored := kept_models(directory)) is None:
         raise NotFoundError("there are no models to list yet; the node lists them with its next forecasts")
@@ -139,7 +144,7 @@ def _made(member: Member, asked: Asked) -> tuple[Sequence[Forecast], MemberRows,
     require_at_most("the request is for {} series", count, MOST_SERIES, _ELSEWHERE)
     what = f"{count:,} series at horizon {steps:,} make {{}} forecasts"
     require_at_most(what, count * steps, MOST_ROWS, f"choose a shorter horizon, {_ELSEWHERE}")
-    found = member.forecasts_from(rows, steps, asked.levels or LEVELS)
+    found = member.forecasts_from(rows, steps, asked.levels or LEVELS, total=asked.total)
     return found.found, rows, [*asked.notes, *rows.notes, *found.notes]
 
 

@@ -31,6 +31,7 @@ def forecast(
     level: Annotated[
         list[float] | None, typer.Option(help="A prediction interval's level in per cent; repeatable.")
     ] = None,
+    total: options.Totals = None,
     series: options.OneSeries = None,
     output: Annotated[
         Path | None,
@@ -56,6 +57,9 @@ def forecast(
     Example: ledgerfed forecast --horizon 7 --level 80
     # The next 7 time steps, with the 80 % prediction interval
 
+    Example: ledgerfed forecast --horizon 14 --total W --total series
+    # Each whole week's total over all your series
+
     Example: ledgerfed forecast --study visits -o forecasts.csv  # One study of a consortium, into a file
     """
     from ledgerfed.data.tables.dates.named_format import times_in
@@ -68,8 +72,10 @@ def forecast(
     from ledgerfed.tasks.forecast.model.network import TRANSFORMER
     from ledgerfed.tasks.forecast.model.plugins import added_models
     from ledgerfed.tasks.forecast.model.tried import weight_of
+    from ledgerfed.tasks.forecast.totals.total import read_total
 
     steps = None if horizon is None else checked_horizon(horizon)
+    totals = read_total(total)
     places = resolved_places(named_places(modality))
     if output is not None:
         named = [file for place in places.values() for file in files_of(place)]
@@ -79,9 +85,9 @@ def forecast(
     member.global_model()  # before a large table is read, say if there is none
     rows, source = member.read(places), member.data.source
     with pool(jobs or default_jobs(1 if series else len(rows.panels))) as executor:
-        forecasts = member.forecasts_from(rows, steps, level or [80], series, executor)
+        forecasts = member.forecasts_from(rows, steps, level or [80], series, executor, totals)
     beside = "series" if len(forecasts.found) > 1 else None  # columns of the table, each of them a series
-    columns = forecast_columns(forecasts.found, rows.series or beside, rows.time or TIME)
+    columns = forecast_columns(forecasts.found, rows.series or beside, rows.time or TIME, no_interval=None)
     headed = for_people(forecasts.found, rows.series or beside, rows.time or TIME)
     listing = read_listing(source.mapping) if source.mapping else ()
     with times_in(source.time_format):
@@ -99,12 +105,14 @@ def forecast(
     others = ", and a pretrained one" if added.pretrained else ""
     if added.own:
         others += ", and your own"
-    weight = None if member.plan is None else weight_of(TRANSFORMER, forecasts.found)
+    has_weight = member.plan is not None and totals is None  # a total names no models
+    weight = weight_of(TRANSFORMER, forecasts.found) if has_weight else None
     notes = printed_notes([*rows.notes, *forecasts.notes], details=details)
     lines = [
         f"{basis.measured}, by the model of round {data.round} ({data.model}){others}",
         *([] if weight is None else [_earned(weight, len(forecasts.found))]),
         *notes.alarms,
+        *([] if totals is None else [f"{totals.in_words()}:"]),
         *shown,
         *notes.others,
     ]
@@ -114,7 +122,7 @@ def forecast(
         "round": data.round,
         "model": data.model,
         "notes": [*rows.notes, *forecasts.notes],
-        "forecast": plain(forecast_columns(forecasts.found), own.iso),
+        "forecast": plain(forecast_columns(forecasts.found, no_interval=None), own.iso),
         **({} if weight is None else {"transformer_weight": weight}),
     }
     emit(document, as_json=as_json, lines=lines)

@@ -30,6 +30,12 @@ PARAMETERS: Final = [
             f"Only the series of this name. {REPEATABLE}",
             {"type": "array", "items": {"type": "string"}},
         ),
+        (
+            "total",
+            "Totals over each whole period, such as D, W (Monday to Sunday) or MS, or with `series` over the "
+            "member's series; repeat it for both",
+            {"type": "array", "items": {"type": "string"}},
+        ),
     )
 ]
 """Only described: `own_forecasts.Asked` reads them, and refuses a value in the words of the command line."""

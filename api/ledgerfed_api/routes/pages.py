@@ -252,8 +252,8 @@ def show_forecasts(request: Request, desk: DeskOf) -> Response:
 def get_forecasts(request: Request, desk: DeskOf, page: WholeAsked) -> Response:
     """A row for each series and time. Only on the member's machine, or with a service's key.
 
-    These are the node's stored forecasts. With `horizon`, `level` or `series`, they are made for each
-    request, as `ledgerfed forecast` makes them.
+    These are the node's stored forecasts. With `horizon`, `level`, `series` or `total`, they are made for
+    each request, as `ledgerfed forecast` makes them.
     """
     refuse_plug_in_at(desk)
     asked = Asked.of(query_pairs(request))

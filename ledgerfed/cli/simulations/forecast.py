@@ -23,6 +23,7 @@ from ledgerfed.membership.modality_tables import named_places
 from ledgerfed.membership.secure_settings import require_mode
 from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.tasks.forecast.simulation.members import grouped
+from ledgerfed.tasks.forecast.totals.total import read_total
 
 if TYPE_CHECKING:
     from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
@@ -35,6 +36,7 @@ def simulate_forecasts(line: Line) -> None:
     """Print whether joining pays, and the forecasts; ConfigurationError: an option is another task's."""
     line.require_no_flags_of(RISK)
     line.settings_for(FORECAST)  # refuses those of other tasks
+    read_total(line.total)  # refuses a mistyped one before the training
     with trained(line) as (found, federation):
         from ledgerfed.cli.simulations.forecast_report import print_forecasts
 

@@ -28,16 +28,17 @@ from ledgerfed.tasks.forecast.simulation import comparison
 from ledgerfed.tasks.forecast.simulation.comparison import ALONE, MODEL_NAMES, NO_DIFFERENCE, OWN, gain_of
 from ledgerfed.tasks.forecast.simulation.gains import NAIVE_SUFFICES, does_naive_suffice, span
 from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
+from ledgerfed.tasks.forecast.totals.total import read_total
 
 _ALL_ERRORS: Final = "--json has all"
 
 
 def print_forecasts(line: Line, found: Found, federation: Simulation) -> None:
     """Print whether joining pays, the errors and the forecasts; write the files that the line names."""
-    levels = line.level or [80]
-    forecasts = federation.forecasts(level=levels)
-    names = federation.columns
-    for_programs = forecast_columns(forecasts.found, names.series, names.time)
+    levels, total = line.level or [80], read_total(line.total)
+    forecasts = federation.forecasts(level=levels, total=line.total)
+    names = federation.frames_for(total).names
+    for_programs = forecast_columns(forecasts.found, names.series, names.time, no_interval=None)
     headed = for_people(forecasts.found, names.series, names.time)
 
     written = []
@@ -48,7 +49,8 @@ def print_forecasts(line: Line, found: Found, federation: Simulation) -> None:
     if line.plot is not None:
         line.plot.parent.mkdir(parents=True, exist_ok=True)
         federation.plot(line.plot, levels[0])
-        written.append(f"wrote a picture to {line.plot}")
+        of_rows = "" if total is None else "; it shows the forecasts behind the totals"
+        written.append(f"wrote a picture to {line.plot}{of_rows}")
 
     gain = federation.gain()
     notes = [*found.notes, *federation.notes, *forecasts.notes, *federation.not_compared()]
@@ -64,13 +66,17 @@ def print_forecasts(line: Line, found: Found, federation: Simulation) -> None:
     }
     tables = []
     if not line.json:
-        tables = _tables(
+        errors, shown = _tables(
             federation, plain(headed, found.writing), found.writing.decimal, details=line.details
         )
+        tables = [errors, shown if total is None else [f"{total.in_words()}:", *shown]]
+    to_print = [*federation.summary()[1:], *notes]
+    if total is not None:  # only the first few are printed, and a total's own explain its table
+        to_print.sort(key=lambda note: note not in forecasts.notes)
     lines = report(
         _verdict(federation),
         *tables,
-        notes=[*federation.summary()[1:], *notes],
+        notes=to_print,
         last=written,
         heading=[federation.privacy_heading],
         details=line.details,

@@ -28,7 +28,7 @@ from ledgerfed.sdk.task_options import HEADINGS, built_in, by_name, chosen_among
 FORECASTS, RISKS, APPS = ("forecast",), ("risk",), ("network",)
 _TABLES, _ALL = FORECASTS + RISKS, FORECASTS + RISKS + APPS
 _PRINTED_FIRST: Final = """task target event time horizon series time_format keep where member_col modality
-    cases level freq agg season timezone country sheet jobs family byzantine plot"""
+    cases level total freq agg season timezone country sheet jobs family byzantine plot"""
 _PRINTED_LAST: Final = "privacy members rounds output json"
 """Only the order of a printed command; a flag that neither names stands between them."""
 _ON_TIMES: Final = ("freq", "agg", "timezone", "season", "country")
@@ -71,6 +71,7 @@ class Line:
 
     horizon: str | None = None
     level: list[float] | None = _flag(_TABLES, "A prediction interval's level in per cent; repeatable.")
+    total: options.Totals = _flag(FORECASTS)
     target: options.TargetColumn = _flag(_TABLES)
     time: options.TimeColumn = _flag(_TABLES)
     series: options.SeriesColumn = _flag(_TABLES)

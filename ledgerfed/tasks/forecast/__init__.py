@@ -14,4 +14,6 @@ A forecast needs the member's table and a certified global model, and neither ne
 4. The personalised global model joins them, and past errors give the prediction intervals
    (`model/global_model.py`, `model/forecaster.py`, `model/intervals.py`).
 5. A node stores each round's forecasts with the model's hash, and measures them later (`model/accuracy.py`).
+
+Totals over periods and series add up the forecasts of step 4, and their past errors (`totals/`).
 """

@@ -36,6 +36,8 @@ from ledgerfed.tasks.forecast.model.restating import restated
 from ledgerfed.tasks.forecast.model.result import Forecast, Part
 from ledgerfed.tasks.forecast.model.training.local import until
 
+EXTRAPOLATED: Final = "extrapolated intervals"
+"""The kind of the note of check 8."""
 _NAIVE_WEIGHT_OF_SHIFT: Final = 0.1
 """The seasonal naive forecast gains weight when the models fail. From this weight on, we look for a shift."""
 _NAIVE_WEIGHT_TO_REPORT: Final = 0.5
@@ -102,7 +104,7 @@ def diagnose_forecast(panel: Panel, basis: Basis, forecast: Forecast, horizon: i
         yield decisive(
             f"too few rows to measure errors beyond horizon {forecast.measured}; from there on the width "
             "of the prediction intervals is extrapolated",
-            "extrapolated intervals",
+            EXTRAPOLATED,
         )
 
 

@@ -22,12 +22,18 @@ def band(level: float) -> tuple[str, str]:
 
 
 def forecast_columns(
-    found: Sequence[Forecast], series: str | None = SERIES, time: str = TIME, *, closed: bool = False
+    found: Sequence[Forecast],
+    series: str | None = SERIES,
+    time: str = TIME,
+    *,
+    closed: bool = False,
+    no_interval: Any = np.nan,
 ) -> dict[str, list[Any]]:
     """Return table columns with one row per series and time; times are as `Forecast.dated` gives them.
 
     `series` and `time` are the names of those two columns; None leaves the column of series names out. With
     `closed` there are rows for days on which a series is closed, too, which say so instead of a number.
+    `no_interval` stands for the ends of an interval that a total lacks.
     """
     columns: dict[str, list[Any]] = {} if series is None else {series: []}
     columns |= {time: [], MODEL: []}
@@ -35,7 +41,7 @@ def forecast_columns(
         shut = forecast.closed if closed else forecast.closed[:0]
         times = np.concatenate([forecast.times, shut])
         ends = {
-            name: end
+            name: np.where(np.isnan(end), no_interval, end.astype(object)) if np.isnan(end).any() else end
             for level, both in forecast.bands.items()
             for name, end in zip(band(level), both, strict=True)
         }
@@ -57,5 +63,5 @@ def for_people(
     headings = {MODEL: "forecast"}
     for level in levels:
         headings |= zip(band(level), (f"{level:g} % from", f"{level:g} % to"), strict=True)
-    columns = forecast_columns(found, series, time, closed=True)
+    columns = forecast_columns(found, series, time, closed=True, no_interval="")
     return {headings.get(name, name): values for name, values in columns.items()}

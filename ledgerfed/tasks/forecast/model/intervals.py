@@ -91,7 +91,7 @@ def half_widths(errors: Floats, level: float) -> Floats:
     lately, widths = _lately(np.abs(errors[0])), []
     for ahead, missed in enumerate(errors, start=1):
         expected = 1 + MEMORY**ahead * (lately - 1)
-        widths.append(expected[-1] * _half_width(missed[ahead - 1 :] / expected[:-ahead], level, ahead))
+        widths.append(expected[-1] * half_width(missed[ahead - 1 :] / expected[:-ahead], level, ahead))
     return np.array(widths)
 
 
@@ -114,7 +114,7 @@ def _lately(sizes: Floats) -> Floats:
     return np.array(found)
 
 
-def _half_width(errors: Floats, level: float, ahead: int) -> float:
+def half_width(errors: Floats, level: float, ahead: int) -> float:
     """Return the size below which a share `level` of the errors lies, corrected for small samples."""
     sizes = np.sort(np.abs(errors[~np.isnan(errors)]))
     overlap = _overlap(errors, ahead)

@@ -13,12 +13,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Executor
+from dataclasses import replace
 from functools import partial
 
 import numpy as np
 
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.series import Panel
+from ledgerfed.data.series.arrays import Integers
 from ledgerfed.display.notes import Note, Weight, decisive
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.limits import checked_horizon
@@ -28,6 +30,7 @@ from ledgerfed.tasks.forecast.model.network import Shared
 from ledgerfed.tasks.forecast.model.notes import about_series
 from ledgerfed.tasks.forecast.model.one_series import forecast
 from ledgerfed.tasks.forecast.model.parallel import each, require_executor
+from ledgerfed.tasks.forecast.model.past_errors import ErrorRequest
 from ledgerfed.tasks.forecast.model.plugins import NONE, AddedModels
 from ledgerfed.tasks.forecast.model.result import Forecast, Forecasts
 from ledgerfed.tasks.forecast.model.selection import AUTO
@@ -46,12 +49,14 @@ def forecast_all(
     family: str | Mapping[str, str] = AUTO,
     executor: Executor | None = None,
     on_progress: Callable[[str], None] = lambda _: None,
+    errors: ErrorRequest | None = None,
 ) -> Forecasts:
     """Forecast the next rows of each panel; if one cannot be forecast, the others still are.
 
     The rows begin after the time `after`, by default the newest value of all panels. The `added` models take
     part in each forecast. The panels are spread over the `executor`, and `on_progress` is called for each.
     `family` names the members' own model, for all series or by series; one that it lacks has AUTO.
+    `errors` receives each forecast with its past errors, which are not kept.
     InvalidValueError: a level is not between 1 and 100, `steps` is beyond the limits, or no panel can be
     forecast.
     """
@@ -62,12 +67,22 @@ def forecast_all(
     failed: dict[str, list[str]] = {}
     after = newest(panels) if after is None else after
     work = partial(
-        _with_notes, basis=basis, model=model, steps=steps, levels=levels, after=after, added=added
+        _with_notes,
+        basis=basis,
+        model=model,
+        steps=steps,
+        levels=levels,
+        after=after,
+        added=added,
+        origins=None if errors is None else errors.origins,
     )
     named = [family if isinstance(family, str) else family.get(panel.name, AUTO) for panel in panels]
     results = each(work, [*zip(panels, named, strict=True)], executor, large=added != NONE)
     for panel, (made, said) in zip(panels, results, strict=True):
-        if made is not None:
+        if errors is not None and made is not None and made.past is not None:
+            errors.receive(without_past := replace(made, past=None), made.past)
+            found.append(without_past)
+        elif made is not None:
             found.append(made)
         for note in said:
             (failed if made is None else notes).setdefault(note, []).append(panel.name)
@@ -85,12 +100,15 @@ def _with_notes(
     levels: Sequence[float],
     after: np.datetime64,
     added: AddedModels,
+    origins: Integers | None,
 ) -> tuple[Forecast | None, list[str]]:
     """Return the forecast of a panel and its family with the notes on it, or None with the reason."""
     panel, family = asked
     try:
         recent = affordable(panel, basis, steps, len(panel) - _known(panel))
-        found = forecast(recent, basis, model, steps, levels, after, added.pretrained, family, added.network)
+        found = forecast(
+            recent, basis, model, steps, levels, after, added.pretrained, family, added.network, origins
+        )
         notes = [*found.notes, *diagnose_forecast(panel, basis, found, steps)]
     except LedgerFedError as error:
         return None, [Note(f"no forecast: {error}", "no forecast", Weight.DECISIVE, panel.name)]

@@ -45,6 +45,17 @@ class Part:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
+class PastErrors:
+    """The `errors` of a forecast's h rows at n earlier origins, in the target's unit, float64 [n, h].
+
+    `limits` are the smallest and the largest value that the series can have.
+    """
+
+    errors: Floats
+    limits: tuple[float, float]
+
+
+@dataclass(frozen=True, slots=True, eq=False)
 class Forecast:
     """Forecasts of the next rows of one series: `times` [h], `mean` float64 [h] in the target's unit.
 
@@ -56,7 +67,8 @@ class Forecast:
     are left out, since the series never has values there.
 
     If the series has a `zone`, all times are instants in UTC. `rule` is that of its frequency. `parts` are
-    the models that were tried, the heaviest first, and `notes` say which of them failed.
+    the models that were tried, the heaviest first, and `notes` say which of them failed. `past` is there
+    only if it was asked for.
     """
 
     series: str
@@ -73,6 +85,7 @@ class Forecast:
     rule: Rule = Rule.SECONDS
     parts: tuple[Part, ...] = ()
     notes: tuple[str, ...] = ()
+    past: PastErrors | None = None
 
     def dated(self, times: Times) -> list[datetime] | list[int]:
         """Return times of this forecast as a table holds them.
