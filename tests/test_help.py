@@ -62,7 +62,7 @@ INTERNAL_METHODS = {
     "RiskSimulation": "held_out",
     "RiskTransformerSimulation": "",
     "RoundInput": "",
-    "Simulation": "compare_rows forecasts not_compared with_keys worth_rows",
+    "Simulation": "compare_rows forecasts frames_for not_compared with_keys worth_rows",
     "StatisticsMember": "shown withdraw",
     "Study": "",
     "SurvivalCurves": "",
