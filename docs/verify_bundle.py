@@ -3610,6 +3610,8 @@ class Regressed:
         self.has_intercept = self.family != "cox" and self.effects != "fixed"
         self.most = max(1, -(-int(analysis["outcome"]["high"]) // 10**6)) if self.family == "poisson" else 1
         self.bins, self.k = 0, (self.effects == "random") * (1 + (self.family == "gaussian"))
+        self.repeated = Repeated(self) if "visits" in analysis else None
+        self.k *= not self.repeated
         self.context, self.t, self.is_exact, self.events = [], 0, False, None
         self.dispersion = self.scale = self.mean_weight = FINE
         self.may_drop, self.dropped, self.earlier = "rules" in plan, {}, None
@@ -3759,6 +3761,8 @@ class Regressed:
             found = {"pulls": [own[0] if own else 0 for own in self.votes], "unexplained": rest}
         else:
             found = yield from Closing(self).steps()
+            if self.repeated or "contrasts" in self.analysis:
+                found["grid"] = yield from Closing(self).grid()
             found["influence"] = [*map(str, self.context + self.influence())]
             yield from self.open_cross()
             yield from self.open_leverage()
@@ -3871,6 +3875,8 @@ class Regressed:
             self.begin_at_zero(self.scaled(values[0]), symmetric(self.scaled(values[1])), outcomes)
         if self.k or self.family != "gaussian":
             yield from self.climb()
+        if self.repeated:
+            yield from self.repeated.steps()
         more |= self.without_estimates()
         if not self.has_flags:
             has_events = self.family in ("binomial", "cox") and self.analysis["guards"]
@@ -3942,7 +3948,7 @@ class Regressed:
         self.table.update({"patients": cells.pop()} if by_patient else {})
         self.table.update(cells=cells, members=m, idle=idle, capped=capped)
         self.check_rows(cells, n, left_out)
-        ends_if((self.k or self.errors == "cluster") and m < self.least, "too-few-sites")
+        ends_if((self.effects == "random" or self.errors == "cluster") and m < self.least, "too-few-sites")
         if self.is_weighted:
             ends_if(w <= 0, "inconsistent")
             largest = int(analysis["weights"]["high"]) * MILLIONTH if "weights" in analysis else 1024
@@ -4088,7 +4094,7 @@ class Regressed:
             self.settle(theta, gradient, bfgs(self.inverse, x, fallen), None, False)
 
     def influence(self):
-        numbers = [*self.theta]
+        numbers = (self.repeated.numbers() if self.repeated else []) + self.theta
         for j in self.slopes():
             error = isqrt(max(0, self.dispersion * self.inverse[j, j])) or 1
             numbers += self.scaled(x * FINE // error for x in line_of(self.inverse, j, len(self.theta)))
@@ -4123,16 +4129,164 @@ class Regressed:
             return self.dispersion * FINE // self.mean_weight
         return self.dispersion * (self.n - self.p) * FINE // self.freedom()[1]
 
-    def covariance(self):
+    def covariance(self, inverse=None):
         (lines, below), factor = (
             zip(*self.user_units(), strict=True),
             Fraction(self.weighted_dispersion(), FINE),
         )
-        moved = [*map(self.times_inverse, lines)]
+        moved = [self.times_inverse(line, inverse) for line in lines]
         return [
             fine_figure(dot(moved[i], lines[j]), factor / (below[i] * below[j]))
             for i, j in upper_pairs(self.d)
         ]
+
+
+def visit_cells(visits):
+    """Return the two visits and the name of each count of patients; the last is of those who came again."""
+    names = [f"{visits['column']} = {level}" for level in visits["levels"]]
+    cells = [((a, a), f"rows with {name}") for a, name in enumerate(names)]
+    if visits["covariance"] == "unstructured":
+        pairs = combinations(range(len(names)), 2)
+        cells += [((a, b), f"patients with both {names[a]} and {names[b]}") for a, b in pairs]
+    return [*cells, ((), "patients with several visits")]
+
+
+class Repeated:
+    """The covariance `S` of a model for repeated measures at `T` visits, and the variance `t` of members."""
+
+    def __init__(self, fit):
+        self.fit, self.has_sites = fit, fit.effects == "random"
+        self.is_free = fit.analysis["visits"]["covariance"] == "unstructured"
+
+    def steps(self):
+        fit, cells = self.fit, visit_cells(self.fit.analysis["visits"])
+        (counts,) = yield from fit.ask("visits", [spread("count", len(cells))])
+        ends_if(min(counts) < 0, "inconsistent")
+        fit.table["visits"] = [*counts]
+        self.seen = [a for a in range(len(fit.analysis["visits"]["levels"])) if counts[a]]
+        self.T, self.t = len(self.seen), 0
+        ends_if(self.T < 2 or not counts[-1], "too-few", cells[-1][1])
+        for (pair, name), patients in zip(cells, counts, strict=True):
+            ends_if(not patients and {*pair} <= {*self.seen}, "too-few", name)
+        self.S = self.inverse = {(a, b): FINE * (a == b) for a, b in upper_pairs(self.T)}
+        self.K = (triangular(self.T) if self.is_free else 2) + self.has_sites
+        for _ in range(30):
+            ends_if(max(map(abs, fit.theta)) >= FINE * 2**32, "no-convergence")
+            gradient, expected, observed, moves = yield from self.point()
+            step = self.step(gradient, expected)
+            ends_if(step is None, "no-convergence")
+            if step[1] < 4 * FINE:
+                step = self.step(gradient, observed) or step
+            if step[1] < FINE >> 16:
+                return self.write(moves, step[2])
+            self.move(step[0])
+        raise Ended("no-convergence", "")
+
+    def scales(self):
+        """Return the factor on the terms, and the directions of patients and of members."""
+        diagonal = sum(self.inverse[a, a] for a in range(self.T))
+        whole = self.fit.n * (2 * sum(self.inverse.values()) - diagonal)
+        of_patients = self.S[0, 1] + (self.S[0, 0] - self.S[0, 1]) // self.T
+        return fine_root(FINE**2 // diagonal), of_patients, self.t + max(1, self.T * FINE**2 // max(1, whole))
+
+    def numbers(self):
+        s, _, u = self.scales()
+        entries = [*self.S.values()] if self.is_free else [self.S[0, 0], self.S[0, 1]]
+        visits = [FINE * a for a in (self.T, *self.seen)]
+        return [*visits, fine_root(self.fit.dispersion), s, self.t, u, *entries]
+
+    def point(self):
+        """Set the fit's coefficients and inverse; return the gradient, both informations, and each DC."""
+        fit, d, k, totals = self.fit, self.fit.d, self.K, []
+        end = (k + 1) * triangular(d + 1)
+        whole = end + k + 2 * triangular(k)
+        for start in range(0, whole, 8000):
+            size, numbers = min(8000, whole - start), shifted([*self.numbers(), *fit.theta, start * FINE])
+            quantities = [("real", size, 16 * (isqrt(size) + 1)), ("count", 1, 1)]
+            piece, (over,) = yield from fit.ask("repeated", quantities, numbers, has_triangle=True)
+            ends_if(over, "no-convergence")
+            totals += piece
+        products, *derivatives = map(symmetric, chunks(totals[:end], triangular(d + 1)))
+        expected, squares = map(symmetric, chunks(totals[end + k :], triangular(k)))
+        inverse, _ = fit.inverted(products, d)
+        ends_if(inverse is None, "no-convergence")
+
+        shift = fine_times(inverse, [products[j, d] for j in range(d)])
+        v = [-x for x in shift] + [FINE]
+        b = [fine_times(one, v) for one in derivatives]
+        moves = [[fine_times(inverse, line_of(one, j, d)) for j in range(d)] for one in derivatives]
+        gradient = [
+            (2**16 * fine_dot(b[i], v) - totals[end + i] + sum(moves[i][j][j] for j in range(d))) // 2
+            for i in range(k)
+        ]
+        solved = [fine_times(inverse, own[:d]) for own in b]
+        observed = {
+            (i, j): 2**16 * (squares[i, j] - fine_dot(b[i][:d], solved[j]))
+            - expected[i, j]
+            + sum(map(fine_dot, moves[i], zip(*moves[j], strict=True))) // 2
+            for i, j in upper_pairs(k)
+        }
+        s = self.scales()[0]
+        factor = s * fine_root(fit.dispersion) // FINE * 2**8
+        fit.theta = [x + factor * y // FINE for x, y in zip(fit.theta, shift, strict=True)]
+        fit.inverse = {pair: s * s // FINE * x // FINE for pair, x in inverse.items()}
+        return gradient, expected, observed, moves
+
+    def step(self, gradient, information):
+        """Return the change, its decrement, and the inverse of the free directions; None without one."""
+        (_, of_patients, u), least, held = self.scales(), {}, {}
+        if not self.is_free:
+            least[1] = -(self.S[0, 1] * FINE // of_patients)
+        if self.has_sites:
+            least[self.K - 1] = -(self.t * FINE // u)
+        while inverse := inverse_without(information, self.K, held, floor_of)[0]:
+            fixed = [held.get(i, 0) for i in range(self.K)]
+            rest = [x - y for x, y in zip(gradient, fine_times(information, fixed), strict=True)]
+            change = column_sums([fixed, fine_times(inverse, rest)])
+            below = next((i for i in least if change[i] < least[i]), None)
+            if below is None:
+                return change, fine_form(information, change), inverse
+            held[below] = least[below]
+        return None
+
+    def move(self, change):
+        (_, of_patients, u), n, pairs = self.scales(), self.T, upper_pairs(self.T)
+        if self.is_free:
+            lower, whitened = [[0] * n for _ in range(n)], symmetric(change[: triangular(n)])
+            for a, b in sorted((b, a) for a, b in pairs):
+                rest = self.S[b, a] - fine_dot(lower[a], lower[b])
+                lower[a][b] = rest * FINE // lower[b][b] if a != b else fine_root(rest) or 1
+            left = [fine_times(whitened, line) for line in lower]
+            whole = {(a, b): fine_dot(left[a], lower[b]) for a, b in pairs}
+        else:
+            within = change[0] * (self.S[0, 0] - self.S[0, 1]) // FINE
+            whole = {(a, b): change[1] * of_patients // FINE + within * (a == b) for a, b in pairs}
+        tried = ({pair: (whole[pair] >> h) + 7 * self.S[pair] // 8 for pair in pairs} for h in range(16))
+        h = next((h for h, matrix in enumerate(tried) if swept_inverse(matrix, n)[0]), None)
+        ends_if(h is None, "no-convergence")
+        self.S = {pair: self.S[pair] + (whole[pair] >> h) for pair in pairs}
+        if not self.is_free and self.S[0, 1] < 0:
+            self.S = {(a, b): self.S[a, b] * (a == b) for a, b in pairs}
+        self.t = max(0, self.t + self.has_sites * (change[-1] * u // FINE >> h))
+        self.inverse, _ = swept_inverse(self.S, n)
+        ends_if(self.inverse is None or max(self.t, *self.S.values()) > FINE << 24, "no-convergence")
+
+    def write(self, moves, uncertainty):
+        fit, d = self.fit, self.fit.d
+        square = Fraction(fit.outcome_length(), 2 * 10**6) ** 2
+        variances = [fine_figure(fit.dispersion * x // FINE, square) for x in (*self.S.values(), self.t)]
+        lines = [line_of(fit.inverse, i, d) for i in range(d)]
+        derivatives = (
+            {(i, j): fine_dot(lines[i], [line[j] for line in move]) for i, j in upper_pairs(d)}
+            for move in moves
+        )
+        fit.table.update(
+            visit_covariance=variances[:-1],
+            derivatives=[*map(fit.covariance, derivatives)],
+            uncertainty=[fine_figure(uncertainty[pair]) for pair in upper_pairs(self.K)],
+        )
+        if self.has_sites:
+            fit.table["variances"] = variances[-1:]
 
 
 def lines_with_names(plan, lines):
@@ -4184,9 +4338,9 @@ class Closing:
     def error(self, j):
         return isqrt(max(0, self.phi * self.fit.inverse[self.fit.bins + j, self.fit.bins + j])) or 1
 
-    def ask(self, step, sizes, numbers, factors, has_triangle=False):
+    def ask(self, step, sizes, numbers, factors, has_triangle=False, before=()):
         """Return the totals of each part, asked with ever wider bounds until no member exceeds one."""
-        numbers = shifted([*(size * FINE for size in sizes), *self.fit.theta, *numbers])
+        numbers = shifted([*(size * FINE for size in sizes), *before, *self.fit.theta, *numbers])
         for bits in (8, 18, 28):
             parts = zip(sizes, factors, strict=True)
             reals = [("real", n, min(2**52, (isqrt(n) + 1) * y << bits)) for n, y in parts if n]
@@ -4198,7 +4352,9 @@ class Closing:
     def steps(self):
         """Return the further keys of the table."""
         fit, d, found, numbers, moves = self.fit, self.fit.d, {}, [], []
-        s = len(fit.slopes()) * (fit.family != "cox" and not fit.effects and self.members > 1)
+        s = len(fit.slopes()) * (
+            fit.family != "cox" and not (fit.effects or fit.repeated) and self.members > 1
+        )
         c = (fit.bins + 2 * d + fit.is_common) * ("ph_test" in fit.methods)
         by_own_fit = [] if fit.needs_scores else self.shown
         sizes = [int(fit.family == "poisson"), triangular(d) * bool(fit.errors), s]
@@ -4238,6 +4394,40 @@ class Closing:
             found["variances"] = [fine_figure(max(0, value), square) for value in fit.theta[d:]]
         return found
 
+    def grid(self):
+        """Return what adjusted means need: the values of numeric terms, and the members' mean level."""
+        fit, d, table = self.fit, self.fit.d, self.fit.table
+        numeric = [term for term in fit.terms if not term["is_indicator"]]
+        has_level = fit.effects == "fixed" and not table["idle"] and "is_conditional" not in table
+        spreads = 1 + (fit.repeated.K if fit.repeated else 0)
+        sizes = [2 * len(numeric), (d + 2) * has_level, spreads * (d + 1) * has_level]
+        before = [isqrt(fit.n) * FINE * (self.members >= fit.least), max(1, fit.plan["min_cell"]) * FINE]
+        before += [fine_root(fit.dispersion), *(fit.repeated.numbers() if fit.repeated else [])]
+        parts = (yield from self.ask("grid", sizes, [], [1] * 3, before=before)) if any(sizes) else [[]] * 3
+
+        def in_range(term, z):
+            return as_figure((Fraction(z * length_of(term), FINE) + twice_the_middle(term)) * MILLIONTH / 2)
+
+        found = {"values": []}
+        for term, (total, squares) in zip(numeric, chunks(parts[0], 2), strict=True):
+            found["values"].append(in_range(term, total // fit.n * (squares // fit.n <= FINE - (FINE >> 30))))
+        if not has_level or (w := parts[1][0]) <= 0:
+            return found
+        level, *centre = (total * FINE // w for total in parts[1][1:])
+        half = Fraction(fit.outcome_length(), 2 * 10**6)
+        middle = twice_the_middle(fit.analysis["outcome"]) * MILLIONTH / 2 * (fit.family == "gaussian")
+        found["level"] = as_figure(Fraction(level, FINE) * half + middle)
+        found["centre"], found["spreads"] = [*map(in_range, fit.terms, centre)], []
+        factor = fit.dispersion * self.correction() // FINE if fit.errors else self.phi * FINE // fit.scale
+        inverse = dict(zip(fit.inverse, fit.scaled(fit.inverse.values()), strict=True))
+        for own, *with_gradient in chunks(parts[2], d + 1):
+            variance, *rest = (
+                factor * x // FINE * FINE // w for x in (own, *fine_times(inverse, with_gradient))
+            )
+            line = [fine_figure(x, self.factor(j) * half) for j, x in enumerate(rest)]
+            found["spreads"].append([fine_figure(variance * FINE // w, half**2), *line])
+        return found
+
     def name_sites(self, lines):
         def figures(line, b, s):
             j = line["term"]
@@ -4249,12 +4439,14 @@ class Closing:
         numbers = [*fit.context, *shifted([*fit.theta, *units])]
         fit.table["sums"] += yield from open_slots(fit.plan, lines, numbers, figures)
 
-    def sandwich(self, meat, moves):
-        fit, m, f = self.fit, self.members, FINE
+    def correction(self):
+        fit, m = self.fit, self.members
         if fit.errors == "HC1":
-            f = FINE * Fraction(*fit.freedom()) // 1
-        elif fit.errors == "cluster" and fit.family != "cox":
-            f = FINE * m // (m - 1)
+            return FINE * Fraction(*fit.freedom()) // 1
+        return FINE * m // (m - 1) if fit.errors == "cluster" and fit.family != "cox" else FINE
+
+    def sandwich(self, meat, moves):
+        f = self.correction()
         return [fine_figure(f * value // FINE, moves[i] * moves[j]) for (i, j), value in meat.items()]
 
     def within(self, gradient, information):
@@ -4600,6 +4792,12 @@ def validation(plan, analysis, table):
     ends_if(not strata[0].stands, "too-few", analysis["outcome"])
 
 
+def kind_of_regression(analysis):
+    if "visits" in analysis:
+        return "mmrm"
+    return "cox" if analysis["family"] == "cox" else "glm"
+
+
 def analyses_of(plan):
     """Return each analysis with its kind, and the function that gives its steps."""
     curves = survival_curves if "round_to" in plan else curves_with_flags
@@ -4610,7 +4808,7 @@ def analyses_of(plan):
             for one in plan["curves"]
         ),
         *(
-            (one, "cox" if one["family"] == "cox" else "glm", lambda *given: Regressed(*given).steps())
+            (one, kind_of_regression(one), lambda *given: Regressed(*given).steps())
             for one in plan["regressions"]
         ),
         *((one, "validate", validation) for one in plan.get("validations", [])),
@@ -4636,6 +4834,8 @@ def statistics_steps(plan, largest=1, consents=()):
     fits = [fit for one, _, _ in analyses_of(plan) for fit in (one, one.get("propensity", {}))]
     is_screened = "keep_patients" in plan or any("interaction_cells" in fit for fit in fits)
     need(plan.get("rules", 0) >= 13 or not is_screened, "keep_patients and interaction_cells need rules 13")
+    has_grid = any("visits" in fit or "contrasts" in fit for fit in fits)
+    need(plan.get("rules", 0) >= 13 or not has_grid, "visits and contrasts need rules 13")
     plan = plan | {"largest": largest, "consents": dict(consents)}
 
     def filtered(analysis, table, steps_of):
@@ -4696,8 +4896,10 @@ def screened_cells(plan, analysis, kind):
         if "trained" in analysis:
             names += ["rows outside the training", "rows in the training"]
         cells = [(name, 1) for name in names] + cells
-    elif kind in ("glm", "cox"):
+    elif kind in ("glm", "mmrm", "cox"):
         cells, methods = model_cells(analysis), analysis.get("methods", {})
+        if kind == "mmrm":
+            cells += [(name, 1) for _, name in visit_cells(analysis["visits"])]
         if methods.get("baseline") == "common":
             strata = group_cells(plan, methods.get("strata", []))
             cells += strata if len(strata) > 1 else []

@@ -3,8 +3,8 @@
 #     Rscript statistics_answers.R FOLDER
 #
 # FOLDER holds cases.json and a CSV file for each data set, and gets answers.json. A case's statements run in
-# an environment with its rows `d`, and end with a call of table_one(), curves(), adjusted(), model() or
-# validation().
+# an environment with its rows `d`, and end with a call of table_one(), curves(), adjusted(), model(),
+# repeated() or validation().
 
 # A package that is not installed fails only the cases that need it.
 installed <- function(names) Filter(function(name) nzchar(system.file(package = name)), names)
@@ -382,6 +382,53 @@ model <- function(fit, cov_type = "nonrobust", two_stage = NULL, one_step = NULL
   answer
 }
 
+# Repeated measures, by REML. The rows have a `patient` and a `visit`; `sites` is "fixed", "none" or "random".
+repeated <- function(formula, column, covariance = "unstructured", sites = "fixed") {
+  d <- droplevels(na.omit(parent.frame()$d[unique(c(all.vars(formula), "patient", "visit", "site"))]))
+  d <- transform(d, place = as.integer(factor(visit)), site = factor(site))
+  if (sites == "fixed") formula <- update(formula, . ~ . + site)
+  arguments <- list(formula, d, control = list(maxIter = 500, msMaxIter = 500, tolerance = 1e-9))
+  if (covariance == "unstructured") {
+    within <- if (sites == "random") ~ place | site / patient else ~ place | patient
+    arguments$correlation <- nlme::corSymm(form = within)
+    arguments$weights <- nlme::varIdent(form = ~ 1 | place)
+  } else {
+    within <- if (sites == "random") ~ 1 | site / patient else ~ 1 | patient
+    arguments$correlation <- nlme::corCompSymm(form = within)
+  }
+  if (sites == "random") arguments$random <- ~ 1 | site
+  fit <- do.call(if (sites == "random") nlme::lme else nlme::gls, arguments)
+
+  params <- if (sites == "random") nlme::fixef(fit) else coef(fit)
+  shown <- names(params)[!startsWith(names(params), "site") & !(sites == "fixed" & names(params) == "(Intercept)")]
+  by_term <- function(values) as.list(setNames(values[shown], renamed(shown, lm(formula, d))))
+  answer <- list(nobs = nrow(d), params = by_term(params), bse = by_term(sqrt(diag(vcov(fit)))))
+  # The degrees of freedom of emmeans are simulated, so they are not kept.
+  c(answer, compared(lm(formula, d), column, "visit", params, vcov(fit)))
+}
+
+# The differences and the adjusted means of emmeans, for a fit's own coefficients unless others are given.
+compared <- function(fit, column, by = NULL, params = NULL, covariance = NULL) {
+  grid <- emmeans::ref_grid(fit, data = eval(fit$call$data, parent.frame()), offset = 0)
+  if (!is.null(params)) grid@bhat <- unname(params)
+  if (!is.null(covariance)) grid@V <- unname(as.matrix(covariance))
+  means <- emmeans::emmeans(grid, column, by)
+  levels_in <- function(rows) if (is.null(by)) rep("", nrow(rows)) else as.character(rows[[by]])
+  differences <- as.data.frame(emmeans::contrast(means, "revpairwise", adjust = "none"))
+  found <- list(contrasts = list(
+    pair = I(gsub(paste0(column, "|[()]"), "", differences$contrast)), level = I(levels_in(differences)),
+    estimate = I(differences$estimate), se = I(differences$SE)
+  ))
+  if (!inherits(fit, "coxph")) {
+    means <- as.data.frame(summary(means, type = "response"))
+    found$means <- list(
+      group = as.character(means[[column]]), level = levels_in(means),
+      mean = means[[length(by) + 2]], se = means$SE
+    )
+  }
+  found
+}
+
 # Validations. Rows have the outcome `y`, the weight `w`, the scores `auroc` and perhaps `against`, and with a
 # horizon their `time` and `status`: 0 if censored, 1 for the event, and 2 for a competing one.
 
@@ -553,7 +600,7 @@ answer_to <- function(case, folder) {
 
 folder <- commandArgs(TRUE)[1]
 cases <- jsonlite::read_json(file.path(folder, "cases.json"))
-packages <- c("survival", "sandwich", "lme4", "metafor", "pROC", "prodlim", "riskRegression", "jsonlite")
+packages <- c("survival", "sandwich", "lme4", "metafor", "pROC", "prodlim", "riskRegression", "nlme", "emmeans", "jsonlite")
 versions <- c(R = format(getRversion()), Map(function(name) packageDescription(name)$Version, installed(packages)))
 found <- list(versions = versions, answers = lapply(cases, answer_to, folder))
 jsonlite::write_json(found, file.path(folder, "answers.json"), auto_unbox = TRUE, digits = I(8), na = "null")

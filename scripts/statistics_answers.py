@@ -3,9 +3,9 @@
     LEDGERFED_IST=IST_corrected.csv PYTHONPATH=tests python scripts/statistics_answers.py RSCRIPT [CASE ...]
 
 With names of cases, or patterns such as '*-table*', it renews only their answers. For all cases,
-R needs the packages survival, sandwich, lme4, metafor, pROC, riskRegression and jsonlite. It prints its
-warnings with their cases: expected are those of a variance at 0, of single sites' fits, and of weights that
-are no whole numbers.
+R needs the packages survival, sandwich, lme4, metafor, pROC, riskRegression, nlme, emmeans and jsonlite. It
+prints its warnings with their cases: expected are those of a variance at 0, of single sites' fits, and of
+weights that are no whole numbers.
 """
 
 from __future__ import annotations

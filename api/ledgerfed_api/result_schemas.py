@@ -50,6 +50,12 @@ class LineChart(Schema):
     of_shares: bool = Field(description="The values are from 0 to 1")
 
 
+class MeansChart(LineChart):
+    """A figure of each group's adjusted means."""
+
+    ticks: list[tuple[float, str]] = Field(description="The place and the name of each level on the x axis")
+
+
 class Estimate(Schema):
     """A value with its interval; null is beyond all bounds."""
 
@@ -112,7 +118,9 @@ class Result(Schema):
     )
     notes: list[str] = Field(description="Rows left out, binning, redaction and rounding")
     headline: list[str] = Field(default=[], description="What a validation found, in plain sentences")
-    figures: list[LineChart | ForestPlot] = Field(description="What the dashboard draws, as data")
+    figures: list[LineChart | MeansChart | ForestPlot] = Field(
+        description="What the dashboard draws, as data"
+    )
     released: bool = Field(description="False: the figures are exact, and not for publication")
 
 

@@ -36,11 +36,14 @@ def kind_of(case: Case) -> str:
     given = case.arguments
     kinds = {"describe": "Table 1", "kaplan_meier": "curves", "cumulative_incidence": "incidence"}
     kinds["validate"] = "censored validation" if "horizon" in given else "validation"
-    kind = {**kinds, "glm": "GLM", "cox": "Fine-Gray" if "competing" in given else "Cox"}[case.method]
+    kind = {**kinds, "glm": "GLM", "mmrm": "MMRM", "cox": "Fine-Gray" if "competing" in given else "Cox"}[
+        case.method
+    ]
     features = {
         f"{given.get('site_effects')} site effects": "site_effects" in given,
         "common baseline": given.get("baseline") == "common",
         "IPTW": "propensity" in given,
+        "contrasts": "contrasts" in given,
         "spline": "rcs(" in given.get("formula", ""),
         "by patient": "cluster_col" in case.controls,
         "with terms that are not estimable": "not_estimable" in r_answers()[case.name],

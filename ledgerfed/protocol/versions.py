@@ -218,6 +218,7 @@ class Rules(CohortRules):
             none over one or two patients.
         compares_within_sites: regressions and curves by group compare within sites unless a plan says
             otherwise, with methods that hold at small sites; otherwise they pool the rows.
+        has_repeated_measures: a plan may have models for repeated measures, and contrasts.
         needs_convergence: a fit that has not converged when its sums run out has no result; otherwise one
             that is nearly there stands as rough.
         checks_own_rows: a site refuses rows that are not what an analysis takes them for, and reads a column
@@ -281,6 +282,7 @@ class Rules(CohortRules):
     guards_pairs: bool = False
     screens_cells: bool = False
     compares_within_sites: bool = False
+    has_repeated_measures: bool = False
     needs_convergence: bool = False
     checks_own_rows: bool = False
     knows_dates_next_day: bool = False
@@ -378,6 +380,7 @@ RULES_13: Final = replace(
     guards_pairs=True,
     screens_cells=True,
     compares_within_sites=True,
+    has_repeated_measures=True,
     needs_convergence=True,
     checks_own_rows=True,
     knows_dates_next_day=True,

@@ -25,7 +25,15 @@ from ledgerfed.report.plot import (
     plot_with_rows,
 )
 from ledgerfed.results.statistics.text import INTERVAL, with_interval
-from ledgerfed.results.value import CalibrationPlot, Curve, Estimate, Figure, ForestPlot, LineChart
+from ledgerfed.results.value import (
+    CalibrationPlot,
+    Curve,
+    Estimate,
+    Figure,
+    ForestPlot,
+    LineChart,
+    MeansChart,
+)
 
 _COLOURS: Final = (MAIN, OTHER, "#1a9e77", "#c4569f", "#8673d9", "#d6453d", "#8f8a00", "#808080")
 _DASHES: Final = ("", "7 3", "2 2", "10 3 2 3", "2 6", "16 4", "8 2 2 2 2 2", "5 7")
@@ -55,6 +63,8 @@ def svg_of(figure: Figure, *, is_narrow: bool = False) -> Markup:
     """Return a figure as SVG, with all text escaped; a forest plot that `is_narrow` fits half a page."""
     if isinstance(figure, CalibrationPlot):
         return _draw_calibration(figure)
+    if isinstance(figure, MeansChart):
+        return _draw_means(figure)
     if isinstance(figure, LineChart):
         return _draw_lines(figure)
     return draw_forest(figure, is_narrow=is_narrow)
@@ -71,6 +81,21 @@ def _draw_lines(chart: LineChart) -> Markup:
             plot.band(_points(curve, curve.lower), _points(curve, curve.upper), colour)
     for curve, (colour, dashes) in zip(chart.curves, cycle(LINES)):
         plot.curve(_points(curve, curve.y), curve.label, colour, dashes)
+    return plot.svg()
+
+
+def _draw_means(chart: MeansChart) -> Markup:
+    first, last = chart.ticks[0][0], chart.ticks[-1][0]
+    margin = (last - first) / 12 or 1
+    x = Axis(chart.x_title, first - margin, last + margin, chart.ticks)
+    ends = [end for curve in chart.curves for end in (*curve.lower, *curve.upper)]
+    plot = Plot(chart.title, x, linear_axis(chart.y_title, min(ends), max(ends)), _WIDTH)
+    for curve, offset, (colour, dashes) in zip(chart.curves, chart.offsets(), LINES, strict=False):
+        places = [place + offset for place in curve.x]
+        plot.curve([*zip(places, curve.y, strict=True)], curve.label, colour, dashes)
+        for place, mean, lower, upper in zip(places, curve.y, curve.lower, curve.upper, strict=True):
+            plot.line([(place, lower), (place, upper)], colour)
+            plot.dot((place, mean), colour)
     return plot.svg()
 
 

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
+from itertools import pairwise
 from math import isfinite
 from typing import Any, ClassVar, Final, Self
 
@@ -126,6 +127,18 @@ class LineChart:
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CalibrationPlot(LineChart):
     """Observed shares over predicted risks, drawn as points with intervals around the diagonal."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MeansChart(LineChart):
+    """Each group's means, drawn as points with intervals; `ticks` has the place and name of each level."""
+
+    ticks: Sequence[tuple[float, str]]
+
+    def offsets(self) -> list[float]:
+        """Return how far each curve stands beside the ticks, so that no interval hides another."""
+        nearest = min((right[0] - left[0] for left, right in pairwise(self.ticks)), default=1)
+        return [nearest * 0.3 * ((at + 0.5) / len(self.curves) - 0.5) for at in range(len(self.curves))]
 
 
 @dataclass(frozen=True, slots=True)

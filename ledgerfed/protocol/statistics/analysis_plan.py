@@ -33,9 +33,11 @@ from ledgerfed.protocol.statistics.fit_methods import (
     NONROBUST,
     RANDOM,
     Category,
+    Contrasts,
     Methods,
     Shape,
     Spline,
+    Visits,
 )
 from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.protocol.versions import RULES, RULES_9, Rules, plan_rules
@@ -66,6 +68,7 @@ BINOMIAL: Final = "binomial"
 POISSON: Final = "poisson"
 COX: Final = "cox"
 FAMILIES: Final = (GAUSSIAN, BINOMIAL, POISSON, COX)
+MMRM: Final = "mmrm"
 INTERCEPT: Final = "Intercept"
 _INTEGER: Final = re.compile("0|-?[1-9][0-9]{0,36}")
 _SPAN_BITS: Final = 26
@@ -289,7 +292,8 @@ class Regression(Sparse):
     treatment, rows are weighted by it. `edges` are those of the life table that some Cox models need. From
     rules 9 on, it names its `categories` and `splines`, and from rules 10 on its `shapes` and whether it
     `narrows_ranges`. From rules 13 on, `interaction_cells` name the sets of rows that its interactions have
-    if their numbers have two values; they are only screened.
+    if their numbers have two values; they are only screened. A linear model with `visits` is one for repeated
+    measures, and any model may name the `contrasts` that its result shows.
     """
 
     name: str
@@ -311,6 +315,8 @@ class Regression(Sparse):
     shapes: tuple[Shape, ...] = ()
     narrows_ranges: bool = False
     interaction_cells: tuple[str, ...] = ()
+    visits: Visits | None = None
+    contrasts: Contrasts | None = None
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -360,6 +366,10 @@ class Regression(Sparse):
             raise InvalidValueError(
                 'a random intercept takes neither weights nor robust errors; use site_effects="fixed"'
             )
+        if self.visits is not None:
+            has_plain_methods = methods == Methods(site_effects=methods.site_effects, by_patient=True)
+            if self.family != GAUSSIAN or not has_plain_methods or self.is_weighted or self.offset:
+                raise InvalidValueError(f"{self.name!r} has a method that no model for repeated measures has")
         _require_weights(self)
         _require_distinct(f"the compared terms of {self.name!r}", map(str, methods.heterogeneity))
         if not {*methods.heterogeneity} <= {*range(self.has_intercept, len(self.terms))}:
@@ -377,7 +387,14 @@ class Regression(Sparse):
     @property
     def kind(self) -> str:
         """What plans and tables call this analysis."""
+        if self.visits is not None:
+            return MMRM
         return COX if self.family == COX else "glm"
+
+    @property
+    def has_grid(self) -> bool:
+        """Whether it asks for the sums of adjusted means."""
+        return self.visits is not None or self.contrasts is not None
 
     @property
     def has_intercept(self) -> bool:
@@ -505,6 +522,8 @@ class AnalysisPlan(Sparse, Document):
             raise InvalidValueError("a plan with keep_patients or interaction_cells names rules 13 or later")
         if any(curves.site_effects for curves in self.curves) and not self.rule_set.compares_within_sites:
             raise InvalidValueError("a plan whose curves have site effects names rules 13 or later")
+        if any(fit.has_grid for fit in self.regressions) and not self.rule_set.has_repeated_measures:
+            raise InvalidValueError("a plan with repeated measures or contrasts names rules 13 or later")
         _require_distinct("the codebook's columns", [variable.name for variable in self.variables])
         _require_distinct("the analyses", [analysis.name for analysis in self.analyses])
         for table in self.describe:
@@ -662,7 +681,7 @@ def _require_weights(analysis: Curves | Regression) -> None:
         raise InvalidValueError("weights are never negative, and come from one column or a propensity")
     if treatment is not None:
         plain = replace(treatment, subset=(), methods=_PLAIN, offset=None, weights=None, propensity=None)
-        if treatment.family != BINOMIAL or treatment != plain:
+        if treatment.family != BINOMIAL or treatment != plain or treatment.has_grid:
             raise InvalidValueError(f"the propensity of {analysis.name!r} must be a plain logistic model")
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from itertools import combinations
 from typing import Final
 
 from ledgerfed.errors import InvalidValueError
@@ -32,6 +33,10 @@ CHOICES: Final = {
 }
 """The values of each choice, of which the first is that of a document without the key."""
 LARGEST_PROPENSITY_WEIGHT: Final = 1 << 10
+UNSTRUCTURED: Final = "unstructured"
+EXCHANGEABLE: Final = "exchangeable"
+MOST_VISITS: Final = {UNSTRUCTURED: 12, EXCHANGEABLE: 32}
+"""The most visits under each covariance of a patient's rows."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +68,56 @@ class Shape(Record):
 
     guard: int
     terms: tuple[int, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Visits(Record):
+    """The `column` of a model for repeated measures, its `levels`, and the `covariance` between them."""
+
+    column: str
+    levels: tuple[str, ...]
+    covariance: str
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        if self.covariance not in MOST_VISITS:
+            raise InvalidValueError(
+                f'covariance is "{UNSTRUCTURED}" or "{EXCHANGEABLE}", got {self.covariance!r:.80}'
+            )
+        most = MOST_VISITS[self.covariance]
+        if not 2 <= len(self.levels) <= most:
+            other = f', or use covariance = "{EXCHANGEABLE}"' if self.covariance == UNSTRUCTURED else ""
+            raise InvalidValueError(
+                f"an {self.covariance} covariance takes 2 to {most} visits, and {self.column!r} has "
+                f"{len(self.levels)}; name the column of the planned visits, and not that of dates{other}"
+            )
+
+    @property
+    def cells(self) -> list[tuple[int, int]]:
+        """The visits, each as a pair with itself; and then any pairs that have a covariance of their own."""
+        visits = range(len(self.levels))
+        pairs = combinations(visits, 2) if self.covariance == UNSTRUCTURED else ()
+        return [*zip(visits, visits, strict=True), *pairs]
+
+    @property
+    def cell_names(self) -> list[str]:
+        """The sets of patients that are counted: those of the `cells`, and last those who came again."""
+        names = []
+        for first, second in self.cells:
+            if first == second:
+                names.append(f"rows with {self.column} = {self.levels[first]}")
+            else:
+                both = f"{self.column} = {self.levels[first]} and {self.column} = {self.levels[second]}"
+                names.append(f"patients with both {both}")
+        return [*names, "patients with several visits"]
+
+
+@dataclass(frozen=True, slots=True)
+class Contrasts(Sparse):
+    """The groups of a `column` that a model compares, at each level of `by`."""
+
+    column: str
+    by: str | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -49,6 +49,10 @@ def grouping_in_words(by: str | None) -> str:
 def methods_in_words(fit: Regression) -> Iterator[str]:
     """Yield a phrase for each method that shapes a regression's coefficients or errors."""
     methods = fit.methods
+    if fit.visits is not None:
+        yield compose(
+            "an {} covariance between the levels of {}", fit.visits.covariance, name_column(fit.visits.column)
+        )
     if fit.family == COX and methods.baseline == COMMON:
         if methods.strata:
             yield f"a common baseline in each stratum of {' and '.join(methods.strata)}"
@@ -93,6 +97,11 @@ def tests_in_words(fit: Regression) -> Iterator[str]:
         yield f"a test of proportional hazards ({fit.methods.ph_test})"
     if fit.propensity is not None:
         yield "a balance table"
+    if fit.contrasts is not None:
+        by = (
+            "" if fit.contrasts.by is None else compose(" at each level of {}", name_column(fit.contrasts.by))
+        )
+        yield compose("differences between the groups of {}{}", name_column(fit.contrasts.column), by)
     for spline in fit.splines:
         yield f"a joint test and a curve for the restricted cubic spline of {spline.column}"
 
@@ -140,9 +149,16 @@ def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
             yield "the pairs of patients within sites, which among few sites can show this site's events"
     if plan.cluster_col is not None:
         yield "the number of patients, and products of each patient's scores"
+    if any(fit.visits for fit in plan.regressions):
+        yield (
+            "the patients at each visit and pair of visits, and sums of products for each pair. From these, "
+            "a member can work out a patient who alone has missed just certain visits"
+        )
+    if any(fit.has_grid for fit in plan.regressions):
+        yield f"each term's mean and, if {plan.min_sites} sites or more have rows, this site's own intercept"
     if any(curves.by and curves.has_tests for curves in plan.curves):
         yield "observed and expected events by group, for the log-rank test stratified by member"
-    if any(fit.family != COX and fit.methods.site_effects is None for fit in plan.regressions):
+    if any(fit.kind == "glm" and fit.methods.site_effects is None for fit in plan.regressions):
         yield "derivatives with this site's own intercept, to compare a fit with that within sites"
     if plan.regressions and plan.rule_set.counts_cross_cells and plan.min_cell > 1:
         yield "the rows and events in each pair of a model's two-valued terms, to find small cells"

@@ -13,7 +13,7 @@ plans, a member computes its own from its rows.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from math import erfc, exp, floor, log10, sqrt
+from math import exp, floor, log10, sqrt
 from typing import Final
 
 import numpy as np
@@ -24,9 +24,11 @@ from ledgerfed.display.wording import Wording, column_name, compose, join
 from ledgerfed.protocol.payload import row_start
 from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, Regression
 from ledgerfed.protocol.statistics.plan_words import methods_in_words
-from ledgerfed.results.statistics.words import ROUGH, Z_95, Row, Table, rows_left_out
+from ledgerfed.results.statistics.freedom import Freedom, matrix_of, run_test
+from ledgerfed.results.statistics.words import ROUGH, Row, Table, rows_left_out
 
-HEADER: Final = ("term", "coef", "se", "z", "p", "lower", "upper", "ratio", "ratio_lower", "ratio_upper")
+_HEADER: Final = ("term", "coef", "se", "z", "p", "lower", "upper", "ratio", "ratio_lower", "ratio_upper")
+_HEADER_WITH_DF: Final = ("term", "coef", "se", "t", "df", "p", "lower", "upper")
 RATIOS: Final = {BINOMIAL: "odds ratio", POISSON: "rate ratio", COX: "hazard ratio"}
 """What the exponential of a coefficient is; a linear model has none."""
 LARGE_PULL: Final = 2
@@ -38,9 +40,16 @@ _LARGEST_EXPONENT: Final = 700.0
 """`exp` overflows a float a little above 709."""
 
 
+def header_of(fit: Regression) -> tuple[str, ...]:
+    """Return the columns of its rows; a model for repeated measures has Student's t, and no ratios."""
+    return _HEADER if fit.visits is None else _HEADER_WITH_DF
+
+
 def make_title(fit: Regression) -> str:
     """Return a regression in words: its model, its formula and its methods."""
     model = "Fine-Gray" if fit.methods.competing else _MODEL_NAMES[fit.family]
+    if fit.visits is not None:
+        model = "Repeated-measures (MMRM)"
     formula = Wording(fit.formula, "of ", column_name(fit.outcome.name))  # a site's pages show no formula
     event = compose(", with the event {}", column_name(fit.event or "")) if fit.family == COX else ""
     return join(", ", [compose("{} regression {}{}", model, formula, event), *methods_in_words(fit)])
@@ -51,12 +60,9 @@ def ratio_name(fit: Regression) -> str | None:
     return "subdistribution hazard ratio" if fit.methods.competing else RATIOS.get(fit.family)
 
 
-def covariance_of(fit: Regression, table: Table) -> NDArray[np.float64]:
+def covariance_of(table: Table) -> NDArray[np.float64]:
     """Return the covariance matrix [terms, terms]; the rows and columns of blank terms are NaN."""
-    terms = len(fit.terms)
-    matrix = np.zeros((terms, terms))
-    upper = np.triu_indices(terms)
-    matrix[upper] = matrix.T[upper] = [float(entry) for entry in table["covariance"]]
+    matrix = matrix_of(table["covariance"])
     blank = list(table.get("blank", ()))
     matrix[blank] = matrix.T[blank] = np.nan
     return matrix
@@ -70,9 +76,10 @@ def make_rows(fit: Regression, table: Table, *, rounded: bool = False) -> Iterat
     spline, which cannot change while the other pieces stay.
     """
     blank, spline_terms = table.get("blank", ()), fit.spline_terms
+    freedom = None if fit.visits is None else Freedom(table)
     for position, (term, coefficient_text) in enumerate(zip(fit.terms, table["params"], strict=True)):
         if position in blank:
-            yield term.name, *[None] * (len(HEADER) - 1)
+            yield term.name, *[None] * (len(header_of(fit)) - 1)
             continue
         coefficient = float(coefficient_text)
         # Each row of the upper triangle starts on the diagonal.
@@ -82,12 +89,12 @@ def make_rows(fit: Regression, table: Table, *, rounded: bool = False) -> Iterat
             decimals = 2 - floor(log10(error))
             coefficient, error = round(coefficient, decimals), round(error, decimals)
 
-        z: float | None = None
-        p: float | None = None
-        if error:
-            z = coefficient / error
-            p = erfc(abs(z) / sqrt(2))  # both tails of the normal distribution
-        lower, upper = coefficient - Z_95 * error, coefficient + Z_95 * error
+        if freedom is not None:
+            df = freedom.of(variance, freedom.derivatives[:, position, position])
+            t, *rest = run_test(coefficient, error, df)
+            yield term.name, coefficient, error, t, df, *rest
+            continue
+        z, p, lower, upper = run_test(coefficient, error, None)
         has_ratio = fit.family in RATIOS and position not in spline_terms
         ratios = [
             exp(value) if has_ratio and value < _LARGEST_EXPONENT else None

@@ -6,7 +6,7 @@ They use the rows of Table 1 alone, so those of a release follow from its figure
 from __future__ import annotations
 
 from dataclasses import replace
-from math import exp, lgamma, log, log1p, sqrt
+from math import sqrt
 from typing import Final
 
 import numpy as np
@@ -15,13 +15,13 @@ from ledgerfed.results.statistics.curves import chi_square_tail
 from ledgerfed.results.statistics.differences import Group, groups_by_column
 from ledgerfed.results.statistics.parts import Part
 from ledgerfed.results.statistics.result import AnalysisResult
+from ledgerfed.results.statistics.student import f_tail
 from ledgerfed.results.statistics.words import Row
 
 TESTS: Final = "tests"
 _HEADER: Final = ("column", "test", "statistic", "df", "df2", "p")
 _FEW_EXPECTED: Final = 5  # below this count, R warns that the chi-square distribution may not fit
 _LEVEL: Final = 0.05
-_FRACTION_DEPTH: Final = 200  # the continued fraction has converged long before, for any number of rows
 
 
 def add_tests(result: AnalysisResult) -> AnalysisResult:
@@ -91,19 +91,3 @@ def _test_means(groups: list[Group]) -> Row:
     imbalance = float(((1 - weights / weights.sum()) ** 2 / (counts - 1)).sum()) / (k * k - 1)
     f, df2 = between / (1 + 2 * (k - 2) * imbalance), 1 / (3 * imbalance)
     return "Welch's ANOVA", f, k - 1, df2, f_tail(f, k - 1, df2)
-
-
-def f_tail(statistic: float, df: float, df2: float) -> float:
-    """Return P(F > statistic), by the beta function's continued fraction (DLMF 8.17.22), without scipy."""
-    if statistic == 0:
-        return 1.0
-    a, b, odds = df2 / 2, df / 2, df * statistic / df2
-    x = 1 / (1 + odds)
-    if statistic < 1:  # the fraction converges faster in the other tail
-        return 1 - f_tail(1 / statistic, df2, df)
-    fraction = 1.0
-    for m in range(_FRACTION_DEPTH, 0, -1):
-        even = m * (b - m) * x / ((a + 2 * m - 1) * (a + 2 * m))
-        odd = -(a + m - 1) * (a + b + m - 1) * x / ((a + 2 * m - 2) * (a + 2 * m - 1))
-        fraction = 1 + odd / (1 + even / fraction)
-    return exp(b * log(odds) - (a + b) * log1p(odds) + lgamma(a + b) - lgamma(a + 1) - lgamma(b)) / fraction

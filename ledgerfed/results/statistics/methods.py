@@ -96,7 +96,9 @@ def notes(fit: Regression, table: Table, plan: AnalysisPlan, show_count: Counter
 
     if fit.family == COX and methods.entry is None:
         yield from note_intervals(table, plan)
-    if methods.by_patient and methods.cov_type == NONROBUST and table["patients"] < table["rows"]:
+    if fit.visits is not None:
+        yield routine("the covariance is estimated by REML, and the degrees of freedom are Satterthwaite's")
+    elif methods.by_patient and methods.cov_type == NONROBUST and table["patients"] < table["rows"]:
         template = "the standard errors take the rows of a patient as independent; use {}"
         yield decisive(compose(template, _name_robust_errors(table)))
     if table.get("is_conditional"):
@@ -176,7 +178,7 @@ def _find_widening(fit: Regression, table: Table, position: int, model_error: fl
     # weights they are the only ones that do not depend on the weights' unit.
     takes_robust_errors = fit.is_weighted if cov_type == CLUSTER else cov_type != NONROBUST
     if takes_robust_errors and model_error > 0:
-        robust_variance = float(covariance_of(fit, table)[position, position])
+        robust_variance = float(covariance_of(table)[position, position])
         return sqrt(max(0, robust_variance)) / model_error
     return sqrt(float(table["dispersion"])) if is_overdispersed(table) else 1.0
 

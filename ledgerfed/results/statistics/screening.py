@@ -13,6 +13,7 @@ from ledgerfed.results.statistics.parts import Counter
 from ledgerfed.results.statistics.words import Table
 
 KEEP_PATIENTS: Final = Wording("keep_patients = true", "the choice to keep all patients")
+EXCHANGEABLE_VISITS: Final = Wording('covariance = "exchangeable"', "an exchangeable covariance")
 _OF_ALL_ROWS: Final = (
     ROWS,
     "events",
@@ -39,9 +40,19 @@ def explain_screened(table: Table) -> str:
         )
     if about in _OF_ALL_ROWS:
         remedy = "check its columns and conditions, or add patients"
+    elif about.startswith("patients with "):
+        template = "there are only one or two {}, whose values a sum would show; {}"
+        return compose(template, about, remedy_for_visits(about))
     else:
         remedy = "merge the level with another, or drop the term or column, and do not filter them out"
     return f"the {about} are of only one or two patients, whose values a sum would show; {remedy}"
+
+
+def remedy_for_visits(about: str) -> str:
+    """Return what to do if a pair of visits has too few patients, or too few have come again."""
+    if about.startswith("patients with both "):
+        return compose("use {}, or leave out one of these visits", EXCHANGEABLE_VISITS)
+    return "check the columns of the ids and of the visits, or fit a linear regression"
 
 
 def note_leavers(table: Table, show_count: Counter, *, about: str = "") -> Iterator[str]:

@@ -33,7 +33,8 @@ from ledgerfed.consensus.totals.statistics.named_sites import SITES
 from ledgerfed.display.wording import compose
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan
 from ledgerfed.results.statistics.parts import Part
-from ledgerfed.results.statistics.validation.spread import MEASURE_NAMES, student_95
+from ledgerfed.results.statistics.student import student_bound
+from ledgerfed.results.statistics.validation.spread import MEASURE_NAMES
 from ledgerfed.results.statistics.words import Z_95, Row, Table, min_sites_words
 
 SITE_SUMMARY: Final = "site_summary"
@@ -195,7 +196,7 @@ def site_parts(compared: ComparedTerms, table: Table, names: Mapping[int, str]) 
 def _make_summary_row(compared: ComparedTerms, term: str, line: Table) -> Row:
     """Return the mean, and the interval for a new site (Higgins, Thompson and Spiegelhalter 2009)."""
     mean, variance = float(line["coef"]), float(line["variance"])
-    half_width = student_95(line["members"] - 2) * sqrt(variance + float(line["tau2"]))
+    half_width = student_bound(line["members"] - 2) * sqrt(variance + float(line["tau2"]))
     _, *prediction_interval = _make_interval(compared, term, mean, half_width)
     mean_with_interval = _make_interval(compared, term, mean, Z_95 * sqrt(variance))
     return term, line["members"], *mean_with_interval, *prediction_interval

@@ -82,7 +82,7 @@ def parts(fit: Regression, table: Table, blank_terms: Collection[int]) -> Iterat
     if not splines:
         return
     params = np.array([float(coefficient) for coefficient in table["params"]])
-    covariance = covariance_of(fit, table)
+    covariance = covariance_of(table)
 
     tests: list[Row] = []
     for spline in splines:

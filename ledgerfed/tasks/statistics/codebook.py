@@ -86,7 +86,7 @@ _USE_BY_TRANSFORM: Final = {
 _OUTCOME_USE_BY_FAMILY: Final = {BINOMIAL: Use.EVENT, POISSON: Use.FROM_ZERO, COX: Use.FROM_ZERO}
 _USE_BY_KEY: Final = {
     **dict.fromkeys(("time", "entry", "since_entry", *WEIGHTS), Use.FROM_ZERO),
-    **dict.fromkeys(("by", "strata", "categorical"), Use.CATEGORY),
+    **dict.fromkeys(("by", "strata", "categorical", "visit"), Use.CATEGORY),
     **dict.fromkeys(("event", "competing", "outcome", "trained"), Use.EVENT),
     **dict.fromkeys(("risk", "against"), Use.SCORE),
     "exposure": Use.POSITIVE,
@@ -172,7 +172,9 @@ def uses_in(analysis: Mapping[str, Any], of_all: Sequence[str] = ()) -> dict[str
         uses[factor.column].add(_find_use(factor, default=Use.NUMBER))
 
     for key, use in _USE_BY_KEY.items():
-        if key not in analysis:
+        if key not in analysis or (
+            key == "by" and "formula" in analysis
+        ):  # a formula says what its groups are
             continue
         if key in _LIST_KEYS:
             for name in texts_of(analysis[key], key, '["sex"]'):

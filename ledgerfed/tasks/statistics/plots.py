@@ -31,7 +31,7 @@ from ledgerfed.results.statistics.tables import basis_of, grid_of
 from ledgerfed.results.statistics.text import count_text, label_of, marking_of, with_interval
 from ledgerfed.results.statistics.validation.charts import validation_charts
 from ledgerfed.results.statistics.validation.headline import headline
-from ledgerfed.results.value import CalibrationPlot, Curve
+from ledgerfed.results.value import CalibrationPlot, Curve, MeansChart
 
 # In characters. A longer label or term loses its middle, and a longer title is wrapped.
 _LONGEST_LABEL: Final = 42
@@ -174,6 +174,26 @@ def splines_figure(result: AnalysisResult) -> Figure:
         chart.fill_between(curve.x, curve.lower, curve.upper, color="C0", alpha=0.18, linewidth=0)
         chart.set_xlabel(label(panel.x_title), **style)
         chart.set_ylabel(f"{panel.y_title}, with 95 % interval")
+    figure.supxlabel(f"{basis_of(result)}\n{marking_of(result)}", fontsize=9)
+    figure.suptitle(fill(label(result.title, 3 * _LONGEST_TITLE), _LONGEST_TITLE - 10), **style)
+    return figure
+
+
+def means_figure(result: AnalysisResult, panel: MeansChart) -> Figure:
+    """Return the adjusted means of each group over the visits."""
+    levels, groups = [name for _, name in panel.ticks], [curve.label for curve in panel.curves]
+    label, style = _choose_lettering([result.title, panel.x_title, panel.y_title, *levels, *groups])
+    figure = Figure(figsize=(8, 5.2), layout="constrained")
+    chart, lines = figure.subplots(), []
+    for curve, offset in zip(panel.curves, panel.offsets(), strict=True):
+        places = np.add(curve.x, offset)
+        lines += chart.plot(places, curve.y, marker="o")
+        chart.vlines(places, curve.lower, curve.upper, color=lines[-1].get_color())
+    for text in chart.legend(lines, [*map(label, groups)], frameon=False).get_texts():
+        text.set(**style)
+    chart.set_xticks([place for place, _ in panel.ticks], [*map(label, levels)], **style)
+    chart.set_xlabel(label(panel.x_title), **style)
+    chart.set_ylabel(f"{label(panel.y_title, _LONGEST_TERM)}, with 95 % interval", **style)
     figure.supxlabel(f"{basis_of(result)}\n{marking_of(result)}", fontsize=9)
     figure.suptitle(fill(label(result.title, 3 * _LONGEST_TITLE), _LONGEST_TITLE - 10), **style)
     return figure

@@ -20,9 +20,12 @@ from ledgerfed.outputs import write_output
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.statistics.analysis_plan import INTERCEPT, Regression
+from ledgerfed.protocol.statistics.fit_methods import Contrasts
 from ledgerfed.results.csv_tables import Tabular, csv_of
 from ledgerfed.results.release_folder import require_no_release
+from ledgerfed.results.statistics import contrasts as study_contrasts
 from ledgerfed.results.statistics import methods as study_methods
+from ledgerfed.results.statistics.contrast_text import means_charts
 from ledgerfed.results.statistics.curves import LogRank
 from ledgerfed.results.statistics.disclosure.release import release_analysis
 from ledgerfed.results.statistics.estimable import reasons
@@ -33,10 +36,12 @@ from ledgerfed.results.statistics.parts import FLOW, flow_of
 from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.sites import SITE_SUMMARY
 from ledgerfed.results.statistics.splines import SPLINE_CURVES, SPLINE_TESTS
+from ledgerfed.results.statistics.student import student_bound
 from ledgerfed.results.statistics.survival import AT_TIMES, MEDIANS
 from ledgerfed.results.statistics.tables import table_of
 from ledgerfed.results.statistics.validation.cells import CALIBRATION, NET_BENEFIT
 from ledgerfed.results.statistics.validation.headline import headline
+from ledgerfed.results.statistics.visits import COVARIANCE
 from ledgerfed.results.value import RUNNING
 
 if TYPE_CHECKING:
@@ -59,7 +64,20 @@ _COUNTS: Final = (
     "risk_group",
 )
 """These columns hold whole numbers, unless one of their cells is empty, or has Welch's degrees of freedom."""
-_NAMES: Final = ("column", "level", "group", "term", "step", "component", "test", "measure", "site")
+_NAMES: Final = (
+    "column",
+    "level",
+    "group",
+    "reference",
+    "term",
+    "step",
+    "component",
+    "test",
+    "measure",
+    "site",
+    "visit",
+    "other",
+)
 """These hold text, and all others hold numbers."""
 
 # What to do if a result lacks a further table.
@@ -104,6 +122,7 @@ class StatisticsResult:
     workspace: Path | None = None
     _simulated: Simulated | None = None
     _release: Callable[[], AnalysisResult] | None = None
+    _with_contrasts: Callable[[Contrasts], AnalysisResult] | None = None
 
     def __repr__(self) -> str:
         return self.summary().as_text()
@@ -477,7 +496,7 @@ class RegressionResult(_ComparesSites):
         """
         if not isinstance(alpha, Real) or not 0 < alpha < 1:
             raise InvalidValueError(f"alpha is between 0 and 1, such as 0.05 for 95 %; got {alpha!r}")
-        half = -NormalDist().inv_cdf(alpha / 2) * self.bse
+        half = self._critical_values(alpha) * self.bse
         return pd.DataFrame({0: self.params - half, 1: self.params + half})
 
     def cov_params(self) -> pd.DataFrame:
@@ -496,8 +515,56 @@ class RegressionResult(_ComparesSites):
         if self.is_released:
             raise NotFoundError("a released model has no covariance matrix; open the node with exact=True")
         terms = self.params.index
-        fit = cast("Regression", self._shown.analysis)
-        return pd.DataFrame(covariance_of(fit, self._shown.table), terms, terms)
+        return pd.DataFrame(covariance_of(self._shown.table), terms, terms)
+
+    def contrasts(self, column: str, by: str | None = None) -> pd.DataFrame:
+        """Return the differences between each two groups, as R's emmeans does; no p-value is adjusted.
+
+        Parameters
+        ----------
+        column : str
+            A category of the formula, or a number of 0 and 1.
+        by : str, optional
+            Another one, such as the visit. The groups are compared at each of its levels.
+
+        Returns
+        -------
+        pandas.DataFrame
+            The `estimate` of each `group` less its `reference`, with `se`, `df`, `p`, and the 95 % interval
+            from `lower` to `upper`; any `ratio`; and the adjusted means, `mean` and `reference_mean`.
+
+        Raises
+        ------
+        InvalidValueError
+            The formula has no such groups.
+        NotFoundError
+            A node has released the result, and its plan names other contrasts.
+        """
+        return self._compare(Contrasts(column, by), study_contrasts.CONTRASTS)
+
+    def adjusted_means(self, column: str, by: str | None = None) -> pd.DataFrame:
+        """Return each group's mean by the model, at the numbers' means and with other categories balanced.
+
+        Parameters
+        ----------
+        column : str
+            A category of the formula, or a number of 0 and 1.
+        by : str, optional
+            Another one, such as the visit. Each of its levels has its own means.
+
+        Returns
+        -------
+        pandas.DataFrame
+            The `mean` of each `group` on the outcome's scale, with `se`, `df`, `lower` and `upper`.
+
+        Raises
+        ------
+        InvalidValueError
+            The formula has no such groups.
+        NotFoundError
+            The model has no means, as a Cox model, or a node's plan did not ask for them.
+        """
+        return self._compare(Contrasts(column, by), study_contrasts.ADJUSTED_MEANS)
 
     def plot_splines(self, path: str | Path | IO[bytes] | None = None) -> Figure:
         """Draw the `spline_curves` with 95 % confidence intervals.
@@ -543,6 +610,74 @@ class RegressionResult(_ComparesSites):
     def _index_by_term(self, column: str) -> pd.Series:
         table = self.table
         return pd.Series(table[column].to_numpy(), [*table["term"]])
+
+    def _critical_values(self, alpha: float) -> float | pd.Series:
+        return -NormalDist().inv_cdf(alpha / 2)
+
+    def _compare(self, wanted: Contrasts, name: str) -> pd.DataFrame:
+        result, fit = self._shown, cast("Regression", self._shown.analysis)
+        study_contrasts.require_comparable(fit, wanted)
+        if wanted == fit.contrasts:
+            parts = result.parts
+        elif self._with_contrasts is not None and (self.is_released or not fit.has_grid):
+            result = self._with_contrasts(wanted)  # a simulation can ask its members again
+            parts = (release_analysis(result) if self.is_released else result).parts
+        elif not self.is_released:
+            parts = tuple(study_contrasts.parts(fit, result.table, wanted))
+        else:
+            raise NotFoundError(
+                f'a release has only the contrasts that its plan names; write contrasts = "{wanted.column}" '
+                "and any by into the plan, or open the node with exact=True"
+            )
+        part = next((part for part in parts if part.name == name), None)
+        if part is None:
+            why = None if result.is_released else study_contrasts.why_no_means(fit, result.table)
+            raise NotFoundError(f"this result has no adjusted means; {why or _SEE_NOTES}")
+        frame = _make_frame(part)
+        if wanted.by is None:
+            return frame.drop(columns="level")
+        return frame if wanted.by in frame else frame.rename(columns={"level": wanted.by})
+
+
+class RepeatedMeasures(RegressionResult):
+    """A mixed model for repeated measures. Tests and intervals are Student's, with Satterthwaite's `df`."""
+
+    @property
+    def tvalues(self) -> pd.Series:
+        """The coefficients in standard errors."""
+        return self._index_by_term("t")
+
+    @property
+    def df(self) -> pd.Series:
+        """The degrees of freedom of each coefficient."""
+        return self._index_by_term("df")
+
+    @property
+    def covariance(self) -> pd.DataFrame:
+        """The `covariance` and `correlation` of a patient's residuals at each `visit` and `other` visit."""
+        return self._require_part(COVARIANCE, _SEE_NOTES)
+
+    def plot(self, path: str | Path | IO[bytes] | None = None) -> Figure:
+        """Draw each group's adjusted means over the visits; without `contrasts` by visit, a forest plot.
+
+        Parameters
+        ----------
+        path : str or path or binary file, optional
+            A file to write the figure to.
+
+        Returns
+        -------
+        matplotlib.figure.Figure
+            The figure.
+        """
+        from ledgerfed.tasks.statistics.plots import means_figure, save_figure
+
+        for chart in means_charts(self._shown, cast("Regression", self._shown.analysis)):
+            return save_figure(means_figure(self._shown, chart), path)
+        return super().plot(path)
+
+    def _critical_values(self, alpha: float) -> pd.Series:
+        return self.df.map(lambda df: student_bound(df, alpha), na_action="ignore")
 
 
 class ValidationResult(_ComparesSites):
@@ -598,6 +733,7 @@ _CLASSES: Final = {
     "cumulative_incidence": CumulativeIncidence,
     "glm": RegressionResult,
     "cox": RegressionResult,
+    "mmrm": RepeatedMeasures,
     "validate": ValidationResult,
 }
 
@@ -608,6 +744,7 @@ def result_of(
     codebook: Mapping[str, Mapping[str, Any]] | None = None,
     workspace: Path | None = None,
     simulated: Simulated | None = None,
+    with_contrasts: Callable[[Contrasts], AnalysisResult] | None = None,
 ) -> StatisticsResult:
     """Return the result of an analysis, in the class of its kind.
 
@@ -619,4 +756,4 @@ def result_of(
         raise NotFoundError(f"{result.name!r} has no result yet; keep the node running until its sums are in")
     if result.problem is not None:
         raise FitError(result.problem)
-    return _CLASSES[result.kind](result, codebook, workspace, simulated)
+    return _CLASSES[result.kind](result, codebook, workspace, simulated, _with_contrasts=with_contrasts)

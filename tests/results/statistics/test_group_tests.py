@@ -12,7 +12,7 @@ import ledgerfed as lf
 from benchmarks.statistics.statistics_runs import run_plan
 from ledgerfed.results.statistics.analysis import build_result
 from ledgerfed.results.statistics.disclosure.release import release_analysis
-from ledgerfed.results.statistics.group_tests import f_tail
+from ledgerfed.results.statistics.student import f_tail
 from ledgerfed.results.statistics.tables import table_of
 from ledgerfed.tasks.statistics.plans.planning import make_plan
 from ledgerfed.tasks.statistics.results import result_of

@@ -356,6 +356,30 @@ def _fit(case: Case, result: lf.RegressionResult, answer: Answer) -> Iterator[De
         yield from _ph_test(_records(result.ph_test, "term"), answer["ph_test"], limit)
     if "balance" in answer:
         yield from _balance(_records(result.balance, "term"), answer["balance"])
+    if "contrasts" in answer:
+        yield from _contrasts(case, result, answer)
+
+
+def _contrasts(case: Case, result: lf.RegressionResult, answer: Answer) -> Iterator[Deviation]:
+    """Yield the errors of the differences and of the adjusted means; a release may leave one blank."""
+    column, by = case.arguments["contrasts"], case.arguments.get("by")
+    differences = result.contrasts(column, by)
+    found = {"contrasts": differences.assign(name=differences.group + " - " + differences.reference)}
+    if "means" in answer:
+        found["means"] = result.adjusted_means(column, by).rename(
+            columns={"group": "name", "mean": "estimate"}
+        )
+    for key, rows in found.items():
+        ours = {(row["name"], row.get(by, "")): row for row in rows.to_dict("records")}
+        theirs = [*zip(*answer[key].values(), strict=True)]
+        yield Deviation(key, "rows", abs(len(ours) - len(theirs)), 0)
+        for name, level, estimate, se in theirs:
+            row = ours[name, level]
+            if not (result.is_released and isnan(row["se"])):
+                yield Deviation(
+                    f"{key} in SEs", f"{name} {level}", abs(row["estimate"] - estimate) / se, EXACT_FIT[0]
+                )
+                yield Deviation(f"SE of {key}", f"{name} {level}", _share(row["se"], se), EXACT_FIT[1])
 
 
 def _spline(result: lf.RegressionResult, answer: Answer, in_ses: float, share: float) -> Iterator[Deviation]:

@@ -274,6 +274,37 @@ def seizures() -> pd.DataFrame:
     return rows[["y", "trt", "lbase", "lage", "V4"]].assign(patient=rows.subject, site=rows.subject % 4)
 
 
+def blues() -> pd.DataFrame:
+    """Depression scores of 100 patients in a trial, of whom nearly half have left by the fourth visit."""
+    rows = data("HSAUR", "BtheB").rename(columns={"rownames": "patient", "bdi.pre": "base"})
+    rows = rows.melt(["patient", "drug", "length", "treatment", "base"], var_name="visit", value_name="bdi")
+    return rows.assign(site=rows.patient % 4)
+
+
+def gums() -> pd.DataFrame:
+    """The depth of periodontal pockets at two visits of the trial `opt`, in its 4 clinics."""
+    rows = _picked("medicaldata", "opt", "Clinic", "Group Age", patient="PID", base="BL.PD.avg")
+    depths = data("medicaldata", "opt")
+    return pd.concat(
+        [rows.assign(visit=visit, depth=depths[f"{visit}.PD.avg"]) for visit in ("V3", "V5")],
+        ignore_index=True,
+    )
+
+
+def chicks() -> pd.DataFrame:
+    """Weights of 50 chicks on four diets; their variance grows some hundredfold, and five die."""
+    rows = data("datasets", "ChickWeight").query("Time in (2, 6, 10, 16, 21)")
+    visit, diet = "day " + rows.Time.astype(str).str.zfill(2), "diet " + rows.Diet.astype(str)
+    return rows[["weight"]].assign(visit=visit, feed=diet, patient=rows.Chick, site=rows.Chick % 4)
+
+
+def milk() -> pd.DataFrame:
+    """Protein in the milk of 79 cows on three diets, weekly for up to 19 weeks."""
+    rows = data("nlme", "Milk")
+    visit = "week " + rows.Time.astype(str).str.zfill(2)
+    return rows[["protein", "Diet"]].assign(visit=visit, patient=rows.Cow, site=pd.factorize(rows.Cow)[0] % 5)
+
+
 def visits() -> pd.DataFrame:
     """Respiratory status at five visits of 111 patients in 2 centres."""
     rows = _picked("HSAUR", "respiratory", "centre", "treatment sex age status month", patient="subject")
@@ -371,6 +402,7 @@ DATA: Mapping[str, Callable[[], pd.DataFrame]] = {
     **{load.__name__: load for load in (opt, indo, bmt, dnase, aids, nwtco, transplant, medpar, stays, cbpp)},
     **{load.__name__: load for load in (admissions, chile, colon, pbc, rotterdam, flchain, channing, biopsy)},
     **{load.__name__: load for load in (mgus, marrow, seizures, visits, eyes, heart, intervals, stroke)},
+    **{load.__name__: load for load in (blues, gums, chicks, milk)},
     "azpro": lambda: _picked("COUNT", "azpro", "hospital", "los procedure sex age75 admit"),
     "mmmec": lambda: _picked("mlmRev", "Mmmec", "nation", "deaths expected uvb"),
     "contraception": lambda: _picked("mlmRev", "Contraception", "district", "use livch age urban"),
@@ -1889,10 +1921,76 @@ DEFAULTS = (
 )
 """Analyses that name no method, whose references have the same terms for the sites."""
 
+
+def mmrm(name: str, formula: str, column: str, **keys: Any) -> Case:
+    """Return a model for repeated measures that compares the groups of a column at each visit."""
+    methods = keys.get("covariance", "unstructured"), keys.get("site_effects", "fixed")
+    in_r = f"repeated({formula}, {column!r}, {methods[0]!r}, {methods[1]!r})"
+    own = {"formula": formula, "visit": "visit", "contrasts": column, "by": "visit"}
+    return _case(name, "mmrm", r=in_r, **{"controls": _BY_PATIENT} | own | keys)
+
+
+_FEW = _BY_PATIENT | {"rows_per_column": 1}
+"""For models with fewer than ten patients a term, which a release otherwise withholds."""
+_BLUES = "bdi ~ base + drug + treatment * visit"
+REPEATED = (
+    mmrm("blues-default", "bdi ~ base + treatment * visit", "treatment"),
+    mmrm("blues-one-intercept", _BLUES, "treatment", site_effects="none", controls=_FEW),
+    mmrm("blues-exchangeable", _BLUES, "treatment", covariance="exchangeable"),
+    mmrm("blues-slope-by-visit", "bdi ~ treatment * visit + visit * base", "treatment", controls=_FEW),
+    mmrm("gums-default", "depth ~ base + Age + Group * visit", "Group"),
+    mmrm("gums-random", "depth ~ base + Group * visit", "Group", site_effects="random"),
+    mmrm(
+        "gums-random-exchangeable",
+        "depth ~ base + Group * visit",
+        "Group",
+        site_effects="random",
+        covariance="exchangeable",
+    ),
+    mmrm("chicks-default", "weight ~ feed * visit", "feed", controls=_FEW),
+    mmrm("milk-exchangeable", "protein ~ Diet * visit", "Diet", covariance="exchangeable", controls=_FEW),
+)
+CONTRASTS = (
+    default_glm(
+        "opt-contrasts-linear",
+        "Birthweight ~ Age + Black + Group * Education",
+        "gaussian",
+        contrasts="Group",
+        by="Education",
+        r="f <- glm(Birthweight ~ factor(site) + Age + Black + Group * Education, gaussian, d);"
+        " c(model(f), compared(f, 'Group', 'Education'))",
+    ),
+    default_glm(
+        "opt-contrasts-logistic",
+        "preterm ~ Age + Group",
+        "binomial",
+        contrasts="Group",
+        r="f <- glm(preterm ~ factor(site) + Age + Group, binomial, d); c(model(f), compared(f, 'Group'))",
+    ),
+    default_glm(
+        "azpro-contrasts-poisson",
+        "los ~ procedure * admit + sex",
+        "poisson",
+        contrasts="procedure",
+        by="admit",
+        r="f <- glm(los ~ factor(site) + procedure * admit + sex, poisson, d);"
+        " c(model(f, 'HC1'), compared(f, 'procedure', 'admit', covariance = vcovHC(f, 'HC1')))",
+    ),
+    cox(
+        "colon-contrasts-cox",
+        "time ~ rx * sex + age",
+        "status",
+        contrasts="rx",
+        by="sex",
+        r="f <- coxph(Surv(time, status) ~ rx * sex + age + strata(site), d);"
+        " c(model(f), compared(f, 'rx', 'sex'))",
+    ),
+)
+
 ANALYSES = (
     *(*TABLES, *CURVES, *GLMS, *FIXED, *RANDOM, *HETEROGENEITY, *COX, *COMMON, *WEIGHTED),
     *(*COMPETING, *WEIGHTED_CURVES, *SPLINES, *PATIENTS, *NOT_ESTIMABLE, *SKEWED_OR_RARE, *VALIDATIONS),
-    *DEFAULTS,
+    *(*DEFAULTS, *REPEATED, *CONTRASTS),
 )
 CASES = {twin.label: twin for case in ANALYSES for twin in case.twins()}
 

@@ -14,7 +14,7 @@ import pandas as pd
 
 from ledgerfed.report.result_sections import result_sections
 from ledgerfed.results.statistics.tables import AnalysisTable, table_of
-from ledgerfed.results.value import ForestPlot, Results, Table
+from ledgerfed.results.value import ForestPlot, MeansChart, Results, Table
 from support.statistics.conformance import Deviation, Result
 
 _NUMBER = re.compile(r"-?\d[\d,]*(?:\.\d+)?(?:e[-+]\d+)?")
@@ -80,13 +80,15 @@ def _printed(table: Table) -> Iterator[Deviation]:
             elif text.startswith("< "):
                 yield Deviation("printed number", text, row[name], float(text[2:]))
             elif isinstance(row.get(name), int | float) and _NUMBER.fullmatch(text):
-                yield from _cell(text, [row[name]], needs_digits=name not in ("p", "z"))
+                yield from _cell(text, [row[name]], needs_digits=name not in ("p", "z", "t", "df"))
 
 
 def _with_interval(row: dict, *, is_ratio: bool) -> list[float | None]:
     if is_ratio and "ratio" in row:
         return [row["ratio"], row["ratio_lower"], row["ratio_upper"]]
-    name = next(name for name in ("survival", "incidence", "median", "coef") if name in row)
+    name = next(
+        name for name in ("survival", "incidence", "median", "coef", "estimate", "mean") if name in row
+    )
     values = [row[name], row["lower"], row["upper"]]
     return [exp(value) for value in values if value is not None] if is_ratio else values
 
@@ -98,6 +100,18 @@ def _figures(table: AnalysisTable) -> Iterator[Deviation]:
             rows = {(row["term"], *_with_interval(row, is_ratio=figure.of_ratios)) for row in _records(table)}
             drawn = {(row.label, row.value, row.lower, row.upper) for row in figure.estimates}
             yield Deviation("figure", figure.title, len(drawn - rows), 0)
+            continue
+        if isinstance(figure, MeansChart):
+            levels, means = dict(figure.ticks), next(p for p in table.parts if p.name == "adjusted_means")
+            rows = {
+                (row["group"], row["level"], *_with_interval(row, is_ratio=False)) for row in _records(means)
+            }
+            drawn = {
+                (curve.label, levels[x], *figures)
+                for curve in figure.curves
+                for x, *figures in zip(curve.x, curve.y, curve.lower, curve.upper, strict=True)
+            }
+            yield Deviation("figure", figure.title, len(drawn ^ {row for row in rows if None not in row}), 0)
             continue
         source = table if figure.of_shares else next(p for p in table.parts if p.name == "spline_curves")
         points = set()

@@ -13,7 +13,7 @@ from math import floor, isnan, log10, sqrt
 
 import numpy as np
 import pandas as pd
-from scipy.special import ndtri
+from scipy.special import ndtri, stdtrit
 
 import ledgerfed as lf
 from support.statistics.conformance import (
@@ -72,7 +72,7 @@ def release_deviations(case: Case, exact: Result, answer: Answer) -> Iterator[De
     if case.method == "validate":
         errors = [*_validation(public, answer)]
     else:
-        compare = {"describe": _table_one, "glm": _fit, "cox": _fit}.get(case.method, _curves)
+        compare = {"describe": _table_one, "glm": _fit, "mmrm": _fit, "cox": _fit}.get(case.method, _curves)
         errors = [*compare(case, public, answer), *_rows(exact, public, answer), *form_deviations(public)]
     for error in errors:
         if not isnan(error.error):
@@ -99,7 +99,7 @@ def _headline_figures(case: Case, result: Result, least: int) -> set[str]:
     if case.method == "validate":
         rows = result.table.dropna(subset="auroc")
         return {f"AUROC of {group}" for group in rows.group[rows["rows"] >= least]}
-    if case.method in ("glm", "cox"):
+    if case.method in ("glm", "mmrm", "cox"):
         terms = result.params.dropna().index if result.nobs >= least else ()
         return {term for term in terms if term != "Intercept" and ":" not in term}
     rows = result.at_times.dropna(subset=result.at_times.columns[3])
@@ -273,8 +273,10 @@ def _fit(case: Case, public: lf.RegressionResult, answer: Answer) -> Iterator[De
         yield Deviation(quantity, f"{error.quantity} {error.place}", error.error, error.limit + digit)
     table = public.table
     for name, sign in (("lower", -1), ("coef", 0), ("upper", 1)):
-        end = table.coef + sign * ndtri(0.975) * table.se
+        end = table.coef + sign * stdtrit(table.get("df", np.inf), 0.975) * table.se
         yield Deviation("interval", name, ((table[name] - end) / table.se).abs().max(), 1e-6)
+        if "ratio" not in table:
+            continue
         ratios = table["ratio" if name == "coef" else f"ratio_{name}"]
         yield Deviation("ratio", name, (np.log(ratios[ratios > 1e-300]) - table[name]).abs().max(), 1e-9)
 

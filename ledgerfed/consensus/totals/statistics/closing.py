@@ -17,6 +17,7 @@ from math import isqrt
 from typing import Final
 
 from ledgerfed.consensus.totals.statistics.figures import Table, figure, pieces
+from ledgerfed.consensus.totals.statistics.grid import Grid, grid_sizes
 from ledgerfed.consensus.totals.statistics.linear import (
     FIXED_FLOOR,
     ONE,
@@ -27,6 +28,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
     over,
     part_of,
     partial_inverse,
+    root,
     score_test,
     symmetric,
     times,
@@ -36,6 +38,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
 from ledgerfed.consensus.totals.statistics.named_sites import SITES, may_name, site_estimates
 from ledgerfed.consensus.totals.statistics.newton import Found, Search
 from ledgerfed.consensus.totals.statistics.user_units import UserUnits
+from ledgerfed.consensus.totals.statistics.visit_covariance import Covariance
 from ledgerfed.consensus.totals.steps import NO_CONSENT, Consent, Reply
 from ledgerfed.protocol.statistics.analysis_plan import COX, GAUSSIAN, POISSON, Regression
 from ledgerfed.protocol.statistics.fit_methods import CLUSTER, COMMON, FIXED, HC1, NONROBUST, RANDOM
@@ -66,7 +69,7 @@ class Sample:
 def closing_sizes(analysis: Regression, sample: Sample, nuisance: int) -> dict[str, int]:
     """Return how many real numbers each part has; a common baseline has `nuisance` coefficients."""
     methods, width, slopes = analysis.methods, len(analysis.terms), len(analysis.slopes)
-    is_pooled = analysis.family != COX and methods.site_effects is None and sample.members > 1
+    is_pooled = analysis.kind == "glm" and methods.site_effects is None and sample.members > 1
     tested = nuisance + (methods.baseline == COMMON) + 2 * width if methods.ph_test else 0
     sizes = (
         int(analysis.family == POISSON),
@@ -124,6 +127,27 @@ class Closing:
             yield from self._add_named_sites(spread)
             table["heterogeneity"] = spread
         return table
+
+    def grid(
+        self, *, has_level: bool, min_cell: int, covariance: Covariance | None
+    ) -> Generator[Ask, Reply, Table | None]:
+        """Return the table's key `grid`; None if an answer exceeds every bound."""
+        search, sample, found = self.search, self.sample, self.found
+        directions = 0 if covariance is None else covariance.directions
+        sizes = grid_sizes(search.analysis, has_level=has_level, directions=directions)
+        # The root of the rows keeps the digits of the level's variance, at any size of the members.
+        full_weight = isqrt(sample.rows) if sample.members >= sample.min_sites else 0
+        at = [full_weight * ONE, max(1, min_cell) * ONE, root(found.dispersion)]
+        at += [*(() if covariance is None else covariance.numbers()), *found.theta]
+        parts = yield from self._unheld("grid", sizes, at)
+        if parts is None:
+            return None
+        factor = over(self._dispersion, search.scale)
+        if search.analysis.methods.cov_type != NONROBUST:
+            factor = times(found.dispersion, self._robust_factor)
+        inverse = [search.scaled(row) for row in found.inverse]
+        grid = Grid(fit=search.analysis, units=self.units, rows=sample.rows, inverse=inverse, factor=factor)
+        return grid.table(parts)
 
     def _add_named_sites(self, spread: Sequence[Table]) -> Generator[Ask, Reply]:
         """Add the consenting sites' estimates to the lines that may have them."""
@@ -199,12 +223,17 @@ class Closing:
     def _covariance(self, meat: Vector | None) -> list[str]:
         if meat is None:
             return self.units.covariance(self.found.inverse, self._dispersion)
-        analysis, members, factor = self.search.analysis, self.sample.members, ONE
+        return self.units.robust_covariance(self.found, [times(self._robust_factor, value) for value in meat])
+
+    @property
+    def _robust_factor(self) -> int:
+        """The correction of robust variances for few rows or members."""
+        analysis, members = self.search.analysis, self.sample.members
         if analysis.methods.cov_type == HC1:
-            factor = over(self._cases, self._freedom)
+            return over(self._cases, self._freedom)
         if analysis.methods.cov_type == CLUSTER and analysis.family != COX:
-            factor = over(members, members - 1)
-        return self.units.robust_covariance(self.found, [times(factor, value) for value in meat])
+            return over(members, members - 1)
+        return ONE
 
     def _within(self, totals: Vector, triangle: Vector | None) -> list[Table]:
         """Return one Newton step towards the model with an intercept for each member, by term.

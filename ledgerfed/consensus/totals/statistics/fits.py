@@ -9,7 +9,9 @@
    intercept for each member, their sizes and what varies within them count too (`site_intercepts`).
 4. It is solved, or climbs to the maximum (`starts`, `newton`). The table names the terms that are not
    estimable. If a reference level has no rows, the next level that has some takes its place.
-5. The sums at the estimate follow (`closing`). The table's `influence` lets each member compute its own pull.
+   A model for repeated measures then goes on to its covariance (`repeated`).
+5. The sums at the estimate follow (`closing`, `grid`). The table's `influence` lets each member compute its
+   own pull.
 6. The cells of its two-valued terms are counted, for a release (`cross_counts`). For the same end, a
    linear or Poisson model asks which terms rest on a patient with a leverage near 1.
 
@@ -57,7 +59,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
     triangle_size,
     widened,
 )
-from ledgerfed.consensus.totals.statistics.mixed import MixedSearch
+from ledgerfed.consensus.totals.statistics.mixed import MixedSearch, is_mixed_by_site
 from ledgerfed.consensus.totals.statistics.narrowing import in_written_ranges, narrow_ranges
 from ledgerfed.consensus.totals.statistics.newton import (
     REFERENCE,
@@ -67,6 +69,7 @@ from ledgerfed.consensus.totals.statistics.newton import (
     derivatives_of,
     has_grown,
 )
+from ledgerfed.consensus.totals.statistics.repeated import fit_repeated
 from ledgerfed.consensus.totals.statistics.site_intercepts import (
     find_term_of_sites,
     has_too_few_weighted_rows,
@@ -76,6 +79,7 @@ from ledgerfed.consensus.totals.statistics.site_intercepts import (
 )
 from ledgerfed.consensus.totals.statistics.starts import Finding, from_products, from_zero
 from ledgerfed.consensus.totals.statistics.user_units import UserUnits
+from ledgerfed.consensus.totals.statistics.visit_covariance import Covariance
 from ledgerfed.consensus.totals.steps import NO_CONSENT, Consent, Reply, Steps
 from ledgerfed.protocol.statistics.analysis_plan import (
     BINOMIAL,
@@ -105,7 +109,7 @@ _MOST_MEMBERS: Final = 1 << 10
 
 def fit_steps(plan: AnalysisPlan, analysis: Regression, index: int, consent: Consent) -> Steps:
     """Ask for the sums of a regression, and return its table."""
-    kind = MixedSearch if analysis.methods.site_effects == RANDOM else Search
+    kind = MixedSearch if is_mixed_by_site(analysis) else Search
     fit = _Fit(plan, kind(analysis, index, rules=plan.rule_set), consent)
     if not plan.rule_set.opens_all_cells:
         return fit.table((yield from fit.with_flags()))
@@ -173,6 +177,7 @@ class _Fit:
     keys: Table = field(default_factory=dict)
     sample: Sample = Sample(0, 0, (), 0)  # noqa: RUF009 (it is frozen)
     values: tuple[Vector, ...] = ()
+    covariance: Covariance | None = None
 
     def table(self, found: Found) -> Table:
         search, analysis = self.search, self.search.analysis
@@ -255,6 +260,10 @@ class _Fit:
             solution = yield from from_zero(search, reply, information)
         else:
             solution = yield from from_products(search, reply, rows - own)
+        if solution.theta and analysis.visits is not None:
+            repeated = yield from fit_repeated(search, analysis.visits, solution, rows)
+            solution, self.covariance = repeated.found, repeated.covariance
+            self.keys |= repeated.keys
         if solution.theta and search.may_drop:
             solution = self._with_reasons(solution)
         if solution.theta:
@@ -310,9 +319,18 @@ class _Fit:
     def closed(self, found: Found) -> Finding:
         """Add the keys of a fit that stands."""
         units = self._units(found)
-        keys = yield from Closing(self.search, found, self.sample, units).keys()
+        closing = Closing(self.search, found, self.sample, units)
+        keys = yield from closing.keys()
         if keys is None:
             return Found(INCONSISTENT)
+        if self.search.analysis.has_grid:
+            has_intercepts = self.search.analysis.methods.site_effects == FIXED
+            has_level = has_intercepts and not self.keys["idle"] and "is_conditional" not in self.keys
+            keys["grid"] = yield from closing.grid(
+                has_level=has_level, min_cell=self.plan.min_cell, covariance=self.covariance
+            )
+            if keys["grid"] is None:
+                return Found(INCONSISTENT)
         self.keys |= keys | {"influence": [*self.search.context, *as_numbers(self._influence(found))]}
         if isinstance(self.search, MixedSearch):
             self.keys["variances"] = [*map(units.of_outcome, found.theta[len(self.search.analysis.terms) :])]
@@ -377,8 +395,9 @@ class _Fit:
         return UserUnits(self.search.analysis, len(found.theta), self.search.nuisance)
 
     def _influence(self, found: Found) -> list[int]:
-        """Return the coefficients, and for each slope the row that turns a gradient into a pull."""
-        analysis, numbers = self.search.analysis, [*found.theta]
+        """Return any covariance, the coefficients, and each slope's row that turns a gradient into a pull."""
+        analysis = self.search.analysis
+        numbers = [*(() if self.covariance is None else self.covariance.numbers()), *found.theta]
         for j in range(
             self.search.nuisance + analysis.has_intercept, self.search.nuisance + len(analysis.terms)
         ):

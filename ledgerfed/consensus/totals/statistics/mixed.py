@@ -34,6 +34,7 @@ from ledgerfed.consensus.totals.statistics.newton import HELD_AT, Search
 from ledgerfed.consensus.totals.statistics.step_sizes import Point, Step
 from ledgerfed.consensus.totals.steps import Reply
 from ledgerfed.protocol.statistics.analysis_plan import GAUSSIAN, POISSON, Regression
+from ledgerfed.protocol.statistics.fit_methods import RANDOM
 from ledgerfed.protocol.totals import COUNT, REAL, Ask, Quantity
 
 _LEAST_SCALE: Final = ONE >> 56
@@ -109,6 +110,11 @@ class MixedSearch(Search):
         if is_linear:
             scales.append(residual)
         return [*scales, between]
+
+
+def is_mixed_by_site(analysis: Regression) -> bool:
+    """Return whether a model is fitted so; one for repeated measures has its own steps (`repeated`)."""
+    return analysis.methods.site_effects == RANDOM and analysis.visits is None
 
 
 def mixed_quantities(analysis: Regression) -> tuple[Quantity, ...]:

@@ -29,7 +29,8 @@ class UserUnits:
 
     def __init__(self, analysis: Regression, size: int, nuisance: int = 0) -> None:
         self._span, ends = _scaling(analysis.outcome) if analysis.family == GAUSSIAN else (2 * MILLION, 0)
-        self._ends, self._nuisance = ends * analysis.has_intercept, nuisance
+        self._outcome_ends, self._nuisance = ends, nuisance
+        self._ends = ends * analysis.has_intercept
         after = [0] * (size - nuisance - len(analysis.terms))
         self._rows = [
             _Combination(
@@ -72,7 +73,22 @@ class UserUnits:
 
     def of_outcome(self, variance: int) -> str:
         """Return a variance on the scale of the linear predictor."""
-        return figure(max(0, variance) * self._span**2, (2 * MILLION) ** 2 * ONE)
+        return self.square(max(0, variance))
+
+    def square(self, value: int) -> str:
+        """Return a product of two differences of the linear predictor."""
+        return figure(value * self._span**2, (2 * MILLION) ** 2 * ONE)
+
+    def level(self, value: int) -> str:
+        """Return a value of the linear predictor."""
+        return figure(value * self._span + self._outcome_ends * ONE, 2 * MILLION * ONE)
+
+    def with_level(self, term: int, value: int) -> str:
+        """Return a covariance of a slope's coefficient with a value of the linear predictor."""
+        one = self._rows[term]
+        return figure(
+            value * one.weights[self._nuisance + term] * self._span, 2 * MILLION * one.divisor * ONE
+        )
 
     def whitening(self, found: Found) -> list[list[int]]:
         """Return for each term the row that turns a score into a move of it, in its standard errors."""

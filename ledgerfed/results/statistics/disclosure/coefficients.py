@@ -9,6 +9,7 @@ from typing import Final
 from ledgerfed.display.notes import routine
 from ledgerfed.display.wording import compose
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Regression
+from ledgerfed.results.statistics import contrasts
 from ledgerfed.results.statistics import fits as study_fits
 from ledgerfed.results.statistics import methods as study_methods
 from ledgerfed.results.statistics import splines as study_splines
@@ -21,6 +22,7 @@ from ledgerfed.results.statistics.disclosure.regressions import (
 )
 from ledgerfed.results.statistics.estimable import without_terms
 from ledgerfed.results.statistics.result import AnalysisResult
+from ledgerfed.results.statistics.visits import covariance_part, has_small_cell
 from ledgerfed.results.statistics.words import Table, min_cell_words, without_left_out
 
 _FAILURES_OF_A_TERM: Final = ("too-few", "collinear", "separation", "no-convergence")
@@ -56,6 +58,10 @@ def release_regression(
 
     # `source` is still exact: rows and notes are made from it, but it is not handed on.
     source = without_terms(exact.table, blank) if blank else exact.table
+    if fit.visits is not None:
+        source = {**source, "df_step": rule.round_to}
+        # Exact standard errors would tell of a covariance that is redacted.
+        is_redacted = is_redacted or has_small_cell(fit.visits, source, plan.min_cell)
     if is_redacted and "ph_test" in source:
         # The last test of proportional hazards is of all terms, and has the redacted ones in it.
         source = {**source, "ph_test": [*source["ph_test"][:-1], {"chi2": "0", "df": 0}]}
@@ -69,7 +75,11 @@ def release_regression(
     if is_redacted and "dispersion" in table:
         table["dispersion"] = f"{float(table['dispersion']):.3g}"
 
-    parts = []
+    parts = [*contrasts.parts(fit, source, fit.contrasts, is_redacting=plan.min_cell > 1)]
+    if is_redacted:
+        parts = [*map(with_three_digits, parts)]
+    if fit.visits is not None:
+        parts.append(with_three_digits(covariance_part(fit.visits, source, rule.count)))
     if plan.rule_set.has_model_options:
         for part in (*study_methods.parts(fit, source), *study_splines.parts(fit, source, blank)):
             if part.name == study_methods.BALANCE:
@@ -101,5 +111,10 @@ def _note_released_regression(fit: Regression, table: Table, plan: AnalysisPlan,
     if plan.rule_set.has_model_options:
         yield from study_methods.notes(fit, table, plan, rule.row_counter(table))
     yield from study_splines.notes(fit, ())
+    yield from contrasts.notes(fit, table, plan)
+    if fit.visits is not None and rule.round_to > 1:
+        yield routine(
+            f"degrees of freedom are rounded down to {rule.round_to}, which widens intervals a little"
+        )
     if rule.round_to > 1:
         yield routine(f"the numbers of rows and events are rounded to {rule.round_to}")

@@ -1,4 +1,4 @@
-"""Generalised linear models and Cox models, as they are shown and released."""
+"""Generalised linear models, models for repeated measures and Cox models, as they are shown and released."""
 
 from __future__ import annotations
 
@@ -17,11 +17,13 @@ from ledgerfed.protocol.statistics.analysis_plan import (
     AnalysisPlan,
     Regression,
 )
-from ledgerfed.protocol.statistics.fit_methods import FIXED
+from ledgerfed.protocol.statistics.fit_methods import FIXED, UNSTRUCTURED
+from ledgerfed.results.statistics import contrasts
 from ledgerfed.results.statistics import estimable as study_estimable
 from ledgerfed.results.statistics import fits as study_fits
 from ledgerfed.results.statistics import methods as study_methods
 from ledgerfed.results.statistics import splines as study_splines
+from ledgerfed.results.statistics.contrast_text import format_contrasts, means_charts
 from ledgerfed.results.statistics.disclosure.coefficients import release_regression, why_model_is_withheld
 from ledgerfed.results.statistics.disclosure.regressions import (
     redacted_terms,
@@ -34,6 +36,7 @@ from ledgerfed.results.statistics.kinds.kind import Kind
 from ledgerfed.results.statistics.labels import term_labels
 from ledgerfed.results.statistics.parts import Part, flow_if_filtered
 from ledgerfed.results.statistics.result import AnalysisResult
+from ledgerfed.results.statistics.screening import EXCHANGEABLE_VISITS, remedy_for_visits
 from ledgerfed.results.statistics.splines import SPLINE_CURVES, reference_of
 from ledgerfed.results.statistics.text import (
     Record,
@@ -44,6 +47,7 @@ from ledgerfed.results.statistics.text import (
     plain_columns,
     with_interval,
 )
+from ledgerfed.results.statistics.visits import covariance_part
 from ledgerfed.results.statistics.words import (
     NO_SITES,
     RANDOM_SITES,
@@ -94,6 +98,7 @@ def _fill(
         *study_fits.make_notes(fit, table),
         *study_methods.notes(fit, table, plan),
         *study_splines.notes(fit, blank),
+        *contrasts.notes(fit, table, plan),
     ]
     if why := why_withheld(fit, table, plan):
         notes.append(compose("a release withholds this model, because {}", why))
@@ -104,6 +109,8 @@ def _fill(
 
     parts = (
         *flow_if_filtered(fit, table),
+        *contrasts.parts(fit, table, fit.contrasts),
+        *(() if fit.visits is None else [covariance_part(fit.visits, table)]),
         *study_methods.parts(fit, table),
         *study_splines.parts(fit, table, blank),
     )
@@ -113,6 +120,8 @@ def _fill(
 
 def _explain_too_few(fit: Regression, table: Table, plan: AnalysisPlan) -> str:
     counted = table["about"]  # "rows with …" a level or a term, or else something of the outcome
+    if counted.startswith("patients with "):
+        return compose("there are no {}; {}", counted, remedy_for_visits(counted))
     if counted.startswith("rows with "):
         return too_few_words(counted, "merge levels or drop the term", plan)
     return too_few_words(counted, f"check the column {fit.event or fit.outcome.name!r}", plan)
@@ -159,6 +168,15 @@ def _explain_failed_fit(fit: Regression, table: Table, plan: AnalysisPlan) -> st
             "separation: the coefficient of {} grows without end, because that term predicts the outcome "
             "(almost) perfectly; drop it, merge its rare levels, or look for an extreme value in it{}",
             quote_term(about),
+            other_cause,
+        )
+    if fit.visits is not None:
+        return compose(
+            "no convergence after {} sums: the covariance between the visits has no estimate; leave out a "
+            "visit whose patients are few, or whose outcome is constant or follows from the terms, as at "
+            "baseline{}{}",
+            table["sums"],
+            compose(", or use {}", EXCHANGEABLE_VISITS) if fit.visits.covariance == UNSTRUCTURED else "",
             other_cause,
         )
     return compose(
@@ -222,12 +240,15 @@ def _format_coefficients(result: AnalysisResult, fit: Regression) -> Grid:
     header = ["term", f"{ratio or 'coefficient'} (95 % CI)", "p"]
     if ratio:
         header.append("coefficient")
-    header += ["SE", "z"]
+    statistic = "z" if fit.visits is None else "t"
+    header += ["SE", statistic]
+    if fit.visits is not None:
+        header.append("df")
 
     rows = []
     for position, row in enumerate(result.records()):
         effect = with_interval(*(row[name] for name in effect_columns))
-        p, z = row["p"], row["z"]
+        p, z = row["p"], row[statistic]
         if position in why_not_estimable:
             effect = "reference" if why_not_estimable[position] == REFERENCE else "not estimable"
         elif position in spline_terms and row["coef"] is not None:
@@ -238,11 +259,15 @@ def _format_coefficients(result: AnalysisResult, fit: Regression) -> Grid:
         if ratio:
             cells.append(format_number(row["coef"]))
         cells += [format_number(row["se"]), format_number(z, "z.2f")]
+        if fit.visits is not None:
+            cells.append(format_number(row["df"], ".0f"))
         rows.append(tuple(cells))
     return Grid(tuple(header), tuple(rows))
 
 
-def _format_part(_result: AnalysisResult, fit: Regression, part: Part) -> Grid | None:
+def _format_part(result: AnalysisResult, fit: Regression, part: Part) -> Grid | None:
+    if part.name in (contrasts.CONTRASTS, contrasts.ADJUSTED_MEANS):
+        return format_contrasts(result, fit, part)
     ratio = ratio_name(fit)
     spline_pieces = {fit.terms[position].name for position in fit.spline_terms}
 
@@ -284,6 +309,7 @@ def _label_terms(result: AnalysisResult, fit: Regression, short: bool = False) -
 
 
 def _make_figures(result: AnalysisResult, fit: Regression) -> Iterator[Figure]:
+    yield from means_charts(result, fit)
     if forest_terms(fit):
         yield _make_forest_plot(result, fit)
     yield from spline_charts(result, fit)
@@ -338,7 +364,7 @@ def _choose_effect_columns(fit: Regression) -> tuple[str, str, str]:
 
 KIND: Final[Kind[Regression]] = Kind(
     title=study_fits.make_title,
-    header=lambda _fit, _plan: study_fits.HEADER,
+    header=lambda fit, _plan: study_fits.header_of(fit),
     fill=_fill,
     propensity=lambda fit: fit.propensity,
     explain_too_few=_explain_too_few,

@@ -12,12 +12,13 @@ transformed back.
 
 from __future__ import annotations
 
-from math import cos, pi, sin, sqrt, tan, tanh
+from math import sqrt, tanh
 from typing import Any, Final
 
 from ledgerfed.results.statistics.curves import chi_square_tail
 from ledgerfed.results.statistics.methods import HETEROGENEITY
 from ledgerfed.results.statistics.parts import Part
+from ledgerfed.results.statistics.student import student_bound
 from ledgerfed.results.statistics.words import Z_95, Row, Table
 
 MEASURE_NAMES: Final = {"auroc": "AUROC", "intercept": "calibration intercept", "slope": "calibration slope"}
@@ -25,8 +26,6 @@ _HEADER: Final = (
     *("measure", "sites", "Q", "df", "p", "I2", "tau2"),
     *("estimate", "lower", "upper", "new_site_lower", "new_site_upper"),
 )
-_HALVINGS: Final = 60
-"""Bisection has then used up a float's digits."""
 
 
 def spread_part(table: Table) -> Part:
@@ -48,37 +47,10 @@ def _make_row(line: Table) -> Row:
         half_width = Z_95 * sqrt(variance)
         values = {"estimate": mean, "lower": mean - half_width, "upper": mean + half_width}
         if sites > 2:
-            prediction_half_width = student_95(sites - 2) * sqrt(record["tau2"] + variance)
+            prediction_half_width = student_bound(sites - 2) * sqrt(record["tau2"] + variance)
             values["new_site_lower"] = mean - prediction_half_width
             values["new_site_upper"] = mean + prediction_half_width
         if line["measure"] == "auroc":  # the inverse of the logit, in a form that cannot overflow
             values = {name: (1 + tanh(logit / 2)) / 2 for name, logit in values.items()}
         record |= values
     return tuple(record.get(column) for column in _HEADER)
-
-
-def student_95(df: int) -> float:
-    """Return the 97.5 % quantile of Student's t; an auditor's installation has no scipy."""
-    # With t = sqrt(df) tan(angle), the bisection searches a finite range.
-    low, high = 0.0, pi / 2
-    for _ in range(_HALVINGS):
-        angle = (low + high) / 2
-        if _central_probability(angle, df) < 0.95:
-            low = angle
-        else:
-            high = angle
-    return sqrt(df) * tan(low)
-
-
-def _central_probability(angle: float, df: int) -> float:
-    """Return P(|t| < sqrt(df) tan(angle)), by the finite series in powers of the cosine."""
-    # The series has the odd powers up to df - 2 for an odd df, and the even ones for an even df.
-    is_odd = df % 2 == 1
-    total = 0.0
-    term = cos(angle) if is_odd else 1.0
-    for power in range(df % 2, df - 1, 2):
-        total += term
-        term *= cos(angle) ** 2 * (power + 1) / (power + 2)
-    if is_odd:
-        return (angle + sin(angle) * total) * 2 / pi
-    return sin(angle) * total

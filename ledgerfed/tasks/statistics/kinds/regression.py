@@ -1,8 +1,8 @@
-"""Generalised linear models and Cox models, as the task plans, answers and checks them."""
+"""Generalised linear, repeated-measures and Cox models, as the task plans, answers and checks them."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import islice, product
@@ -22,11 +22,12 @@ from ledgerfed.protocol.statistics.analysis_plan import (
     COX,
     GAUSSIAN,
     MILLION,
+    MMRM,
     POISSON,
     AnalysisPlan,
     Regression,
 )
-from ledgerfed.protocol.statistics.fit_methods import CHOICES, COMMON, NO_EFFECTS
+from ledgerfed.protocol.statistics.fit_methods import CHOICES, COMMON, EXCHANGEABLE, NO_EFFECTS, Visits
 from ledgerfed.protocol.statistics.plan_words import (
     methods_in_words,
     name_column,
@@ -42,6 +43,12 @@ from ledgerfed.tasks.statistics.plans.planned_fits import (
     GLM_KEYS,
     Entry,
     regression_of,
+)
+from ledgerfed.tasks.statistics.plans.planned_visits import (
+    CONTRAST_KEYS,
+    MMRM_KEYS,
+    repeated_of,
+    with_contrasts,
 )
 from ledgerfed.tasks.statistics.plans.terms import is_category
 from ledgerfed.tasks.statistics.row_sets import Condition, RowSet, define_column, list_groups, sources_of
@@ -68,16 +75,12 @@ _Cell = tuple[tuple[Condition, ...], int]
 
 
 def _plan(name: str, entry: Entry, subset: tuple[str, ...], context: PlanContext) -> Regression:
-    has_flags = context.described is not None
-    return regression_of(
-        name,
-        entry,
-        subset,
-        context.codebook,
-        context.described,
-        rules=None if has_flags else context.rules,
-        by_patient=context.by_patient,
-    )
+    rules = context.rules if context.described is None else None  # a plan with flags names none
+    codebook, by_patient = context.codebook, context.by_patient
+    if entry["kind"] == MMRM:
+        return repeated_of(name, entry, subset, codebook, rules=rules, by_patient=by_patient)
+    fit = regression_of(name, entry, subset, codebook, context.described, rules=rules, by_patient=by_patient)
+    return with_contrasts(fit, entry)
 
 
 def _written(fit: Regression) -> dict[str, Any]:
@@ -85,12 +88,15 @@ def _written(fit: Regression) -> dict[str, Any]:
     keys: dict[str, Any] = {"formula": fit.formula}
     if fit.family == COX:
         keys["event"] = fit.event
+    elif fit.visits is not None:
+        keys |= {"visit": fit.visits.column, "covariance": fit.visits.covariance}
     else:
         keys["family"] = fit.family
 
     chosen = methods.chosen()
     # Such a model has robust errors by default, so other errors must be written out.
-    if fit.is_weighted or methods.competing or methods.by_patient or fit.family == POISSON:
+    is_robust = fit.is_weighted or methods.competing or methods.by_patient or fit.family == POISSON
+    if is_robust and fit.visits is None:
         chosen.add("cov_type")
     keys |= {key: getattr(methods, key) for key in CHOICES if key in chosen}
     if fit.family != COX and fit.slopes and methods.site_effects is None:
@@ -106,6 +112,8 @@ def _written(fit: Regression) -> dict[str, Any]:
     keys["heterogeneity"] = [fit.terms[position].name for position in methods.heterogeneity]
     if fit.propensity is not None:
         keys["propensity"] = fit.propensity.formula
+    if fit.contrasts is not None:
+        keys |= {"contrasts": fit.contrasts.column, "by": fit.contrasts.by}
     return keys
 
 
@@ -135,6 +143,8 @@ def _formula_in_words(fit: Regression) -> str:
         kind = "Fine-Gray"
     elif fit.event:
         kind = "Cox"
+    elif fit.visits is not None:
+        kind = "repeated-measures"
     with_formula = f"{kind} regression {fit.formula}"
     try:
         formula = parse(fit.formula)
@@ -235,12 +245,36 @@ def _row_sets(fit: Regression, table: Table, plan: AnalysisPlan, whole: RowSet) 
     sizes = dict(_read_guarded_cells(fit, table, plan)) | dict(_read_crossed_cells(fit, table, plan))
     for cell, size in sizes.items():
         yield of_outcome.in_cell(cell, size)
+    if fit.visits is not None:
+        of_visits = _sets_of_visits(fit.visits, table["visits"], plan, of_outcome)
+        yield from (rows for rows in of_visits if rows.groups not in sizes)
+
+
+def _sets_of_visits(
+    visits: Visits, counts: Sequence[int], plan: AnalysisPlan, rows: RowSet
+) -> Iterator[RowSet]:
+    """Yield the patients of each visit, and those behind each covariance."""
+    column = define_column(visits.column, plan)
+    # A covariance is of products, and so can be subtracted only from another.
+    of_products = replace(
+        rows, columns=frozenset(f"products of {name}" for name in rows.columns), mean_of=None
+    )
+    for (first, second), patients in zip(visits.cells, counts, strict=False):
+        if first == second:
+            yield rows.in_group(Condition(column, visits.levels[first]), patients)
+        else:
+            both = " and ".join(sorted((visits.levels[first], visits.levels[second])))
+            yield of_products.in_group(Condition(replace(column, text=f"both {column.text}"), both), patients)
+    if visits.covariance == EXCHANGEABLE:
+        yield of_products.in_group(Condition(replace(column, text="visits"), "several"), counts[-1])
 
 
 def modelled_columns(fit: Regression) -> list[str | None]:
     """Return the columns of which a model's figures tell, with None for each method that it lacks."""
     methods = fit.methods
     columns = [*parse(fit.formula).columns, fit.event, methods.competing, methods.entry, *methods.strata]
+    if fit.visits is not None:
+        columns.append(fit.visits.column)
     if fit.offset is not None:
         columns.append(parse_factor(fit.offset.name).column)
     if fit.propensity is not None:
@@ -320,7 +354,7 @@ def _is_zero_or_one(name: str, fit: Regression, table: Table, plan: AnalysisPlan
 
 
 KIND: Final[Kind[Regression]] = Kind(
-    keys={"glm": GLM_KEYS, COX: COX_KEYS},
+    keys={"glm": (*GLM_KEYS, *CONTRAST_KEYS), COX: (*COX_KEYS, *CONTRAST_KEYS), MMRM: MMRM_KEYS},
     plan=_plan,
     written=_written,
     require_derivable=_require_derivable,

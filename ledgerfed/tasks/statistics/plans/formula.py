@@ -151,6 +151,17 @@ def without_category(text: str, column: str) -> str | None:
     return f"{formula.outcome.name} ~ {' + '.join(spelled_terms)}"
 
 
+def with_category(text: str, column: str) -> str:
+    """Return a formula that has C(column) wherever it had the bare column."""
+    parse(text)
+    parser = _Parser(text)
+    parser.read_formula()
+    for name, start, end in reversed(parser.bare_names):
+        if name == column:
+            text = f"{text[:start]}{CATEGORY}({text[start:end]}){text[end:]}"
+    return text
+
+
 def spelled_column(name: str) -> str:
     """Return a column's name as a formula or an expression has it."""
     if name.isidentifier() and not iskeyword(name):
@@ -171,6 +182,8 @@ class _Parser:
     def __init__(self, text: str) -> None:
         self._text = text
         self._position = 0
+        self.bare_names: list[tuple[str, int, int]] = []
+        """Each column that has stood without a transform so far, with its start and end in the text."""
         tokens = [_Token(str(match.lastgroup), match[0], match.start()) for match in _TOKEN.finditer(text)]
         end = _Token("end", "", len(text))
         self._tokens = [*tokens, end, end]  # twice, since the parser looks one token beyond the next
@@ -251,7 +264,11 @@ class _Parser:
             name, column = self._read_name()
             self._expect(")", f"{function} takes one column; {_DERIVE}")
             return Factor(f"{function}({name})", column, transform)
-        return Factor(*self._read_name())
+        start = self._next.start
+        name, column = self._read_name()
+        last = self._tokens[self._position - 1]
+        self.bare_names.append((column, start, last.start + len(last.text)))
+        return Factor(name, column)
 
     def _read_category(self) -> Factor:
         name, column = self._read_name()

@@ -78,6 +78,9 @@ WEIGHTS: Final = ("freq_weights", "var_weights", "weights_col")
 _EXAMPLES: Final = {
     "competing": "died",
     "by": "arm",
+    "contrasts": "arm",
+    "covariance": "exchangeable",
+    "visit": "visit",
     "time": "days",
     "event": "dead",
     "formula": "y ~ age + C(arm)",

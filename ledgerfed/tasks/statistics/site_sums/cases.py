@@ -55,6 +55,7 @@ class Cases:
         capped: how many have the largest weight in place of a larger one.
         competing: which have a competing event [n], and not the event itself.
         patient: the number of each one's patient [n]; None if every row is a patient.
+        visit: in a model for repeated measures, the position of each one's visit among the model's [n].
     """
 
     design: Design
@@ -67,6 +68,7 @@ class Cases:
     capped: int = 0
     competing: Booleans | None = None
     patient: NDArray[np.intp] | None = None
+    visit: NDArray[np.intp] | None = None
 
     @classmethod
     def plain(cls, design: Design) -> Cases:
@@ -124,6 +126,8 @@ def columns_of(analysis: Curves | Regression) -> tuple[str, ...]:
         offset = None if analysis.offset is None else parse_factor(analysis.offset.name).column
         columns = [*parse(analysis.formula).columns, analysis.event, methods.entry, methods.competing, offset]
         columns += methods.strata
+        if analysis.visits is not None:
+            columns.append(analysis.visits.column)
     if analysis.weights is not None:
         columns.append(analysis.weights.name)
     if analysis.propensity is not None:
@@ -182,6 +186,9 @@ def cases_of(plan: AnalysisPlan, fit: Regression, rows: Rows) -> Cases:
     cases = plain_cases(plan, fit, fit.subset, kept, left_out)
     if fit.propensity is not None:
         cases = replace(cases, treatment=plain_cases(plan, fit.propensity, fit.subset, kept, left_out))
+    if fit.visits is not None:  # a filter can leave the model fewer levels than the column has
+        levels = [*map(codebook[fit.visits.column].levels.index, fit.visits.levels)]
+        cases = replace(cases, visit=np.searchsorted(levels, kept.values[fit.visits.column]))
     if fit.methods.competing is not None:
         has_competing_event = kept.values[fit.methods.competing] == 1
         # A row with both events counts as having the event of interest.

@@ -18,7 +18,8 @@ from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Curves, Describe, Regression
 from ledgerfed.protocol.statistics.validation import Validation
 from ledgerfed.tasks.statistics.rows import PATIENT, Rows
-from ledgerfed.tasks.statistics.site_sums.cases import plain_cases
+from ledgerfed.tasks.statistics.site_sums.cases import cases_of, plain_cases
+from ledgerfed.tasks.statistics.site_sums.repeated_measures import count_visits
 from ledgerfed.tasks.statistics.site_sums.validation_weights import weigh_outcomes
 
 
@@ -42,8 +43,10 @@ def count_followed(plan: AnalysisPlan, curves: Curves, rows: Rows) -> Iterator[i
 
 
 def count_modelled(plan: AnalysisPlan, fit: Regression, rows: Rows) -> Iterator[int]:
-    """Yield the counts of the model, of the strata of a common baseline, and of a propensity model."""
+    """Yield the counts of the model, its visits, the strata of a common baseline, and a propensity model."""
     yield from _count_model(plan, fit, fit.subset, rows)
+    if fit.visits is not None:
+        yield from count_visits(fit.visits, cases_of(plan, fit, rows))
     if plan.baselines(fit) > 1:
         yield from (_count(rows, in_group) for in_group in _select_groups(plan, fit.methods.strata, rows))
     if fit.propensity is not None:

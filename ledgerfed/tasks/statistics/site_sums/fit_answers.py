@@ -22,10 +22,12 @@ from ledgerfed.protocol.totals import Ask, Quantity
 from ledgerfed.tasks.statistics.site_sums.cases import Cases
 from ledgerfed.tasks.statistics.site_sums.counts import Sums, upper_triangle
 from ledgerfed.tasks.statistics.site_sums.cross_answers import cross_sums, patient_sums, value_sums
+from ledgerfed.tasks.statistics.site_sums.grid_answers import grid_sums
 from ledgerfed.tasks.statistics.site_sums.leverage import leverage_sums
 from ledgerfed.tasks.statistics.site_sums.likelihoods import LinearPredictor, is_idle, products
 from ledgerfed.tasks.statistics.site_sums.narrowed_design import count_in_bins
 from ledgerfed.tasks.statistics.site_sums.random_intercepts import marginal
+from ledgerfed.tasks.statistics.site_sums.repeated_measures import RepeatedCases, count_visits
 from ledgerfed.tasks.statistics.site_sums.site_model import SiteModel
 from ledgerfed.tasks.statistics.site_sums.small_sites import NO_STEP, count_estimable, steps_from
 
@@ -160,6 +162,26 @@ def _answer_mixed(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
     return _scale_to_bounds(model, sums, asked)
 
 
+def _answer_visits(model: SiteModel, _numbers: Floats, _asked: _Asked) -> Sums:
+    assert model.fit.visits is not None
+    return [count_visits(model.fit.visits, model.cases)]
+
+
+def _answer_repeated(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
+    """Return a piece of the sums at a covariance; `numbers` are that, θ, and where the piece starts."""
+    if not len(model.cases):
+        return _answer_with_zeros(asked)
+    repeated = RepeatedCases(model.fit, model.cases, numbers)
+    theta, start = repeated.rest[:-1], int(repeated.rest[-1])
+    return _scale_to_bounds(model, [repeated.sums(theta)[start : start + asked[0].size].tolist()], asked)
+
+
+def _answer_grid(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
+    if not len(model.cases):
+        return _answer_with_zeros(asked)
+    return _scale_to_bounds(model, grid_sums(model, numbers), asked)
+
+
 def _answer_closing(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
     """Return the parts at the estimate.
 
@@ -272,9 +294,13 @@ def _standardise_estimate(model: SiteModel, theta: Floats, term: float, error: f
 
 def _answer_pull(model: SiteModel, numbers: Floats, _asked: _Asked) -> Sums:
     """Return the site's pull on each slope; `numbers` are θ, and then a row of the inverse for each slope."""
+    gradient_at = model.gradient
+    if model.fit.visits is not None:  # the numbers begin with the covariance
+        repeated = RepeatedCases(model.fit, model.cases, numbers)
+        gradient_at, numbers = repeated.gradient, repeated.rest
     theta, *inverse_rows = numbers.reshape(-1, model.size)
     inverse = np.reshape(inverse_rows, (-1, model.size))
-    gradient = model.gradient(theta) if len(model.cases) else 0 * theta
+    gradient = gradient_at(theta) if len(model.cases) else 0 * theta
     return [(inverse @ gradient).tolist()]
 
 
@@ -307,7 +333,10 @@ FIT_STEPS: Final[Mapping[str, Callable[[SiteModel, Floats, _Asked], Sums]]] = {
     "gradient": _answer_gradient,
     "matrix": _answer_matrix,
     "mixed": _answer_mixed,
+    "visits": _answer_visits,
+    "repeated": _answer_repeated,
     "closing": _answer_closing,
+    "grid": _answer_grid,
     "between": _answer_between,
     "scores": _answer_scores,
     "between-scores": _answer_between_scores,

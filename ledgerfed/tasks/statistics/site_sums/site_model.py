@@ -8,6 +8,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.consensus.totals.statistics.mixed import is_mixed_by_site
 from ledgerfed.consensus.totals.statistics.newton import HELD_AT
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.statistics.analysis_plan import COX, GAUSSIAN, MILLION, POISSON, Regression
@@ -77,7 +78,7 @@ class SiteModel:
     def size(self) -> int:
         """The number of all coefficients."""
         variances = 0
-        if self.fit.methods.site_effects == RANDOM:
+        if is_mixed_by_site(self.fit):
             # That between sites, and in a linear model also the residual variance.
             variances = 2 if self.fit.family == GAUSSIAN else 1
         return self.nuisance + len(self.fit.terms) + variances

@@ -10,9 +10,10 @@ from support.statistics.predicted_risks import patients, validate
 
 import ledgerfed as lf
 from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.results.statistics.student import student_bound
 from ledgerfed.results.statistics.tables import table_of
 from ledgerfed.results.statistics.validation.headline import headline
-from ledgerfed.results.statistics.validation.spread import spread_part, student_95
+from ledgerfed.results.statistics.validation.spread import spread_part
 from ledgerfed.tasks.statistics.output_checks import reasons_to_check
 
 FAULTS = ("overpredicts", "underpredicts", "Calibration differs", "too extreme", "too little", "too few")
@@ -43,7 +44,7 @@ def test_intervals_calibration_and_net_benefit_are_those_of_the_pooled_rows():
 
 
 def test_a_new_site_has_students_interval_on_the_logit_scale():
-    assert [*map(student_95, range(1, 70))] == pytest.approx(stats.t.ppf(0.975, range(1, 70)))
+    assert [*map(student_bound, range(1, 70))] == pytest.approx(stats.t.ppf(0.975, range(1, 70)))
     spread = {"measure": "auroc", "members": 5, "q": "16", "tau2": "0.03", "coef": "1", "variance": "0.01"}
     (row,) = spread_part({"heterogeneity": [spread]}).records()
     expected = special.expit(stats.t.interval(0.95, 3, 1, 0.2))

@@ -32,6 +32,7 @@ QUICK = {
     "nwtco_risks-training",
     "chile_risks-missing",
     "pbc_risks-competing",
+    "blues-default",
 }
 IN_CI = {
     "pbc-table-skewed",
@@ -81,6 +82,10 @@ IN_CI = {
     "medpar_risks-small-sites",
     "visits_risks-by-patient",
     "rotterdam_risks-censored-tenfold",
+    "gums-random",
+    "chicks-default-tenfold",
+    "azpro-contrasts-poisson",
+    "colon-contrasts-cox",
 }
 
 

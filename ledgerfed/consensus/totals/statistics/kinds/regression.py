@@ -1,4 +1,4 @@
-"""The sums of generalised linear models and of Cox models."""
+"""The sums of generalised linear models, of models for repeated measures, and of Cox models."""
 
 from __future__ import annotations
 
@@ -9,13 +9,16 @@ from typing import Final
 from ledgerfed.consensus.totals.statistics.closing import Sample, closing_sizes
 from ledgerfed.consensus.totals.statistics.cross_counts import numeric_columns
 from ledgerfed.consensus.totals.statistics.fits import first_quantities, fit_steps
+from ledgerfed.consensus.totals.statistics.grid import grid_sizes
 from ledgerfed.consensus.totals.statistics.kinds.kind import OFF_COMMONEST, PLENTY, Cell, Kind, group_cells
 from ledgerfed.consensus.totals.statistics.life_tables import BASELINE_BINS, MOST_PARTS, SPLITS, Counting
 from ledgerfed.consensus.totals.statistics.linear import triangle_size
-from ledgerfed.consensus.totals.statistics.mixed import mixed_quantities
+from ledgerfed.consensus.totals.statistics.mixed import is_mixed_by_site, mixed_quantities
 from ledgerfed.consensus.totals.statistics.narrowing import narrowable_terms, ranges_quantity
+from ledgerfed.consensus.totals.statistics.repeated import PIECE, answer_size, piece_quantities
+from ledgerfed.consensus.totals.statistics.visit_covariance import count_directions
 from ledgerfed.protocol.statistics.analysis_plan import AnalysisPlan, Regression
-from ledgerfed.protocol.statistics.fit_methods import COMMON, RANDOM
+from ledgerfed.protocol.statistics.fit_methods import COMMON
 from ledgerfed.protocol.totals import COUNT, REAL, Quantity
 
 
@@ -35,8 +38,15 @@ def _widest_asks(plan: AnalysisPlan, fit: Regression) -> Iterator[Sequence[Quant
         yield [Quantity(REAL, 4 * groups * (len(fit.edges) + SPLITS * MOST_PARTS))]
 
     yield from widest_asks_of_model(plan, fit, nuisance=nuisance)
-    if methods.site_effects == RANDOM:
+    if is_mixed_by_site(fit):
         yield mixed_quantities(fit)
+    directions = 0
+    if fit.visits is not None:
+        directions = count_directions(fit, len(fit.visits.levels))
+        yield piece_quantities(min(PIECE, answer_size(fit, len(fit.visits.levels))))
+    if fit.has_grid:
+        sizes = grid_sizes(fit, has_level=True, directions=directions)
+        yield [Quantity(REAL, size) for size in sizes.values() if size]
     sample = Sample(0, PLENTY, [PLENTY] * len(methods.heterogeneity), plan.min_sites)
     yield [Quantity(REAL, size) for size in closing_sizes(fit, sample, nuisance).values() if size]
 
@@ -54,6 +64,8 @@ def widest_asks_of_model(
 
 def _cells(plan: AnalysisPlan, fit: Regression) -> Iterator[Cell]:
     yield from _model_cells(fit)
+    if fit.visits is not None:
+        yield from map(Cell, fit.visits.cell_names)
     if plan.baselines(fit) > 1:  # each stratum has a life table
         yield from group_cells(plan, *fit.methods.strata)
     yield from propensity_cells(fit.propensity)
