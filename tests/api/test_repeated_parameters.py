@@ -50,9 +50,12 @@ TESTED_ELSEWHERE = {
     ("/v1/risks", "outcome_known"),
     ("/v1/forecasts", "series"),  # test_forecast_parameters.py
     ("/v1/forecasts", "level"),
+    ("/v1/forecasts", "total"),
     ("/v1/forecasts/models", "series"),
     ("/v1/forecasts/models", "level"),
+    ("/v1/forecasts/models", "total"),
 }
+NO_FILTERS = ("level", "total")
 
 
 def _parameters() -> Iterator[tuple[str, str, dict]]:
@@ -76,7 +79,9 @@ def test_every_parameter_that_takes_several_values_has_a_test_of_its_own() -> No
 
 
 def test_a_filter_is_described_as_one_value_or_several() -> None:
-    filters = [given for _, _, given in _parameters() if _takes_several(given) and given["name"] != "level"]
+    filters = [
+        given for _, _, given in _parameters() if _takes_several(given) and given["name"] not in NO_FILTERS
+    ]
     for parameter in filters:
         single, several, _ = parameter["schema"]["anyOf"]
         assert several == {"type": "array", "items": single}
