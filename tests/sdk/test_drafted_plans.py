@@ -56,10 +56,15 @@ ANALYSES = {
         "interactions": (("arm", "sex"),),
         "site_effects": "none",
         "heterogeneity": ("arm",),
+        **{"contrasts": "arm", "by": "sex"},
     },
     "linear": {
         **{"outcome": Event("crp"), "outcome_shape": "log", "predictors": (Term("age", "cube"), SEX)},
         **{"interactions": (("age", "sex"),), "site_effects": "random", "offset": "weight"},
+    },
+    "mmrm": {
+        **{"outcome": Event("crp"), "visit": "status", "contrasts": "sex", "covariance": "exchangeable"},
+        **{"predictors": (AGE, SEX, Term("status", reference="alive")), "interactions": (("sex", "status"),)},
     },
     "poisson": {
         **{"outcome": Event("admissions"), "exposure": "crp", "predictors": (Term("age", "square"),)},
@@ -109,6 +114,8 @@ categorical = ["grade"]
 
 def plan_of(*analyses, **more):
     ranges = {name: ColumnChoices(low=str(low), high=str(high)) for name, (low, high) in RANGES.items()}
+    if any(analysis.visit for analysis in analyses):
+        more = {"rows": "clustered", "id_col": "patient"} | more
     return PlanChoices(analyses=analyses, **more | {"columns": ranges | more.get("columns", {})})
 
 
@@ -163,6 +170,15 @@ def test_the_model_has_the_chosen_event_and_reference(event):
     logits = np.log(shares / (1 - shares))
     expected = [logits[ODD], logits["Drugs alone"] - logits[ODD], logits["Bypass"] - logits[ODD]]
     assert [*result.params] == pytest.approx(expected, abs=1e-5)
+
+
+def test_repeated_measures_get_a_mean_for_each_group_and_visit_and_need_the_patients_ids():
+    analysis = analysis_of("mmrm", predictors=(AGE,), interactions=())
+    [entry] = written(plan_of(analysis))["analysis"]
+    assert entry["formula"] == "crp ~ age + C(sex) + C(status) + C(sex) * C(status)"
+    assert (entry["contrasts"], entry["by"]) == ("sex", "status")
+    with pytest.raises(FormError, match="need each visit's row"):
+        written(plan_of(analysis, rows=""))
 
 
 def test_a_condition_keeps_the_rows_of_a_level_with_any_text():

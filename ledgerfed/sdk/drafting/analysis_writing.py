@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from ledgerfed.data.tables.conditions.expressions import columns_in
-from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL
+from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, MMRM
 from ledgerfed.sdk.drafting.answers import Mistakes, Place, read_number
 from ledgerfed.sdk.drafting.choices import AnalysisChoices, Column, Condition, Event, Term
 from ledgerfed.sdk.drafting.columns import Columns, find_column
@@ -15,6 +15,7 @@ from ledgerfed.sdk.drafting.events import event_column
 from ledgerfed.sdk.drafting.formulas import write_factors, write_interaction, write_transform
 from ledgerfed.sdk.drafting.questions import METHODS, Ask, Question
 from ledgerfed.sdk.drafts import FieldError
+from ledgerfed.tasks.statistics.plans.formula import spelled_column
 
 _CLASHES: Final = (
     ("by", "columns"),
@@ -24,6 +25,7 @@ _CLASHES: Final = (
     ("competing", "predictors"),
     ("time", "event"),
     ("treatment", "confounders"),
+    ("visit", "contrasts"),
 )
 """Pairs of questions that no column can answer both."""
 
@@ -86,6 +88,8 @@ class AnalysisWriter:
                 if is_answered(self._analysis, question.key):
                     written[question.key] = self._write(question, written)
         self._note_clashes({question.key: question for question in method.questions})
+        if method.fixed["kind"] == MMRM and "visit" in written:
+            _add_visits(written)
         return {**method.fixed, **_with_formulas(method.fixed["kind"], written)}
 
     def _require_answer(self, question: Question) -> None:
@@ -110,8 +114,9 @@ class AnalysisWriter:
             case Ask.COLUMNS:
                 return [self._suitable(name, question, place) for name in answer]
             case Ask.EVENT:
-                family = METHODS[self._analysis.method].fixed.get("family", BINOMIAL)
-                as_number = question.key == "outcome" and family != BINOMIAL
+                fixed = METHODS[self._analysis.method].fixed
+                is_binary = fixed.get("family", BINOMIAL) == BINOMIAL and fixed["kind"] != MMRM
+                as_number = question.key == "outcome" and not is_binary
                 self._suitable(answer.column, question, (*place, "column"))
                 column = event_column(answer, self._columns, *place, as_number=as_number)
                 return self._columns.setdefault(column.name, column).name
@@ -164,10 +169,21 @@ class AnalysisWriter:
             self._mistakes.add(FieldError(message, *self._field(asked["competing"])))
 
 
+def _add_visits(written: dict[str, Any]) -> None:
+    """Give a model for repeated measures a mean for each visit, and for each group at each visit."""
+    factors, visit, groups = written.setdefault("predictors", {}), written["visit"], written.get("contrasts")
+    for name in filter(None, (groups, visit)):
+        factors.setdefault(name, [f"C({spelled_column(name)})"])
+    if groups and groups != visit:
+        written.setdefault("by", visit)
+        products = written.setdefault("interactions", [])
+        products += (term for term in write_interaction((groups, visit), factors) if term not in products)
+
+
 def _with_formulas(kind: str, written: dict[str, Any]) -> dict[str, Any]:
     """Return the written answers, with those that make a formula or an offset joined into it."""
     entry = {}
-    if kind in ("glm", "cox"):
+    if kind in ("glm", MMRM, "cox"):
         left = written.pop("time" if kind == "cox" else "outcome", "")
         right = _right_side(written.pop("predictors", {}), written.pop("interactions", []))
         entry["formula"] = f"{write_transform(left, written.pop('outcome_shape', ''))} ~ {right}"

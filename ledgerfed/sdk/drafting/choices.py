@@ -131,6 +131,9 @@ class AnalysisChoices:
     entry: str = ""
     baseline: str = ""
     ph_test: str = ""
+    visit: str = ""
+    covariance: str = ""
+    contrasts: str = ""
 
     freq_weights: str = ""
     var_weights: str = ""

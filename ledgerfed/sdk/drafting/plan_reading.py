@@ -18,7 +18,7 @@ from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.statistics.analysis_plan import COX, POISSON
-from ledgerfed.protocol.statistics.fit_methods import ATE, BY_MEMBER, FIXED
+from ledgerfed.protocol.statistics.fit_methods import ATE, BY_MEMBER, FIXED, UNSTRUCTURED
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind
 from ledgerfed.sdk.drafting.analysis_writing import AnalysisWriter
 from ledgerfed.sdk.drafting.answers import Mistakes, number_text
@@ -59,6 +59,7 @@ from ledgerfed.tasks.statistics.plans.terms import DesignColumn, design_columns
 
 _DEFAULT_ARGUMENTS: Final = {
     "estimand": ATE,
+    "covariance": UNSTRUCTURED,
     "baseline": BY_MEMBER,
     "site_effects": FIXED,
     "thresholds": [*DEFAULT_THRESHOLDS],
@@ -196,6 +197,10 @@ def _unpack_arguments(entry: Mapping[str, Any], plan: WrittenPlan, columns: Colu
         arguments["outcome_shape"] = formula.outcome.transform
         arguments["predictors"] = read_terms(formula, columns, subset_codebook)
         arguments["interactions"] = read_interactions(formula)
+
+    # A model for repeated measures compares its groups by visit, unless the form says otherwise.
+    if "visit" in entry and entry.get("by") == entry["visit"]:
+        del arguments["by"]
 
     # The propensity model: "treatment ~ confounders".
     if "propensity" in entry:

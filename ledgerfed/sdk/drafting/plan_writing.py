@@ -9,7 +9,7 @@ from itertools import count
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.statistics.analysis_plan import MAX_MIN_CELL, ROUND_TO
+from ledgerfed.protocol.statistics.analysis_plan import MAX_MIN_CELL, MMRM, ROUND_TO
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.entries import Codebook
 from ledgerfed.sdk.drafting.analysis_writing import (
@@ -30,6 +30,7 @@ from ledgerfed.sdk.drafting.questions import (
     KEEP,
     KEEP_PATIENTS,
     METHODS,
+    ROWS,
 )
 from ledgerfed.sdk.drafts import FieldError
 from ledgerfed.tasks.statistics.codebook import uses_in
@@ -63,6 +64,10 @@ def write_plan(
         )
 
     document = _write_controls(plan, columns, mistakes, earlier or WrittenPlan())
+    has_visits = any(entry.get("kind") == MMRM for entry in entries)
+    if has_visits and plan.rows != CLUSTERED and not (earlier and earlier.cluster_col):
+        message = f"Repeated measures need each visit's row. Choose “{ROWS.options[CLUSTERED]}”."
+        mistakes.add(FieldError(message, PLAN, ROWS.key))
     used = {column.name for column in columns_in_use(plan, columns)}
     written = _write_columns(plan, [columns[name] for name in columns if name in used], mistakes)
     mistakes.raise_any()

@@ -41,6 +41,7 @@ from ledgerfed.sdk.drafting.task_settings import further_variables, read_setting
 from ledgerfed.sdk.drafts import SavedDraft
 from ledgerfed.tasks.statistics.generated_rows import generate_rows, without_derived_numbers
 from ledgerfed.tasks.statistics.plans.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.rows import PATIENT
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
 from ledgerfed.tasks.statistics.site_sums.answers import SiteAnswers
 
@@ -100,15 +101,14 @@ def _run(written: WrittenPlan, is_late: Callable[[], bool]) -> Table:
     except InvalidValueError as error:
         return replace(failed, problem=f"no rows can be generated for it, since in {error}")
     names = {index: f"site {index + 1}" for index in range(sites)}
-    answers = [
-        SiteAnswers(plan, rows[np.arange(index, len(rows), sites)], keccak(site.encode()))
-        for index, site in names.items()
-    ]
+    site_of_row = rows.values.get(PATIENT, np.arange(len(rows))) % sites
+    own_rows = [rows[site_of_row == index] for index in names]
+    answers = [SiteAnswers(plan, own_rows[index], keccak(site.encode())) for index, site in names.items()]
     config = sum_configuration(
         name=NAME,
         basis=plan.to_bytes(),
         task=TaskId(STATISTICS, StatisticsSettings.VERSION),
-        stakes=[DeclaredSize(usual_size(ROWS_OF_A_SITE)) for _ in names],
+        stakes=[DeclaredSize(usual_size(len(own))) for own in own_rows],
         hidden=True,
     )
     run = SumRun(config, [*map(AnsweringTask, answers)])

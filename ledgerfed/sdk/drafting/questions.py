@@ -14,6 +14,7 @@ from ledgerfed.protocol.statistics.fit_methods import (
     ATT,
     CLUSTER,
     COMMON,
+    EXCHANGEABLE,
     HC0,
     HC1,
     IDENTITY,
@@ -152,7 +153,25 @@ _PROPENSITY: Final = (
         requires="treatment",
     ),
 )
+_CONTRASTS: Final = Question(
+    "contrasts",
+    "Compare the groups of",
+    Ask.COLUMN,
+    "A predictor with levels.",
+    CATEGORIES,
+    among="predictors",
+)
+_CONTRASTS_BY: Final = Question(
+    "by",
+    "Compare them at each level of",
+    Ask.COLUMN,
+    kinds=CATEGORIES,
+    among="predictors",
+    requires="contrasts",
+)
 _OF_MODELS: Final = (
+    _CONTRASTS,
+    _CONTRASTS_BY,
     Question("heterogeneity", "Compare between sites", Ask.COLUMNS, among="predictors"),
     Question(
         "cov_type",
@@ -231,6 +250,36 @@ METHODS: Final = {
         rare=(
             Question("outcome_shape", "Transform of the outcome", Ask.OPTION, options=TRANSFORMS),
             *_OF_GLMS,
+        ),
+    ),
+    "mmrm": Method(
+        title="Repeated measures (MMRM)",
+        fixed={"kind": "mmrm"},
+        usual=(
+            Question("outcome", "Outcome", Ask.EVENT, kinds=NUMBERS, is_required=True),
+            Question(
+                "visit", "Visit", Ask.COLUMN, "A patient has one row for each.", CATEGORIES, is_required=True
+            ),
+            Question("contrasts", "Groups", Ask.COLUMN, "They are compared at each visit.", CATEGORIES),
+            replace(
+                _PREDICTORS, hint="Such as the value at baseline. Visit and groups are in the model anyway."
+            ),
+            _SITE_EFFECTS,
+        ),
+        rare=(
+            Question("outcome_shape", "Transform of the outcome", Ask.OPTION, options=TRANSFORMS),
+            _INTERACTIONS,
+            SUBSET,
+            Question(
+                "covariance",
+                "Covariance between visits",
+                Ask.OPTION,
+                options={
+                    "": "Unstructured",
+                    EXCHANGEABLE: "Exchangeable: a random intercept for each patient",
+                },
+            ),
+            replace(_CONTRASTS_BY, label="Compare the groups by this predictor, and not by visit"),
         ),
     ),
     "poisson": Method(

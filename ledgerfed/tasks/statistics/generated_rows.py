@@ -49,7 +49,7 @@ def without_derived_numbers(written: WrittenPlan) -> WrittenPlan:
 
 
 def generate_rows(written: WrittenPlan, count: int, rng: np.random.Generator) -> Rows:
-    """Return so many rows for a plan `without_derived_numbers`, each of a patient of its own."""
+    """Return so many rows for a plan `without_derived_numbers`, each of a patient or of a visit."""
     plan = written.finished()
 
     # 1. A range does not say that a column is binary or a count; its use in an analysis does.
@@ -85,8 +85,15 @@ def generate_rows(written: WrittenPlan, count: int, rng: np.random.Generator) ->
 
     # 4. Read the cells as a site reads its own, which also derives the other columns.
     rows = rows_of(cells, plan, place="the generated rows")
-    patients = {PATIENT: np.arange(count, dtype=np.float64)} if plan.cluster_col is not None else {}
-    return Rows({**rows.values, **patients})
+    if plan.cluster_col is None:
+        return rows
+
+    # 5. Each row has a patient of its own. Under repeated measures, a patient has a row of each visit.
+    patients = np.arange(count, dtype=np.float64)
+    for visits in (rows.values[fit.visits.column] for fit in plan.regressions if fit.visits is not None):
+        for visit in np.unique(visits):
+            patients[visits == visit] = np.arange((visits == visit).sum())
+    return Rows({**rows.values, PATIENT: patients})
 
 
 def _list_count_columns(analysis: Mapping[str, Any]) -> list[str]:

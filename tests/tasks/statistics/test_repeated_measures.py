@@ -190,11 +190,7 @@ def test_output_checking_knows_the_patients_of_a_visit_and_of_a_pair():
 
     # Every visit has far more patients there, but only two more have come again.
     once = trial(16, patients=150, visits=3).groupby("patient").sample(1, random_state=0)
-    twice = (
-        trial(17, visits=2)
-        .query("patient in ('P0', 'P1')")
-        .pipe(lambda own: own.assign(patient="y" + own.patient))
-    )
+    twice = rows[rows.patient.isin(at_the_end.patient[:2])].assign(patient=lambda own: "y" + own.patient)
     (reason,) = reasons(
         fit(pd.concat([rows, once.assign(patient="x" + once.patient), twice]), "change ~ arm")
     )
