@@ -56,6 +56,7 @@ INTERNAL_METHODS = {
     "Panel": "",
     "Ports": "",
     "RegressionResult": "",
+    "RepeatedMeasures": "",
     "RiskMember": (
         "basis_of certified cohort has_model manifests model_notes predictions predictor progress unlearned"
     ),

@@ -8,7 +8,8 @@ analysis. Read in this order:
 2. `kinds/` has the table of analyses, in which every step looks up what differs by kind. Its modules use:
    - Table 1: `describe`, `quartiles`, `differences`, `group_tests`.
    - Survival curves: `curves`, `survival`, `incidence`.
-   - Regressions: `fits`, `estimable`, `methods`, `splines`.
+   - Regressions: `fits`, `estimable`, `methods`, `splines`, `contrasts`, `contrast_text`; for repeated
+     measures, `freedom` and `visits`.
    - The validation of a risk model: `validation/`.
    - For several kinds: `words`, `parts`, `weights`, `sites`, `empty_groups`, `repeated_patients`.
 3. `disclosure/` redacts and rounds that result for everybody else.

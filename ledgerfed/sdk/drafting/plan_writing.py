@@ -26,6 +26,7 @@ from ledgerfed.sdk.drafting.questions import (
     CLUSTERED,
     CONTROLS,
     COUNTED,
+    ID_COLUMN,
     JOINED,
     KEEP,
     KEEP_PATIENTS,
@@ -149,7 +150,10 @@ def _write_controls(
     with mistakes.noting():
         if plan.rows in (JOINED, CLUSTERED):
             if not plan.id_col:
-                raise FieldError("Choose the column of the patients' ids.", PLAN, "id_col")
+                message = "Choose the column of the patients' ids."
+                if not any(map(ID_COLUMN.takes, columns.values())):
+                    message += " None is offered until a custodian lists it in the data set's codebook."
+                raise FieldError(message, PLAN, "id_col")
             key = "id_col" if plan.rows == JOINED else "cluster_col"
             controls[key] = find_column(columns, plan.id_col, PLAN, "id_col").name
         elif plan.rows == COUNTED:

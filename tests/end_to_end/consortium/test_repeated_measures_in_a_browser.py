@@ -3,6 +3,7 @@
 import io
 import json
 from contextlib import ExitStack
+from dataclasses import replace
 
 import pandas as pd
 import pytest
@@ -34,7 +35,9 @@ def set_up(folder, rows):
         setup = {"url": urls[site], "listen": address, "data": {"trial": {"path": "../trial.csv"}}}
         (home / "site.toml").write_text(toml_text(setup))
         data = SiteData.all(home)["trial"]
-        data.confirm(data.suggest_codebook().entries)
+        # An id that is guessed from its values starts unlisted.
+        entries = data.suggest_codebook().entries
+        data.confirm(replace(entry, is_listed=True) for entry in entries)
     return urls
 
 
@@ -83,12 +86,16 @@ def test_a_trial_goes_from_the_form_to_its_contrasts_and_both_verifiers_replay_i
         exported = called("audit", "export", "--study", "visits", "--dir", str(home), "--output", str(bundle))
         assert exported.code == 0, exported.err
         report = browser.fetched(f"{urls['west']}/studies/visits/report.html")[1]
+        (link,) = {link for link in links if link.endswith(".html") and "report" not in link}
+        paper = browser.fetched(link)[1]
 
     simulated = lf.simulate_statistics(rows, "site", cluster_col="patient").mmrm(FORMULA, visit="visit")
     expected = simulated.contrasts("arm", by="visit")
     for name in ("estimate", "se", "mean", "reference_mean"):
         assert released[name].to_numpy() == pytest.approx(expected[name], abs=1e-4)
-    assert "Adjusted means in" in report
+    for document in (report, paper):
+        assert "Differences between the groups of arm" in document
+        assert "adjusted mean of change" in document  # the figure's axis
 
     (founded,) = (home / "studies").glob("*/founded.json")
     genesis = json.loads(founded.read_text())["genesis_transcript"]

@@ -59,10 +59,10 @@ class RepeatedCases:
 
         matrix, directions = _unstructured(entries, size) if is_unstructured else _exchangeable(entries, size)
         self._directions = len(directions)
-        self._patterns = [
-            _Pattern(rows, np.linalg.inv(matrix[np.ix_(own, own)]), directions[:, own][:, :, own])
-            for own, rows in _group_patients(cases, seen.astype(np.intp), len(fit.visits.levels))
-        ]
+        self._patterns: list[_Pattern] = []
+        for own, rows in _group_patients(cases, seen.astype(np.intp), len(fit.visits.levels)):
+            inverse = np.linalg.inv(matrix[np.ix_(own, own)]).astype(np.float64)
+            self._patterns.append(_Pattern(rows, inverse, directions[:, own][:, :, own]))
         self._weights = self._times_inverse(np.ones((len(cases), 1)))[:, 0]  # W1
         self.information = float(self._weights.sum())
         """That of the rows on an intercept of the site's own."""
