@@ -113,8 +113,14 @@ def why_no_means(fit: Regression, table: Table) -> str | None:
 
 
 def notes(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[str]:
-    """Yield how the adjusted means of a plan's contrasts were averaged, or why there are none."""
-    if fit.contrasts is None or fit.family == COX:
+    """Yield how to read a plan's contrasts, and how their means were averaged or why there are none."""
+    if fit.contrasts is None:
+        return
+    column, by = fit.contrasts.column, fit.contrasts.by
+    if by is not None and _terms_of(fit, column) & _terms_of(fit, by):
+        template = "a coefficient of {} alone holds only at the reference level of {}; read the differences"
+        yield compose(template, column_name(column), column_name(by))
+    if fit.family == COX:
         return
     if why := why_no_means(fit, table):
         yield f"there are no adjusted means, since {why}"
@@ -132,6 +138,19 @@ def _position_of_binary(fit: Regression, column: str) -> int | None:
         if term.name in spellings and not term.is_indicator and (term.low, term.high) == (0, MILLION):
             return position
     return None
+
+
+def _products_of(fit: Regression, position: int) -> set[int]:
+    """Return the terms that have a numeric term as a factor, with that term itself."""
+    factor = f":{fit.terms[position].name}:"
+    return {at for at, term in enumerate(fit.terms) if factor in f":{term.name}:"}
+
+
+def _terms_of(fit: Regression, column: str) -> set[int]:
+    if (position := _position_of_binary(fit, column)) is not None:
+        return _products_of(fit, position)
+    own = (category.terms for category in fit.categories if category.column == column)
+    return {term for levels in own for terms in levels for term in terms}
 
 
 @dataclass(frozen=True, slots=True)
@@ -170,7 +189,7 @@ class _Model:
         self._has_means = (
             why_no_means(fit, table) is None and not aliased and not (is_redacting and self._blank)
         )
-        self._has_differences = self._terms_of(column).isdisjoint(aliased)
+        self._has_differences = _terms_of(fit, column).isdisjoint(aliased)
 
     def weights_at(self, chosen: Mapping[str, str]) -> Numbers | None:
         """Return the weights of the prediction at a level of some columns; None if one has no row."""
@@ -190,9 +209,9 @@ class _Model:
                 values[position] = float(level)
         in_categories = {term for category in fit.categories for terms in category.terms for term in terms}
         for position, value in values.items():
-            is_product = sum(position in self._products_of(other) for other in values) > 1
+            is_product = sum(position in _products_of(fit, other) for other in values) > 1
             if position not in in_categories and not is_product:
-                products = [term for term in self._products_of(position) if weights[term]]
+                products = [term for term in _products_of(fit, position) if weights[term]]
                 weights[products] *= value
         return weights
 
@@ -245,14 +264,3 @@ class _Model:
             return [*category.levels[reference_in(category, self._table) :]]
         cells = self._table["cells"]
         return [level for level, guard in zip(category.levels, category.guards, strict=True) if cells[guard]]
-
-    def _products_of(self, position: int) -> set[int]:
-        """Return the terms that have a numeric term as a factor, with that term itself."""
-        factor = f":{self._fit.terms[position].name}:"
-        return {at for at, term in enumerate(self._fit.terms) if factor in f":{term.name}:"}
-
-    def _terms_of(self, column: str) -> set[int]:
-        if (position := _position_of_binary(self._fit, column)) is not None:
-            return self._products_of(position)
-        own = (category.terms for category in self._fit.categories if category.column == column)
-        return {term for levels in own for terms in levels for term in terms}

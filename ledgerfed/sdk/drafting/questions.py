@@ -260,10 +260,14 @@ METHODS: Final = {
             Question(
                 "visit", "Visit", Ask.COLUMN, "A patient has one row for each.", CATEGORIES, is_required=True
             ),
-            Question("contrasts", "Groups", Ask.COLUMN, "They are compared at each visit.", CATEGORIES),
-            replace(
-                _PREDICTORS, hint="Such as the value at baseline. Visit and groups are in the model anyway."
+            Question(
+                "contrasts",
+                "Groups",
+                Ask.COLUMN,
+                "They are compared at each visit. Both are in the model.",
+                CATEGORIES,
             ),
+            _PREDICTORS,
             _SITE_EFFECTS,
         ),
         rare=(

@@ -1,6 +1,5 @@
 """Four real nodes fit a generated trial's repeated measures, drafted and approved in Chromium alone."""
 
-import io
 import json
 from contextlib import ExitStack
 from dataclasses import replace
@@ -79,14 +78,16 @@ def test_a_trial_goes_from_the_form_to_its_contrasts_and_both_verifiers_replay_i
         browser.sees("Differences between the groups of arm")
         look(browser, "repeated-results")
         links = browser.execute_script("return [...document.querySelectorAll('a[href]')].map(a => a.href)")
-        (link,) = {link for link in links if link.endswith("contrasts.csv")}
-        released = pd.read_csv(io.StringIO(browser.fetched(link)[1]))
+        (link,) = {link for link in links if link.endswith(".csv")}
+        (result,) = json.loads(browser.fetched(link.rpartition("/")[0])[1])["items"]
+        (part,) = (part for part in result["parts"] if part["name"] == "contrasts")
+        released = pd.DataFrame(part["rows"], columns=part["header"])
 
         bundle, home = tmp_path / "bundle.zip", folder / "west" / "node"
         exported = called("audit", "export", "--study", "visits", "--dir", str(home), "--output", str(bundle))
         assert exported.code == 0, exported.err
         report = browser.fetched(f"{urls['west']}/studies/visits/report.html")[1]
-        (link,) = {link for link in links if link.endswith(".html") and "report" not in link}
+        (link,) = {link for link in links if link.endswith("results.html")}
         paper = browser.fetched(link)[1]
 
     simulated = lf.simulate_statistics(rows, "site", cluster_col="patient").mmrm(FORMULA, visit="visit")
