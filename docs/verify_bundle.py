@@ -4176,7 +4176,7 @@ class Repeated:
             step = self.step(gradient, expected)
             ends_if(step is None, "no-convergence")
             if step[1] < 4 * FINE:
-                step = self.step(gradient, observed) or step
+                step = self.step(gradient, observed, step[3]) or step
             if step[1] < FINE >> 16:
                 return self.write(moves, step[2])
             self.move(step[0])
@@ -4232,9 +4232,9 @@ class Repeated:
         fit.inverse = {pair: s * s // FINE * x // FINE for pair, x in inverse.items()}
         return gradient, expected, observed, moves
 
-    def step(self, gradient, information):
-        """Return the change, its decrement, and the inverse of the free directions; None without one."""
-        (_, of_patients, u), least, held = self.scales(), {}, {}
+    def step(self, gradient, information, held=()):
+        """Return the change, its decrement, the inverse, and the held directions; None without one."""
+        (_, of_patients, u), least, held = self.scales(), {}, dict(held)
         if not self.is_free:
             least[1] = -(self.S[0, 1] * FINE // of_patients)
         if self.has_sites:
@@ -4245,7 +4245,7 @@ class Repeated:
             change = column_sums([fixed, fine_times(inverse, rest)])
             below = next((i for i in least if change[i] < least[i]), None)
             if below is None:
-                return change, fine_form(information, change), inverse
+                return change, fine_form(information, change), inverse, held
             held[below] = least[below]
         return None
 
@@ -4409,8 +4409,12 @@ class Closing:
             return as_figure((Fraction(z * length_of(term), FINE) + twice_the_middle(term)) * MILLIONTH / 2)
 
         found = {"values": []}
-        for term, (total, squares) in zip(numeric, chunks(parts[0], 2), strict=True):
-            found["values"].append(in_range(term, total // fit.n * (squares // fit.n <= FINE - (FINE >> 30))))
+        moments = fit.scaled(parts[0]) if fit.methods.get("frequencies") else parts[0]
+        for term, (total, squares) in zip(numeric, chunks(moments, 2), strict=True):
+            z, zz = Fraction(total // fit.n, FINE), Fraction(squares // fit.n, FINE)
+            h, m = length_of(term) * MILLIONTH / 2, twice_the_middle(term) * MILLIONTH / 2
+            is_binary = 2**20 * abs(h * h * zz + 2 * h * m * z + m * m - (h * z + m)) < h * z + m
+            found["values"].append(as_figure(Fraction(1, 2) if is_binary else h * z + m))
         if not has_level or (w := parts[1][0]) <= 0:
             return found
         level, *centre = (total * FINE // w for total in parts[1][1:])

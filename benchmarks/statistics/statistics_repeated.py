@@ -29,7 +29,8 @@ _GLS = """
 rows <- read.csv(commandArgs(TRUE)[1], stringsAsFactors = TRUE)
 fit <- function() nlme::gls(change ~ site + base + arm * visit, rows,
   nlme::corSymm(form = ~ as.integer(visit) | patient), nlme::varIdent(form = ~ 1 | visit))
-cat(median(replicate(3, system.time(fit())[["elapsed"]])))
+invisible(loadNamespace("nlme"))
+cat(system.time(fit())[["elapsed"]])
 """
 
 
@@ -58,19 +59,20 @@ def measure_level(trials: int, first_seed: int) -> bool:
 
 
 def measure_speed(rscript: str) -> None:
-    """Print both times and their ratio at two sizes."""
+    """Print the median times of three trials, and their ratio, at two sizes."""
     for patients in (300, 3000):
-        rows, seconds = trial(patients, patients), []
-        for _ in range(3):
-            start = time.perf_counter()
+        seconds, seconds_of_r = [], []
+        for seed in range(3):  # a fit of the same rows again would find its replay in a cache
+            rows, start = trial([patients, seed], patients), time.perf_counter()
             lf.simulate_statistics(rows, "site", cluster_col="patient").mmrm(FORMULA, visit="visit")
             seconds.append(time.perf_counter() - start)
-        with tempfile.TemporaryDirectory() as folder:
-            table, script = Path(folder, "trial.csv"), Path(folder, "gls.R")
-            rows.to_csv(table, index=False)
-            script.write_text(_GLS)
-            of_r = float(subprocess.run([rscript, script, table], check=True, capture_output=True).stdout)
-        ours = median(seconds)
+            with tempfile.TemporaryDirectory() as folder:
+                table, script = Path(folder, "trial.csv"), Path(folder, "gls.R")
+                rows.to_csv(table, index=False)
+                script.write_text(_GLS)
+                timed = subprocess.run([rscript, script, table], check=True, capture_output=True)
+            seconds_of_r.append(float(timed.stdout))
+        ours, of_r = median(seconds), median(seconds_of_r)
         sys.stdout.write(f"{patients:,} patients: {ours:.2f} s, gls {of_r:.2f} s, ratio {ours / of_r:.2f}\n")
 
 

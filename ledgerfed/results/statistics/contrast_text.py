@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import Final
 
 from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, Regression
 from ledgerfed.results.statistics.contrasts import ADJUSTED_MEANS, CONTRASTS
@@ -20,9 +18,8 @@ from ledgerfed.results.statistics.text import (
     label_of,
     with_interval,
 )
+from ledgerfed.results.statistics.visits import number_levels
 from ledgerfed.results.value import Curve, Grid, MeansChart
-
-_NUMBER: Final = re.compile(r"(?:(?<!\w)-)?[0-9]+(?:\.[0-9]+)?")
 
 
 def format_contrasts(result: AnalysisResult, fit: Regression, part: Part) -> Grid:
@@ -57,7 +54,7 @@ def means_charts(result: AnalysisResult, fit: Regression) -> Iterator[MeansChart
     rows = [row for row in part.records() if row["mean"] is not None]
     if not rows:
         return
-    places = _place_levels(result, wanted.by, [row["level"] for row in rows])
+    places = _place_levels([*dict.fromkeys(row["level"] for row in rows)])
     rows.sort(key=lambda row: places[row["level"]])
     curves = []
     for group in dict.fromkeys(row["group"] for row in part.records()):
@@ -77,14 +74,9 @@ def means_charts(result: AnalysisResult, fit: Regression) -> Iterator[MeansChart
     )
 
 
-def _place_levels(result: AnalysisResult, by: str, shown: Sequence[str]) -> dict[str, float]:
-    """Return where each level stands: at its number, as in "week 12", or else in the codebook's order."""
-    assert result.plan is not None
-    levels = [level for level in result.plan.variable(by).levels or ("0", "1") if level in shown]
-    numbers = [_NUMBER.findall(level) for level in levels]
-    has_one_pattern = len({_NUMBER.sub("", level) for level in levels}) == 1
-    if has_one_pattern and all(len(found) == 1 for found in numbers):
-        places = [float(found[0]) for found in numbers]
-        if len({*places}) == len(levels):
-            return dict(zip(levels, places, strict=True))
+def _place_levels(levels: Sequence[str]) -> dict[str, float]:
+    """Return where each level stands: at its number, as in "week 12", or else in the table's order."""
+    numbers = number_levels(levels)
+    if len({*numbers.values()}) == len(levels):
+        return numbers
     return {level: float(place) for place, level in enumerate(levels, 1)}

@@ -5,14 +5,14 @@ Rules:
    every other category that have rows. The table's `grid` has these means, and that of the sites' own
    intercepts (`consensus.totals.statistics.grid`);
 2. each group is compared with each earlier one, on the scale of the coefficients. No p-value is adjusted;
-3. a figure that needs a term without an estimate is blank. An aliased term also blanks all means, and the
-   differences of its column, since other terms stand in for it;
+3. a figure that needs an empty cell, or a term without an estimate, is blank. A term that is aliased for
+   another reason also blanks all means, and the differences of its column, since other terms stand in for it;
 4. a release blanks what needs a redacted term, and then all means. It does not tell empty from small levels.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations
 from math import exp, isnan, nan, sqrt
@@ -34,10 +34,11 @@ from ledgerfed.protocol.statistics.analysis_plan import (
     Regression,
 )
 from ledgerfed.protocol.statistics.fit_methods import FIXED, Category, Contrasts
-from ledgerfed.results.statistics.estimable import reasons, reference_in
+from ledgerfed.results.statistics.estimable import empty_cells, filled_levels, reasons, reference_in
 from ledgerfed.results.statistics.fits import RATIOS
 from ledgerfed.results.statistics.freedom import Freedom, Numbers, matrix_of, run_test
 from ledgerfed.results.statistics.parts import Part
+from ledgerfed.results.statistics.visits import in_time_order
 from ledgerfed.results.statistics.words import Row, Table
 
 CONTRASTS: Final = "contrasts"
@@ -82,10 +83,17 @@ def parts(
     groups = levels_of(fit, wanted.column) or ()
     differences: list[Row] = []
     means: list[Row] = []
-    for level in (None,) if wanted.by is None else levels_of(fit, wanted.by) or ():
+    levels: Sequence[str | None] = [None] if wanted.by is None else levels_of(fit, wanted.by) or ()
+    if fit.visits is not None and wanted.by == fit.visits.column:
+        levels = [level for level in in_time_order(fit.visits.levels) if level in levels]
+    for level in levels:
         at = {} if wanted.by is None or level is None else {wanted.by: level}
-        weights = {group: model.weights_at(at | {wanted.column: group}) for group in groups}
-        mean_of = {group: model.mean(weights[group]) for group in groups}
+        weights, mean_of = {}, {}
+        for group in groups:
+            chosen = at | {wanted.column: group}
+            own, gaps = model.weights_at(chosen), model.columns_of_gaps(chosen)
+            mean_of[group] = model.mean(None if gaps else own)
+            weights[group] = None if wanted.column in gaps else own  # other gaps cancel in a difference
         means += ((level, group, *mean_of[group]) for group in groups)
         for reference, group in combinations(groups, 2):
             figures = model.difference(weights[group], weights[reference])
@@ -115,6 +123,8 @@ def why_no_means(fit: Regression, table: Table) -> str | None:
 def notes(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[str]:
     """Yield how to read a plan's contrasts, and how their means were averaged or why there are none."""
     if fit.contrasts is None:
+        if fit.visits is not None:
+            yield "no groups are compared; name a category as `contrasts`; write a number as C(arm)"
         return
     column, by = fit.contrasts.column, fit.contrasts.by
     if by is not None and _terms_of(fit, column) & _terms_of(fit, by):
@@ -125,7 +135,7 @@ def notes(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[str]:
     if why := why_no_means(fit, table):
         yield f"there are no adjusted means, since {why}"
         return
-    words = "adjusted means hold each number at its mean, and weigh the levels of other categories alike"
+    words = "adjusted means hold numbers at their means, and weigh 0 and 1 and other levels alike"
     if fit.methods.site_effects == FIXED:
         is_few = table["members"] < plan.min_sites
         words += "; so few sites weigh by their size" if is_few else ", and so the sites"
@@ -180,16 +190,25 @@ class _Model:
                 float(grid["level"]), np.array(grid["centre"], float), np.array(grid["spreads"], float)
             )
 
-        # The coefficient of a level that has become the reference is 0, and so hides nothing.
-        blank = {*why, *table.get("blank", ())} - {
-            term for term, reason in why.items() if reason == REFERENCE
-        }
+        # A term that is dropped for an empty reference or cell has the coefficient 0, and hides nothing.
+        self._empty_cells, harmless = ([], set()) if is_redacting else empty_cells(fit, table)
+        harmless |= {term for term, reason in why.items() if reason == REFERENCE}
+        blank = {*why, *table.get("blank", ())} - harmless
         self._blank = sorted(blank - {0} if fit.has_intercept else blank)
-        aliased = [term for term, reason in why.items() if reason == ALIASED]
+        aliased = [term for term in blank if why.get(term) == ALIASED]
         self._has_means = (
             why_no_means(fit, table) is None and not aliased and not (is_redacting and self._blank)
         )
         self._has_differences = _terms_of(fit, column).isdisjoint(aliased)
+
+    def columns_of_gaps(self, chosen: Mapping[str, str]) -> set[str]:
+        """Return the columns of the empty cells over which the prediction at these levels would average."""
+        touched = (
+            cell
+            for cell in self._empty_cells
+            if all(chosen.get(name, cell[name]) == cell[name] for name in cell)
+        )
+        return {column for cell in touched for column in cell}
 
     def weights_at(self, chosen: Mapping[str, str]) -> Numbers | None:
         """Return the weights of the prediction at a level of some columns; None if one has no row."""
@@ -262,5 +281,4 @@ class _Model:
     def _filled_levels(self, category: Category) -> list[str]:
         if self._is_redacting:  # a release names the reference, but no later level that is empty
             return [*category.levels[reference_in(category, self._table) :]]
-        cells = self._table["cells"]
-        return [level for level, guard in zip(category.levels, category.guards, strict=True) if cells[guard]]
+        return filled_levels(category, self._table)

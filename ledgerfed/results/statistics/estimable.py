@@ -15,9 +15,10 @@ each level but the first the positions of its `terms`.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from itertools import permutations, product
 from typing import Any, Final
 
-from ledgerfed.consensus.totals.statistics.newton import REFERENCE, SEPARATED
+from ledgerfed.consensus.totals.statistics.newton import ALIASED, EMPTY, REFERENCE, SEPARATED
 from ledgerfed.display.notes import Note, decisive
 from ledgerfed.display.wording import column_name, compose, join
 from ledgerfed.protocol.statistics.analysis_plan import BINOMIAL, Regression
@@ -41,6 +42,33 @@ def reference_in(category: Category, table: Table) -> int:
 def references(fit: Regression, table: Table) -> dict[str, str]:
     """Return the reference level of each categorical column."""
     return {category.column: category.levels[reference_in(category, table)] for category in fit.categories}
+
+
+def empty_cells(fit: Regression, table: Table) -> tuple[list[dict[str, str]], set[int]]:
+    """Return the levels of each empty cell of two categories, and the terms that the fit dropped for them.
+
+    Both are empty unless these cells account for all terms that are aliased.
+    """
+    rows_of = dict(zip(fit.guards, table["cells"], strict=False))
+    filled = {category.column: filled_levels(category, table) for category in fit.categories}
+    cells = [
+        {first: level, second: other}
+        for first, second in permutations(filled, 2)
+        for level, other in product(filled[first], filled[second])
+        if rows_of.get(f"rows with {first} = {level} and {second} = {other}") == 0
+    ]
+    dropped = {term for term, reason in reasons(table).items() if reason in (ALIASED, EMPTY)}
+    for category in fit.categories:
+        for level, terms in zip(category.levels[1:], category.terms, strict=True):
+            if level not in filled[category.column]:
+                dropped -= {*terms}
+    return (cells, dropped) if len(cells) == len(dropped) else ([], set())
+
+
+def filled_levels(category: Category, table: Table) -> list[str]:
+    """Return the levels that have rows."""
+    cells = table["cells"]
+    return [level for level, guard in zip(category.levels, category.guards, strict=True) if cells[guard]]
 
 
 def without_terms(table: Table, terms: Collection[int]) -> Table:
@@ -92,6 +120,16 @@ def notes(fit: Regression, table: Table) -> Iterator[str]:
             "inform no other coefficient; merge rare levels to keep them"
         )
         yield decisive(compose(template, _name_with_verb(fit, separated), how))
+
+    cells, of_cells = empty_cells(fit, table)
+    if any(pending.get(term) == ALIASED for term in of_cells):  # a cell at a reference level is empty
+        named = (" and ".join(f"{column} = {level}" for column, level in cell.items()) for cell in cells)
+        template = (
+            "{} not estimable: no complete row has {}. Other terms of that interaction then compare other "
+            "cells than their names say; read its contrasts, or choose another reference"
+        )
+        yield decisive(compose(template, _name_with_verb(fit, sorted(of_cells)), ", or ".join(named)))
+        pending = {term: reason for term, reason in pending.items() if term not in of_cells}
 
     for term in pending:
         if term not in separated:

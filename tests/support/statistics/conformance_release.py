@@ -268,7 +268,8 @@ def _fit(case: Case, public: lf.RegressionResult, answer: Answer) -> Iterator[De
         is_of_redaction = is_redacted and error.quantity.startswith(("terms", "df of"))
         if error.quantity == "rows" or is_of_redaction:
             continue
-        digit = 0.005 if is_redacted or error.quantity.startswith("smd") else 0
+        is_rounded = error.quantity.startswith("smd") or re.search("contrasts|means", error.quantity)
+        digit = 0.005 if is_redacted or is_rounded else 0
         quantity = "coefficient or SE" if error.quantity in _OF_FIT else "further table"
         yield Deviation(quantity, f"{error.quantity} {error.place}", error.error, error.limit + digit)
     table = public.table

@@ -1,5 +1,7 @@
 """A model for repeated measures equals the pooled REML fit, and its least numbers count patients."""
 
+import json
+
 import numpy as np
 import pandas as pd
 import patsy
@@ -98,10 +100,69 @@ def test_numbered_visits_are_categories_and_a_visit_without_outcomes_is_left_out
 
 def test_a_fit_that_does_not_converge_gives_no_table():
     rows = trial(8, visits=3)
-    at_baseline = rows.drop_duplicates("patient").assign(visit="week 0", change=0.0)
-    with pytest.raises(lf.FitError, match=r"no convergence .* as at baseline"):
-        fit(pd.concat([at_baseline, rows]), "change ~ arm * visit", site_effects="none")
-    assert fit(pd.concat([at_baseline, rows]), subset="visit != 'week 0'").params.equals(fit(rows).params)
+    copied = rows[rows.visit == "week 2"].assign(visit="week 3", change=lambda own: 2 * own.change)
+    with pytest.raises(lf.FitError, match="no convergence"):
+        fit(pd.concat([copied, rows]), "change ~ arm * visit", site_effects="none")
+
+
+@pytest.mark.parametrize("numbered", [False, True])
+@pytest.mark.parametrize("outcome", [0.0, "base"])
+def test_the_row_of_the_baseline_is_refused_with_a_filter_that_works(outcome, numbered):
+    rows = trial(8, visits=3)
+    at_baseline = rows.drop_duplicates("patient").assign(
+        visit="week 0", change=lambda own: own.get(outcome, 0.0)
+    )
+    both = pd.concat([at_baseline, rows])
+    if numbered:
+        both["visit"] = both.visit.str[-1].astype(int)
+    with pytest.raises(InvalidValueError, match="as at baseline") as refusal:
+        fit(both, covariance="exchangeable")
+    advised = fit(
+        both, covariance="exchangeable", subset=json.loads(str(refusal.value).split("subset = ")[1])
+    )
+    assert [*advised.params] == pytest.approx([*fit(rows, covariance="exchangeable").params], abs=1e-4)
+
+
+def test_visits_stand_by_their_numbers_and_not_by_the_alphabet():
+    names = {"week 2": "Week 2", "week 4": "Week 12", "week 6": "End"}
+    result = fit(trial(21, visits=3).replace({"visit": names}))
+    assert [*result.contrasts("arm", by="visit").visit] == [*names.values()]
+    assert [label.get_text() for label in result.plot().axes[0].get_xticklabels()] == [*names.values()]
+
+
+@pytest.mark.parametrize("visit", ["week 2", "week 4"])
+@pytest.mark.parametrize("arm", ["control", "drug"])
+def test_an_empty_cell_blanks_only_what_needs_it(arm, visit):
+    rows = trial(22, visits=3).query("arm != @arm or visit != @visit")
+    result = lf.simulate_statistics(rows, "site", cluster_col="patient").glm(
+        "change ~ arm * visit", site_effects="none"
+    )
+    means = rows.groupby(["visit", "arm"]).change.mean().unstack()
+    found = result.contrasts("arm", by="visit")
+    assert [*found.estimate] == pytest.approx([*means.drug - means.control], nan_ok=True)
+    assert [*found.reference_mean] == pytest.approx([*means.control], nan_ok=True)
+    assert result.contrasts("arm").estimate.isna().all()
+    if arm == "control":
+        assert any(f"no complete row has arm = control and visit = {visit}" in note for note in result.notes)
+
+
+def test_a_variance_of_0_between_sites_leaves_the_degrees_of_freedom_of_one_intercept():
+    rows = trial(23, patients=40, visits=2)
+    rows["change"] -= rows.groupby("site").change.transform("mean")
+    random, plain = (fit(rows, "change ~ arm * visit", site_effects=sites) for sites in ("random", "none"))
+    assert random.site_sd == pytest.approx(0, abs=1e-9)
+    assert [*random.df] == pytest.approx([*plain.df], rel=0.005)
+
+
+def test_adjusted_means_depend_neither_on_frequencies_nor_on_ranges():
+    rows = trial(24, patients=300, visits=2).query("visit == 'week 2'")
+    rows = rows.assign(high=(rows.base > 23) * 1, grade=rows.base // 8, change=rows.change // 6)
+    counted = rows.value_counts(["site", "arm", "high", "grade", "change"]).reset_index()
+    formula = "change ~ high + grade + arm"
+    plain = lf.simulate_statistics(rows, "site").glm(formula).adjusted_means("arm")
+    study = lf.simulate_statistics(counted, "site", columns={"high": {"range": [0, 9]}})
+    weighted = study.glm(formula, freq_weights="count").adjusted_means("arm")
+    assert weighted[["mean", "se"]].to_numpy() == pytest.approx(plain[["mean", "se"]].to_numpy())
 
 
 def test_rows_that_are_not_one_for_each_patient_and_visit_are_refused():
@@ -215,7 +276,9 @@ def test_any_model_compares_its_groups_and_a_small_site_weighs_little():
     assert found.reference_mean == pytest.approx(
         np.average(rest.groupby(both.site).mean(), weights=[0.2, 1, 1, 1, 1])
     )
-    assert result.release().contrasts("arm").estimate[0] == pytest.approx(found.estimate)
+    (public,) = result.release().contrasts("arm").itertuples()
+    assert (public.estimate, public.mean) == pytest.approx((found.estimate, found.mean), abs=0.006)
+    assert public.mean == round(public.mean, 4)  # all digits would give the mean of base
     with pytest.raises(InvalidValueError, match="'base' is no category"):
         result.contrasts("base")
 

@@ -146,7 +146,14 @@ class Closing:
         if search.analysis.methods.cov_type != NONROBUST:
             factor = times(found.dispersion, self._robust_factor)
         inverse = [search.scaled(row) for row in found.inverse]
-        grid = Grid(fit=search.analysis, units=self.units, rows=sample.rows, inverse=inverse, factor=factor)
+        grid = Grid(
+            fit=search.analysis,
+            units=self.units,
+            rows=sample.rows,
+            scale=search.scale if search.analysis.methods.frequencies else ONE,
+            inverse=inverse,
+            factor=factor,
+        )
         return grid.table(parts)
 
     def _add_named_sites(self, spread: Sequence[Table]) -> Generator[Ask, Reply]:

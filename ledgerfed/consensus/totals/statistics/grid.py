@@ -1,7 +1,7 @@
 """The sum `grid`, from which a result computes a model's adjusted means, as R's emmeans does.
 
 Rules:
-- each numeric term is held at its mean over the rows, or at the middle of its range if all are at its ends;
+- each numeric term is held at its mean over the rows, by any frequencies; one of 0 and 1 at one half;
 - where each member has its own intercept, the means are over the members, who count alike. A member with
   fewer than `min_cell` patients counts in proportion, so that no patient weighs much;
 - beside the pooled sums, such a mean would show the own figures of fewer than `min_sites` members. Then each
@@ -22,8 +22,8 @@ from ledgerfed.consensus.totals.statistics.linear import ONE, Matrix, Vector, ap
 from ledgerfed.consensus.totals.statistics.user_units import UserUnits
 from ledgerfed.protocol.statistics.analysis_plan import MILLION, Regression, Term
 
-_ROUNDING_BITS: Final = 30
-"""A mean square of scaled values counts as 1 within 2 to the minus this."""
+_ROUNDING_BITS: Final = 20
+"""A mean and a mean square count as equal within a share of 2 to the minus this."""
 
 
 def grid_sizes(fit: Regression, *, has_level: bool, directions: int) -> dict[str, int]:
@@ -41,11 +41,13 @@ class Grid:
     """Reads the totals of a `fit` on so many `rows`.
 
     `inverse` is the coefficients' covariance at the members' weights, and `factor` that of the `spreads`.
+    `scale` takes the moments to a mean weight of 1.
     """
 
     fit: Regression
     units: UserUnits
     rows: int
+    scale: int
     inverse: Matrix
     factor: int
 
@@ -54,8 +56,8 @@ class Grid:
         numeric = [term for term in self.fit.terms if not term.is_indicator]
         values = []
         for term, (total, squares) in zip(numeric, pieces(parts.get("moments", ()), 2), strict=True):
-            is_at_the_ends = squares // self.rows > ONE - (ONE >> _ROUNDING_BITS)
-            values.append(_in_range(term, 0 if is_at_the_ends else total // self.rows))
+            mean, mean_square = (times(self.scale, moment) // self.rows for moment in (total, squares))
+            values.append(figure(1, 2) if _is_zero_or_one(term, mean, mean_square) else _in_range(term, mean))
         table: Table = {"values": values}
 
         weight, level, *centre = parts.get("level", (0, 0))
@@ -75,6 +77,14 @@ class Grid:
         variance = over(over(times(self.factor, totals[0]), weight), weight)
         covariances = (over(times(self.factor, value), weight) for value in applied(self.inverse, totals[1:]))
         return [self.units.square(variance), *map(self.units.with_level, range(len(totals) - 1), covariances)]
+
+
+def _is_zero_or_one(term: Term, mean: int, mean_square: int) -> bool:
+    """Return whether a term's mean equals that of its square, given both for its scaled values."""
+    span, ends = term.high - term.low, term.high + term.low
+    first = 2 * MILLION * (span * mean + ends * ONE)
+    second = span * span * mean_square + 2 * span * ends * mean + ends * ends * ONE
+    return abs(second - first) << _ROUNDING_BITS < first
 
 
 def _in_range(term: Term, scaled: int) -> str:

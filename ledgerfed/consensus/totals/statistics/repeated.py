@@ -13,7 +13,7 @@ however much the visits' variances differ, and however closely visits correlate.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from math import isqrt
@@ -171,11 +171,11 @@ class _Sums:
 def _advance(sums: _Sums) -> Repeated | tuple[tuple[int, ...], Covariance] | None:
     """Return the fit if it has converged, or else the next coefficients and covariance; None without any."""
     covariance, point = sums.covariance, _read_point(sums)
-    step = None if point is None else _step_from(point.expected, point.gradient, covariance)
+    step = None if point is None else _step_from(point.expected, point.gradient, covariance, {})
     if point is None or step is None:
         return None
     if step.decrement < _NEAR:
-        step = _step_from(point.observed, point.gradient, covariance) or step
+        step = _step_from(point.observed, point.gradient, covariance, step.held) or step
     if step.decrement < _CONVERGED:
         found = Found(DONE, theta=point.theta, inverse=point.inverse, dispersion=covariance.unit)
         return Repeated(found, _describe(sums.fit, covariance, point, step.inverse), covariance)
@@ -229,16 +229,18 @@ def _read_point(sums: _Sums) -> _Point | None:
 
 @dataclass(frozen=True, slots=True)
 class _Step:
-    """A `change` in each direction, its `decrement`, and the `inverse` information of those that are free."""
+    """A `change` in each direction, its `decrement`, and the `inverse` information of those not `held`."""
 
     change: Vector
     decrement: int
     inverse: Matrix
+    held: Mapping[int, int]
 
 
-def _step_from(information: Matrix, gradient: Vector, covariance: Covariance) -> _Step | None:
+def _step_from(
+    information: Matrix, gradient: Vector, covariance: Covariance, held: Mapping[int, int]
+) -> _Step | None:
     """Return Newton's step, in which a variance that would fall below 0 falls to it; None without one."""
-    held: dict[int, int] = {}
     least = covariance.least_changes()
     while True:
         inverse = inverse_without(information, held, FIXED_FLOOR)
@@ -249,8 +251,8 @@ def _step_from(information: Matrix, gradient: Vector, covariance: Covariance) ->
         change = [own + free for own, free in zip(fixed, applied(inverse, rest), strict=True)]
         below = [at for at, limit in least.items() if change[at] < limit]
         if not below:
-            return _Step(change, inner(change, applied(information, change)), inverse)
-        held[below[0]] = least[below[0]]
+            return _Step(change, inner(change, applied(information, change)), inverse, held)
+        held = {**held, below[0]: least[below[0]]}
 
 
 def _describe(fit: Regression, covariance: Covariance, point: _Point, uncertainty: Matrix) -> Table:

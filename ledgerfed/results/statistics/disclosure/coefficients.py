@@ -75,9 +75,9 @@ def release_regression(
     if is_redacted and "dispersion" in table:
         table["dispersion"] = f"{float(table['dispersion']):.3g}"
 
-    parts = [*contrasts.parts(fit, source, fit.contrasts, is_redacting=plan.min_cell > 1)]
-    if is_redacted:
-        parts = [*map(with_three_digits, parts)]
+    # Beside the coefficients, all digits of a contrast would give a covariate's mean, and so exact counts.
+    compared = contrasts.parts(fit, source, fit.contrasts, is_redacting=plan.min_cell > 1)
+    parts = [*map(with_three_digits, compared)]
     if fit.visits is not None:
         parts.append(with_three_digits(covariance_part(fit.visits, source, rule.count)))
     if plan.rule_set.has_model_options:

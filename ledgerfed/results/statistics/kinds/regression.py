@@ -176,7 +176,9 @@ def _explain_failed_fit(fit: Regression, table: Table, plan: AnalysisPlan) -> st
             "visit whose patients are few, or whose outcome is constant or follows from the terms, as at "
             "baseline{}{}",
             table["sums"],
-            compose(", or use {}", EXCHANGEABLE_VISITS) if fit.visits.covariance == UNSTRUCTURED else "",
+            compose("; or if no visit is such, use {}", EXCHANGEABLE_VISITS)
+            if fit.visits.covariance == UNSTRUCTURED
+            else "",
             other_cause,
         )
     return compose(

@@ -34,7 +34,11 @@ class Total:
 
     def periods(self, first: np.datetime64) -> Periods | None:
         """Return the periods as `freq` lays them out for rows from the wall time `first` on, or None."""
-        return None if self.period is None else Periods.asked(self.period, self.offset, first)
+        if self.period is None:
+            return None
+        if self.period.rule is Rule.STEPS:  # rows may be counted from 0 or from 1, so periods begin here
+            return Periods(self.period, first)
+        return Periods.asked(self.period, self.offset, first)
 
     def in_words(self) -> str:
         """Return a heading, such as `totals over 1 week from Monday to Sunday, dated by the last day`."""

@@ -23,6 +23,10 @@ from ledgerfed.tasks.statistics.subsets import narrow_codebook
 
 CONTRAST_KEYS: Final = ("contrasts", "by")
 MMRM_KEYS: Final = ("formula", "visit", "covariance", "site_effects", *CONTRAST_KEYS)
+NEEDS_PATIENTS: Final = (
+    "a model for repeated measures must know which rows are of one patient; name the column of their ids, as "
+    'in cluster_col = "patient"'
+)
 
 
 def repeated_of(
@@ -36,10 +40,7 @@ def repeated_of(
 ) -> Regression:
     """Return a model for repeated measures; InvalidValueError: the entry has a mistake."""
     if not by_patient:
-        raise InvalidValueError(
-            "a model for repeated measures must know which rows are of one patient; name the column of their "
-            'ids, as in cluster_col = "patient"'
-        )
+        raise InvalidValueError(NEEDS_PATIENTS)
     column, formula = text_of(entry, "visit"), text_of(entry, "formula")
     variable = find_variable(narrow_codebook(codebook, subset, rules), column)
     require_levels(variable, "visit")

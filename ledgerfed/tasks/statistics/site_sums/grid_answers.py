@@ -22,9 +22,11 @@ def grid_sums(model: SiteModel, numbers: Floats) -> Sums:
     """
     has_moments, has_level, _, full_weight, least_patients, residual_sd = numbers[:6]
     sums: Sums = []
+    has_frequencies, weights = model.fit.methods.frequencies, model.cases.weights
     if has_moments:
+        shares = weights if has_frequencies else np.ones(len(weights))
         z = model.cases.design.z[:, [not term.is_indicator for term in model.fit.terms]]
-        sums.append(np.column_stack([z.sum(axis=0), (z * z).sum(axis=0)]).ravel().tolist())
+        sums.append(np.column_stack([shares @ z, shares @ (z * z)]).ravel().tolist())
     if not has_level:
         return sums
 
@@ -34,7 +36,9 @@ def grid_sums(model: SiteModel, numbers: Floats) -> Sums:
         repeated = RepeatedCases(model.fit, model.cases, numbers[6:])
         information, (level, centre) = repeated.information, repeated.own_level()
         spreads = np.vstack([np.append(np.reciprocal(information), 0 * centre), repeated.level_derivatives()])
-    patients = len(model.cases.one_of_each_patient())
+    patients: float = len(model.cases.one_of_each_patient())
+    if has_frequencies:
+        patients = weights.sum() * model.cases.largest
     weight = full_weight * min(1, patients / least_patients) if full_weight else information
     spreads[:, 0] *= weight
     return [*sums, (weight * np.append([1, level], centre)).tolist(), (weight * spreads).ravel().tolist()]

@@ -111,8 +111,8 @@ def test_a_day_without_a_midnight_is_dated_by_its_first_hour():
 def test_counted_rows_have_totals_over_a_number_of_steps():
     federation = simulated(shops(np.arange(50), names="a"), 10)
     totals, rows = federation.forecast(total=4), federation.forecast()["ledgerfed"]
-    assert [*totals["ds"]] == [52, 56]
-    np.testing.assert_allclose(totals["ledgerfed"], [rows[2:6].sum(), rows[6:].sum()])
+    assert [*totals["ds"]] == [50, 54]
+    np.testing.assert_allclose(totals["ledgerfed"], [rows[:4].sum(), rows[4:8].sum()])
 
 
 def test_closed_days_add_nothing_and_leave_the_interval_its_width():
