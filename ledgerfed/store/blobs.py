@@ -140,6 +140,14 @@ class BlobStore:
         except OSError:
             return None
 
+    def stamp(self, digest: bytes) -> tuple[int, ...] | None:
+        """Return what changes when the file with this name is written, None if there is none."""
+        try:
+            status = os.stat(self._name(digest))
+        except OSError:
+            return None
+        return status.st_size, status.st_mtime_ns, status.st_ctime_ns
+
     def head(self, digest: bytes, length: int) -> bytes:
         """Return a file's first bytes unchecked, none if it is not here; StoreError: the disk refuses."""
         try:

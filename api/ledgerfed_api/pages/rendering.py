@@ -25,6 +25,7 @@ from ledgerfed_api.access import STUDY_PREFIX, base_of, gets_whole_models, may_r
 from ledgerfed_api.backlog_notice import backlog_concern
 from ledgerfed_api.below_path import top_of
 from ledgerfed_api.condition import OF_THE_NODE, concerns_of
+from ledgerfed_api.damage_notice import damage_concern
 from ledgerfed_api.demo_federations import TOP
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.frame import frame_of
@@ -137,6 +138,8 @@ def banner_concerns(request: Request, desk: Desk, *, of_node: bool = False) -> t
     except StoreError as error:
         return (Concern(error.code, f"The index cannot be read: {error}.", "", stops=True),)
     is_told = not of_node and may_read(request, desk.settings.workspace)
+    if is_told and (damage := damage_concern(desk)):
+        concerns = (damage, *concerns)
     if is_told and (backlog := backlog_concern(desk.settings.workspace)):
         concerns += (backlog,)
     return tuple(one for one in concerns if is_told or one.kind in OF_THE_NODE)

@@ -12,10 +12,12 @@ from fastapi import APIRouter, Path, Query, Request
 from fastapi.responses import HTMLResponse, JSONResponse, Response
 from pydantic import Field
 
-from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
+from ledgerfed.limits import MOST_NAMED
 from ledgerfed.protocol.task import LINKED
 from ledgerfed.results.updates import RowVerdict
 from ledgerfed_api.access import base_of, may_get_report, may_read, person_of
+from ledgerfed_api.damage_notice import damage_concern
 from ledgerfed_api.event_names import event_place
 from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
 from ledgerfed_api.pages.contexts import Page
@@ -84,6 +86,10 @@ def show_own_overview(request: Request, desk: DeskOf) -> Response:
             raise NotFoundError("a consortium has no rounds; each of its studies has an overview")
         context = page.overview(at_home=person_of(request).sees_own)
         context["reports"] = _writes_reports(request) is not None
+        context["damaged"] = [
+            Search(page.view, page.name, digest.hex()).answer()["hits"][:1]
+            for digest in desk.blob_check.find_damaged()[:MOST_NAMED]
+        ]
         if context["study"] is not None and context["study"].state == "finished":
             context["sections"] = page.results(request)["sections"]
         return _rendered(request, page, "overview.html", context)
@@ -215,7 +221,7 @@ def show_trail(
 
 
 @router.get("/report.{ending}", summary="The audit report", **_file("application/pdf", "text/html"))
-def get_report(request: Request, ending: Literal["pdf", "html"]) -> Response:
+def get_report(request: Request, desk: DeskOf, ending: Literal["pdf", "html"]) -> Response:
     """The audit report as of now; it takes some time, so only the member and a site's people can ask."""
     write = _writes_reports(request)
     if write is None:
@@ -223,8 +229,14 @@ def get_report(request: Request, ending: Literal["pdf", "html"]) -> Response:
             "reports are written here only while the server follows the chain; `ledgerfed audit report` "
             "writes one, too"
         )
-    with _WRITING:
-        body = write(ending, audience_of(request))
+    try:
+        with _WRITING:
+            body = write(ending, audience_of(request))
+    except NotFoundError as error:  # the report exists; what it is made from does not
+        damage = damage_concern(desk)
+        reason = f"{damage.what} {damage.remedy}".rstrip(".") if damage else f"A part is missing: {error}"
+        plain = "no report can be written while a part of the audit trail is damaged or missing; tell your IT"
+        raise StoreError(f"no report can be written. {reason}", plain=plain) from error
     shown = {"Content-Disposition": f'attachment; filename="report.{ending}"'}
     kind = "application/pdf" if ending == "pdf" else "text/html"
     return Response(body, media_type=kind, headers={**HEADERS, **shown})
