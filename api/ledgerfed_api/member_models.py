@@ -1,4 +1,4 @@
-"""Finds a member's model family and modalities in its newest update that this server has."""
+"""Finds a member's model family and modalities in its newest admitted update that this server has."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ledgerfed_api.view import View
 
 
 def newest_model(view: View, node: int) -> MemberModel | None:
-    """Return what a member's newest readable update tells; None without one, or if updates do not tell."""
+    """Return what a member's newest admitted update tells; None without one, or if updates do not tell."""
     config = view.config
     if config is None or not has_modalities(config):
         return None

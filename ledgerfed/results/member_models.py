@@ -3,7 +3,8 @@
 The demo, the dashboard, REST and the audit report all show these. No gate reads them.
 
 Rules:
-1. A member is described by its newest open update that is no copy, since a copy has its first author's tag.
+1. A member is described by its newest admitted update. A rejected one may be a copy with its first author's
+   tag, also if its verdict names another gate.
 2. A forecast's family is the one whose tag (`protocol.payload.family_tag`) the update has. That is the
    member's statement, which nobody verifies. A tag has four bytes, so no member's text is ever shown.
 3. A forecast's modalities are its target, and those with a column that is correlated with another. The column
@@ -26,7 +27,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.leaf import Opening
-from ledgerfed.protocol.manifest import Manifest, Reason
+from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.payload import MIXED_FAMILIES, NO_FAMILY, Update, decode_update, family_tag
 from ledgerfed.protocol.risk.newton import read_summary
 from ledgerfed.protocol.task import FORECAST, RISK
@@ -106,7 +107,7 @@ def member_models(
     rounds: Iterable[tuple[Manifest, RoundEvidence]],
     blob: Callable[[bytes], bytes | None],
 ) -> dict[int, MemberModel]:
-    """Return the model of each member that has a readable update, by ascending registry index.
+    """Return the model of each member that has an admitted update, by ascending registry index.
 
     `rounds` are certified, the newest first. `blob` returns bytes by their hash, None if they are not here.
     """
@@ -121,10 +122,8 @@ def member_models(
 def read_model(
     config: FederationConfig, manifest: Manifest, opening: Opening, blob: Callable[[bytes], bytes | None]
 ) -> MemberModel | None:
-    """Return what one opened update of a round tells; None for a copy, and for one that cannot be read."""
-    # Nodes need not keep an update that too few validators received, so they would differ about it.
-    reasons = {verdict.reason for verdict in manifest.verdicts if verdict.index == opening.index}
-    if reasons & {Reason.COPY, Reason.WITHHELD}:
+    """Return what one opened update of a round tells; None unless it is admitted and can be read."""
+    if not any(verdict.admitted for verdict in manifest.verdicts if verdict.index == opening.index):
         return None
     payload = blob(opening.update_hash)
     if payload is None:
@@ -135,7 +134,7 @@ def read_model(
             present = (name for place, name in enumerate(config.risk.modalities) if place not in absent)
             return MemberModel(opening.index, opening.round, None, tuple(present))
         update = decode_update(payload, opening)
-    except InvalidValueError:  # its verdict says that it is malformed
+    except InvalidValueError:  # only a lying committee admits such bytes
         return None
     if update.width != config.width:
         return None

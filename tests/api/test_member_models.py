@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import NO_FAMILY, encode_update, family_tag
 
 
@@ -29,6 +30,15 @@ def test_members_have_the_family_that_they_state(serve, monkeypatch) -> None:
         assert "<td>ARMA</td><td>visits</td>" in page
         assert "<td>not stated</td><td>visits</td>" in page
     assert "by its own statement: <strong>ARMA</strong>" in served.client.get("/members/0").text
+
+
+def test_a_rejected_update_does_not_speak_for_its_member(serve) -> None:
+    served = serve(empty=True)
+    served.chain.run_round(refused={1: Reason.OUTLIER})
+    served.observer.advance()
+    assert [node["family"] for node in served.get("/nodes").json()["items"][:2]] == ["ar", None]
+    assert "<td>not known</td><td>not known</td>" in served.client.get("/").text
+    assert "by its own statement" not in served.client.get("/members/1").text
 
 
 def test_there_are_no_columns_before_the_first_update(serve) -> None:

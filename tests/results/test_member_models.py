@@ -83,11 +83,12 @@ def test_a_tag_is_shown_in_our_words_and_never_as_the_members_text(tag, family, 
     assert (model.family, model.family_words) == (family, words)
 
 
-def test_copies_and_unreadable_updates_give_way_to_an_earlier_one():
+def test_rejected_and_unreadable_updates_give_way_to_an_earlier_one():
     rng = np.random.default_rng(2)
     own, other = update_of(rng), update_of(rng, tag=family_tag("arma"))
     narrow = replace(other, exponents=(0,), upper=(1,), z=(1,))
-    later = [(encode_update(other), Reason.COPY), (b"nonsense", Reason.ADMITTED), admitted(narrow)]
+    rejected = [(encode_update(other), reason) for reason in Reason if reason is not Reason.ADMITTED]
+    later = [*rejected, (b"nonsense", Reason.ADMITTED), admitted(narrow)]
     model = read(*later, admitted(own))
     assert (model.round, model.family) == (1, "ar")
     assert read(*later) is None

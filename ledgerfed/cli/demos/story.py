@@ -25,7 +25,7 @@ from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.replay.events import Aborted, Certified, LedgerEvent, Sealed
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.score import ONE
-from ledgerfed.results.member_models import NOT_STATED, MemberModel, member_models
+from ledgerfed.results.member_models import MemberModel, member_models
 from ledgerfed.results.updates import PASSED, UpdateRow, round_updates
 
 _HEADER: Final = ("member", "update hash", "verdict", "weight", "reputation", "model", "modalities")
@@ -128,7 +128,7 @@ def _format_cells(row: UpdateRow, names: Sequence[str]) -> tuple[str, ...]:
 def _format_model(row: UpdateRow, models: Mapping[int, MemberModel]) -> tuple[str, str]:
     """Return the model family that an update's member states, and its modalities."""
     model = None if row.node is None else models.get(row.node)
-    return (NOT_STATED, "-") if model is None else (model.family_words, model.modality_words)
+    return ("-", "-") if model is None else (model.family_words, model.modality_words)
 
 
 def _align(table: Sequence[Sequence[str]]) -> list[str]:

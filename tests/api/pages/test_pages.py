@@ -78,7 +78,8 @@ def test_the_first_page_says_how_it_goes_who_was_refused_and_why(served, show):
     assert "waits for new rows" not in text, "the updates of round 5 are sealed"
     assert "The newest global model: round 4" in text
     assert "1 update was rejected" in text
-    assert re.search(r"West <b>&</b> Co AR · visits 0x\w+ rejected sent a model that makes the others'", text)
+    assert re.search(r"West <b>&</b> Co 0x\w+ rejected sent a model that makes the others'", text)
+    assert re.search(r"South AR · visits 0x\w+ admitted", text)
     assert "North committed to an update that did not arrive in time." in text
     assert "North was rejected" not in text
 

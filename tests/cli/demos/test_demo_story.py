@@ -66,7 +66,10 @@ def test_the_story_says_which_models_and_data_are_joined_and_for_whom_that_pays(
     table = [re.split(" {2,}", line.strip())[-2:] for line in first_round[2:11]]
     families = ("AR", "ARX", "ARMA", "local level (state space)") * 2
     modalities = ["riders" if index in TRANSIT.lacking else "riders, weather" for index in range(8)]
-    assert table == [["model", "modalities"], *map(list, zip(families, modalities, strict=True))]
+    rejected = {entry["node"] for entry in demonstration[1]["rounds"][0]["rejected"]}
+    stated = enumerate(zip(families, modalities, strict=True))
+    assert table[0] == ["model", "modalities"]
+    assert table[1:] == [["-", "-"] if index in rejected else [*model] for index, model in stated]
     told = " ".join(story.split())
     assert "kinds of time series (modalities): riders, which it forecasts, and weather." in told
     assert re.search(r"Joining helps \d of 6 honest members on the test year", told)
@@ -88,7 +91,8 @@ def test_the_report_has_the_models_and_no_section_without_content(demonstration:
     page = report_page(
         verify_bundle(Path(demonstration[1]["bundle"])), require_founded(demonstration[0]).names
     )
-    assert "<td>Monroe</td><td>ARMA</td><td>riders</td>" in page
+    assert "<td>Ashland</td><td>ARX</td><td>riders</td>" in page
+    assert page.count("<td>not known</td><td>not known</td>") == 2, "no update of the cheats was admitted"
     assert "<h3>How good the forecasts were" not in page
     assert "No member has stated how good its forecasts were" in page
 
