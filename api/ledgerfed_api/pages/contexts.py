@@ -133,10 +133,9 @@ class Page:
         Why the node here has no batch concerns the member's data, so it is told only `at_home`.
         """
         view = self.view
-        head, rounds = read_head(view.connection, view.id), self._rounds(None)
-        last = next((entry for entry in rounds if entry["phase"] == Phase.CERTIFIED), None)
+        head, newest = read_head(view.connection, view.id), next(iter(certified_rounds(view, None, 1)), None)
+        last = None if newest is None else self._summary(newest)
         health, well = self._health(head, last)
-        newest = None if last is None else view.round(str(last["number"]))
         note, study = self._note()[1], study_as_known(view)
         return {
             "finish": training_finish(view),
@@ -155,7 +154,7 @@ class Page:
             "fitted": newest and self._fitted(newest),
             "opened": newest and sum_as_known(view, newest),
             **self._members_with_models(),
-            "rounds": rounds,
+            **self.rounds(None),
             "history": history(view, self.name, None, LATELY),
             "curves": self._curves(self._newest_rounds(), FEW_METRICS) if at_home else None,
         }
@@ -201,10 +200,11 @@ class Page:
         )
 
     def rounds(self, before: int | None) -> Context:
-        """Return rounds below a number, newest first."""
-        found = self._rounds(before)
-        more = found[-1]["number"] if len(found) == ROUNDS and found[-1]["number"] > 1 else None
-        return {"rounds": found, "more": more}
+        """Return the rounds that ended below a number, newest first, and where the next page begins."""
+        ended = [phase for phase in Phase if phase not in NOW]
+        found = read_rounds(self.view.connection, self.view.id, after=before, limit=ROUNDS + 1, phase=ended)
+        more = found[ROUNDS - 1].number if len(found) > ROUNDS else None
+        return {"rounds": [*map(self._summary, found[:ROUNDS])], "more": more}
 
     def round(self, found: RoundRecord, observe: Observe | None) -> Context:
         """Return all that a round decided; `observe` tells what its transactions cost."""
@@ -487,11 +487,6 @@ class Page:
             for said in evidence.commitments
         ]
 
-    def _rounds(self, before: int | None) -> list[Context]:
-        view = self.view
-        rounds = read_rounds(view.connection, view.id, after=before, limit=ROUNDS)
-        return [self._summary(found) for found in rounds if found.phase not in NOW]
-
     def _summary(self, found: RoundRecord) -> Context:
         verdicts = self.view.verdicts(found)
         refused = [v for v in verdicts if is_refusal(v.reason)]
@@ -499,7 +494,6 @@ class Page:
         block = found.ended_block and canonical_block(self.view.connection, self.view.id, found.ended_block)
         return {
             "number": found.number,
-            "phase": found.phase,
             "outcome": self._outcome(found),
             "idle": is_idle(found),
             "lost": [(self.name(verdict.index), verdict_words(verdict.reason)) for verdict in lost],

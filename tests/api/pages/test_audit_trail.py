@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+from html import unescape
+
 import pytest
 from fastapi.testclient import TestClient
 from support.federations.simulated_federation import write_names
@@ -38,3 +41,38 @@ def test_a_damaged_update_that_no_page_reads_is_named_until_a_copy_is_back(serve
 
     (served.workspace / place).write_bytes(intact)
     assert "damaged" not in served.client.get("/").text
+
+
+def follow(served, path: str, link: str) -> list[str]:
+    """Return the page at a path, and those that the link with these words leads on to."""
+    answer = served.client.get(path)
+    assert answer.status_code == 200
+    onward = re.search(rf'<a href="([^"]+)">{link}</a>', answer.text)
+    return [answer.text, *(follow(served, unescape(onward[1]), link) if onward else ())]
+
+
+@pytest.mark.parametrize(
+    ("path", "size", "link", "item"),
+    [
+        ("/rounds", "contexts.ROUNDS", "Earlier rounds", r'<th scope="row"><a href="/rounds/(\d+)"'),
+        ("/", "contexts.ROUNDS", r"(?:Rounds before \d+|Earlier rounds)", r'"row"><a href="/rounds/(\d+)"'),
+        ("/history", "contexts.MOST", "Earlier rounds", r'<th scope="col"><a href="/rounds/(\d+)"'),
+        ("/trail?kind=Certified&kind=Aborted", "trail.EVENTS", "Later events", r'<h2><a href="/rounds/(\d+)'),
+    ],
+)
+@pytest.mark.parametrize(("rounds_a_page", "pages"), [(1, 4), (3, 2), (4, 1), (5, 1)])
+def test_a_paged_list_has_each_round_once(served, monkeypatch, path, size, link, item, rounds_a_page, pages):
+    monkeypatch.setattr(f"ledgerfed_api.pages.{size}", rounds_a_page)
+    texts = follow(served, path, link)
+    assert len(texts) == pages
+    assert sorted(int(number) for text in texts for number in re.findall(item, text)) == [1, 2, 3, 4]
+
+
+def test_a_page_of_idle_pauses_does_not_hide_the_newest_model(serve, monkeypatch):
+    monkeypatch.setattr("ledgerfed_api.pages.contexts.ROUNDS", 2)
+    served = serve(empty=True)
+    served.chain.run_round()
+    for _ in range(3):
+        served.chain.abort()
+    served.observer.advance()
+    assert 'The newest global model: <a href="/rounds/1">' in served.client.get("/").text
