@@ -30,7 +30,7 @@ def places(items):
 
 
 def shown_hashes(page):
-    return re.findall(r'data-label="update"><code[^>]*>(\w+)<', page)
+    return re.findall(r'data-label="update"><code[^>]*><a[^>]*>(\w+)<', page)
 
 
 def test_a_row_agrees_with_the_rounds_updates_the_reputations_and_the_events(served):

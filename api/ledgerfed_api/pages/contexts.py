@@ -41,7 +41,6 @@ from ledgerfed.store.reading import (
     read_reputations,
     read_round,
     read_rounds,
-    read_trail,
 )
 from ledgerfed.store.records import RoundRecord, TrailRecord
 from ledgerfed.transport.peers_note import awaits_batch, read_note, sitting_out
@@ -54,7 +53,7 @@ from ledgerfed_api.pages.history import MOST, history, reputation_chart, weight_
 from ledgerfed_api.pages.learning_curves import LearningCurves, learning_curves
 from ledgerfed_api.pages.peers import peer_graph
 from ledgerfed_api.pages.result_sections import page_sections
-from ledgerfed_api.pages.trail import EVENTS, trail_sections
+from ledgerfed_api.pages.trail import events_of, trail_sections
 from ledgerfed_api.pages.words import (
     NOW,
     STEPS,
@@ -211,6 +210,7 @@ class Page:
         view = self.view
         decided, done = view.decided(found), view.state.certificate(found.number)
         evidence = None if decided is None else view.evidence(decided)
+        events = [*events_of(view, (), [found.number], None)] if found.number else []
         return {
             "round": found,
             "outcome": self._outcome(found),
@@ -221,6 +221,8 @@ class Page:
             "updates": updates_of(view, found),
             "root": None if found.root is None else to_hex(found.root),
             "sealed": [] if evidence is None else [(self.name(node), node) for node in _sealed(evidence)],
+            "forced": [] if evidence is None else [leaf.index for leaf in evidence.forced],
+            "events": [self._event(event) for event in events if event.canonical],
             "chain": view.record.federation.chain_id,
             "scores": [] if evidence is None else self._scores(evidence),
             "scores_harm": done is not None and self._scores_harm(done.config_hash),
@@ -228,7 +230,7 @@ class Page:
             "model": None if found.model is None else to_hex(found.model),
             "transcript": to_hex(found.transcript),
             "final": view.is_final(found),
-            "costs": [] if observe is None else self._costs(found.number, observe),
+            "costs": [] if observe is None else self._costs(events, observe),
         }
 
     def model(self, found: RoundRecord, request: Request | None = None) -> Context:
@@ -300,13 +302,12 @@ class Page:
     def _fitted(self, found: RoundRecord) -> RiskRound | None:
         return None if self.view.risk is None else round_as_known(self.view, found)
 
-    def _costs(self, number: int, observe: Observe) -> list[tuple[str, str, int]] | None:
+    def _costs(self, events: Sequence[TrailRecord], observe: Observe) -> list[tuple[str, str, int]] | None:
         """Return for each transaction of a round what it was for, who paid, and its gas.
 
         None if the chain does not answer.
         """
         view = self.view
-        events = read_trail(view.connection, view.id, after=None, limit=EVENTS, round_number=number)
         known = ((address, node) for e in view.state.epochs for node, address in enumerate(e.members))
         names = {address: self.name(node) for address, node in known if address != VACANT}
         try:
@@ -368,6 +369,8 @@ class Page:
                 event.kind, event.arguments, self.name, hidden=view.is_hidden, planned=view.has_plan
             ),
             "transaction": to_hex(event.tx_hash),
+            "round": event.round,
+            "kind": event.kind,
             "block": event.block_number,
             "canonical": event.canonical,
         }

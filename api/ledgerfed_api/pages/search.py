@@ -133,11 +133,14 @@ class Search:
         except NotFoundError, StoreError, InvalidValueError:
             self._unread += 1
             return
-        where, link = f"in round {found.number}", f"/rounds/{found.number}"
+        where, proof = f"in round {found.number}", f"/rounds/{found.number}#proof-"
         for opening in evidence.openings:
-            yield Hit(f"Update of {self._name(opening.index)} {where}", link, opening.update_hash)
+            node = opening.index
+            yield Hit(f"Update of {self._name(node)} {where}", f"{proof}{node}", opening.update_hash)
+        opened = {opening.index for opening in evidence.openings}
         sealed = {one.leaf: one.index for one in evidence.leaves}
         for leaf, node in (sealed | {one.leaf: one.index for one in evidence.forced}).items():
+            link = f"{proof}{node}" if node in opened else f"/rounds/{found.number}"
             yield Hit(f"Commitment of {self._name(node)} {where}", link, leaf)
 
     def _advice(self) -> Iterator[str]:

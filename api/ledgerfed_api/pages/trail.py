@@ -34,7 +34,8 @@ def trail_sections(
     view: View, kinds: Collection[str], wanted: UpdateFilter, after: EventPlace | None
 ) -> tuple[list[TrailSection], TrailRecord | None]:
     """Return a page's sections, oldest first, and its last event if another page follows."""
-    entries = ((event, _updates(view, event, wanted)) for event in _events(view, kinds, wanted.rounds, after))
+    events = events_of(view, kinds, wanted.rounds, after)
+    entries = ((event, _updates(view, event, wanted)) for event in events)
     if not wanted.nodes and not wanted.verdicts:
         page, last = _first_page(entries)
         rounds = ((number, [*found]) for number, found in groupby(page, lambda entry: entry[0].round))
@@ -44,9 +45,10 @@ def trail_sections(
     return [found] if page else [], last
 
 
-def _events(
+def events_of(
     view: View, kinds: Collection[str], rounds: Collection[int], after: EventPlace | None
 ) -> Iterator[TrailRecord]:
+    """Yield the events behind a place, oldest first; no `kinds` or no `rounds` means all."""
     while found := read_trail(
         view.connection, view.id, after=after, limit=EVENTS, kind=kinds or None, round_number=rounds or None
     ):

@@ -76,3 +76,15 @@ def test_a_page_of_idle_pauses_does_not_hide_the_newest_model(serve, monkeypatch
         served.chain.abort()
     served.observer.advance()
     assert 'The newest global model: <a href="/rounds/1">' in served.client.get("/").text
+
+
+@pytest.mark.parametrize("path", ["/", "/trail", "/members/3", "/rounds/2"])
+def test_each_hash_leads_to_the_place_of_its_proof(served, path):
+    page = served.client.get(path).text
+    links = re.findall(r'<code class="hash"[^>]*><a href="([^"]+)">(0x\w{64})</a>', page)
+    assert len(links) == page.count('class="hash"') > 0
+    for target, found in {(target, value) for target, value in links}:
+        address, _, place = unescape(target).partition("#")
+        proof = served.client.get(address).text
+        assert found in proof, target
+        assert not place or f'id="{place}"' in proof, target

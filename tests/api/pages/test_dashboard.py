@@ -191,8 +191,8 @@ def test_search_finds_every_kind_of_hash_by_its_beginning(member):
         (second.model, "Model of round 2", "/rounds/2"),
         (second.manifest, "Manifest of round 2", "/rounds/2"),
         (second.transcript, "Transcript of round 2", "/rounds/2"),
-        (evidence.openings[1].update_hash, f"Update of {WEST} in round 2", "/rounds/2"),
-        (evidence.leaves[2].leaf, "Commitment of East in round 2", "/rounds/2"),
+        (evidence.openings[1].update_hash, f"Update of {WEST} in round 2", "/rounds/2#proof-1"),
+        (evidence.leaves[2].leaf, "Commitment of East in round 2", "/rounds/2#proof-2"),
         (chain.members[3], "Address of South", "/members/3"),
         (chain.federation.contract, "The federation's contract", "/"),
     ):
