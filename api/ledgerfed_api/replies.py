@@ -12,6 +12,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Callable
 from contextlib import suppress
+from urllib.parse import quote
 
 from fastapi.responses import Response
 from pydantic import BaseModel
@@ -72,3 +73,11 @@ def _moves(view: View, name: str) -> bool:
 
 def _bytes(document: BaseModel) -> bytes:
     return document.model_dump_json().encode()
+
+
+def saved_as(name: str) -> dict[str, str]:
+    """Return the header that has a browser save an answer under a name (RFC 6266)."""
+    escaped = quote(name, safe="")
+    # curl reads only the first form.
+    parameter = f'filename="{name}"' if escaped == name else f"filename*=UTF-8''{escaped}"
+    return {"Content-Disposition": f"attachment; {parameter}"}

@@ -81,12 +81,14 @@ class Authorship:
         day: when.
         check: the command with which its reader can verify the bundle again.
         exports: the commands that take the bundles out of the author's node; none if they are in no node.
+        title: what the author's pages call the federation, if not by the name in its configuration.
     """
 
     author: str
     day: date
     check: str
     exports: tuple[str, ...] = ()
+    title: str | None = None
 
 
 def report_page(

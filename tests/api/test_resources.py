@@ -306,7 +306,7 @@ def test_the_newest_bundle_of_the_federation_is_downloaded(serve) -> None:
     answer = served.get("/bundle")
     assert answer.content == newest
     assert answer.headers["content-type"] == "application/zip"
-    assert contract in answer.headers["content-disposition"]
+    assert answer.headers["content-disposition"] == 'attachment; filename="demo-bundle.zip"'
 
 
 @pytest.mark.slow
@@ -371,7 +371,7 @@ def test_the_events_are_a_table_with_a_row_each_that_people_can_read(serve, endi
     served = serve()
     write_names(served.workspace, ["North", "=South", "East", "West"])
     answer = served.get(f"/audit/events.{ending}")
-    assert answer.headers["content-disposition"] == f'attachment; filename="events.{ending}"'
+    assert answer.headers["content-disposition"] == f'attachment; filename="demo-events.{ending}"'
     file = io.BytesIO(answer.content)
     table = pl.read_csv(file) if ending == "csv" else pl.read_parquet(file)
     trail = served.get("/audit/trail?limit=200").json()["items"]

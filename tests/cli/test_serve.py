@@ -86,8 +86,11 @@ def test_a_report_that_the_page_offers_comes_with_the_archive_that_it_is_about(
 ) -> None:
     report = client.get(str(client.base_url.join("/report.html"))).text
     assert "13 of 13 checks passed. 3 rounds, 18 updates admitted, 6 rejected." in report
-    archive = client.get(f"/federations/{demonstration[1]['contract']}/bundle").content
-    assert hashlib.sha256(archive).hexdigest() in report
+    archive = client.get(f"/federations/{demonstration[1]['contract']}/bundle")
+    assert hashlib.sha256(archive.content).hexdigest() in report
+    assert archive.headers["content-disposition"] == 'attachment; filename="demo-forecast-bundle.zip"'
+    assert "audit verify demo-forecast-bundle.zip" in report
+    assert "<title>Audit of the federation “Ridership at Chicago railway stations”" in report
 
 
 def test_the_page_of_a_round_says_what_it_cost_and_who_paid(

@@ -22,6 +22,7 @@ from fastapi.responses import FileResponse, Response
 
 from ledgerfed.errors import NotFoundError
 from ledgerfed.ledger.artifact import round_ledger
+from ledgerfed.node.runtime.storage.download_names import BUNDLE
 from ledgerfed.node.runtime.studies.ending.final_bundle import FINAL
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
@@ -80,7 +81,7 @@ def get_abi(desk: DeskOf, federation: FederationId) -> Response:
 def get_bundle(desk: DeskOf, federation: FederationId) -> Response:
     """All that a third party needs to replay the federation offline: `ledgerfed audit verify BUNDLE`."""
     with desk.look(federation) as view:
-        deployment = view.record.federation
+        deployment, name = view.record.federation, view.download_name(BUNDLE)
     directory = desk.settings.workspace
     # FINAL is the bundle that a node writes by itself when a study ends.
     bundles = sorted((*directory.glob("bundles/*.zip"), *directory.glob(FINAL)), key=_written_at)
@@ -90,7 +91,6 @@ def get_bundle(desk: DeskOf, federation: FederationId) -> Response:
         if is_study(directory):  # one of a consortium's federations
             command += f" --study {study_name(directory)}"
         raise NotFoundError(f"no audit bundle of {federation} was exported yet; run {command}")
-    name = f"ledgerfed-{deployment.chain_id}-{to_hex(deployment.contract)}.zip"
     return FileResponse(newest, media_type=_ZIP, filename=name, headers={"Cache-Control": "no-cache"})
 
 

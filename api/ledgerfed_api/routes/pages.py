@@ -38,7 +38,7 @@ from ledgerfed_api.paging import WholeAsked
 from ledgerfed_api.plug_ins import refuse_plug_in_at
 from ledgerfed_api.present_forecasts import forecasts_page, models_page
 from ledgerfed_api.query import filter_query, query_pairs
-from ledgerfed_api.replies import JSON
+from ledgerfed_api.replies import JSON, saved_as
 from ledgerfed_api.rights import Content
 from ledgerfed_api.routes.parameters import (
     DATA_PARAMETER,
@@ -237,7 +237,8 @@ def get_report(request: Request, desk: DeskOf, ending: Literal["pdf", "html"]) -
         reason = f"{damage.what} {damage.remedy}".rstrip(".") if damage else f"A part is missing: {error}"
         plain = "no report can be written while a part of the audit trail is damaged or missing; tell your IT"
         raise StoreError(f"no report can be written. {reason}", plain=plain) from error
-    shown = {"Content-Disposition": f'attachment; filename="report.{ending}"'}
+    with desk.newest() as view:
+        shown = saved_as(view.download_name(f"report.{ending}"))
     kind = "application/pdf" if ending == "pdf" else "text/html"
     return Response(body, media_type=kind, headers={**HEADERS, **shown})
 

@@ -29,11 +29,12 @@ from ledgerfed.store.records import TrailRecord
 from ledgerfed_api import present
 from ledgerfed_api.paging import Key, PageAsked, cut
 from ledgerfed_api.query import filter_query
-from ledgerfed_api.replies import reply_live
+from ledgerfed_api.replies import reply_live, saved_as
 from ledgerfed_api.routes.parameters import DeskOf, FederationId, RoundNumber
 from ledgerfed_api.routes.updates import FilterAsked
 from ledgerfed_api.schemas import Trail
 from ledgerfed_api.update_table import read_updates
+from ledgerfed_api.view import Desk
 
 router = APIRouter(prefix="/v1/federations/{federation}/audit", tags=["audit"])
 Kind = Literal[
@@ -119,7 +120,7 @@ def get_event_table(
             # Events are worded by whether updates are hidden, and whether the rounds follow a study's plan.
             return event_columns(events, namer(view.names), hidden=view.is_hidden, planned=view.has_plan)
 
-    return _reply_with_table("events", ending, read_columns)
+    return _reply_with_table(desk, federation, "events", ending, read_columns)
 
 
 @router.get("/updates.{ending}", summary="Every update as a table, for spreadsheets and data frames", **_FILE)
@@ -132,10 +133,12 @@ def get_update_table(
         with desk.look(federation) as view:
             return update_columns(read_updates(view, filter_in(view)), namer(view.names))
 
-    return _reply_with_table("updates", ending, read_columns)
+    return _reply_with_table(desk, federation, "updates", ending, read_columns)
 
 
-def _reply_with_table(stem: str, ending: str, read_columns: Callable[[], Columns]) -> Response:
+def _reply_with_table(
+    desk: Desk, federation: str, stem: str, ending: str, read_columns: Callable[[], Columns]
+) -> Response:
     """Answer with a table to download. Its rows are read only once it is this request's turn."""
     if not _WRITING.acquire(timeout=WAIT_SECONDS):
         raise StoreError("other tables are being written; try again in a minute")
@@ -143,7 +146,8 @@ def _reply_with_table(stem: str, ending: str, read_columns: Callable[[], Columns
         table = encode_table(f".{ending}", read_columns())
     finally:
         _WRITING.release()
-    headers = {"Cache-Control": "no-cache", "Content-Disposition": f'attachment; filename="{stem}.{ending}"'}
+    with desk.look(federation) as view:
+        headers = {"Cache-Control": "no-cache", **saved_as(view.download_name(f"{stem}.{ending}"))}
     return Response(table, 200, headers, _MEDIA_TYPES[ending])
 
 

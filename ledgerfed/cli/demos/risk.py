@@ -70,7 +70,6 @@ def risk_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[str, A
     compared = demo.compared()  # a row for each honest clinic and model, with its measures
     risks = risk_text.ranked(demo.at_enrolment())  # of the held-out patients at their first visit
     if report.passed:
-        _write_report(directory)
         record_patients(directory, report.manifests, *first_clinic(seed))
     if report.passed and earlier is None:  # an earlier run's bundle says nothing of the chain as it is now
         record_audit(directory, report.manifests, directory / BUNDLE)
@@ -78,6 +77,8 @@ def risk_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[str, A
     write_showcase(
         directory, Showcase(TITLE, f"{_describe_patients(demo)}. {FLIPPER} flips its labels on purpose.")
     )
+    if report.passed:
+        _write_report(directory)  # under that title
     document = {
         "members": list(federation.members),
         "hostile": [FLIPPER],

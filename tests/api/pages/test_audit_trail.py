@@ -88,3 +88,21 @@ def test_each_hash_leads_to_the_place_of_its_proof(served, path):
         proof = served.client.get(address).text
         assert found in proof, target
         assert not place or f'id="{place}"' in proof, target
+
+
+@pytest.mark.parametrize(
+    ("name", "saved"),
+    [
+        ("sepsis", 'filename="sepsis-{}"'),
+        ('../a "b"; $(c)', 'filename="a-b-c-{}"'),
+        ("Köln", "filename*=UTF-8''K%C3%B6ln-{}"),
+        ("?", 'filename="federation-{}"'),
+    ],
+)
+def test_a_download_is_named_after_its_study(serve, monkeypatch, name, saved):
+    monkeypatch.setattr("ledgerfed_api.view.View.title", name)
+    served = serve()
+    served.client.app.state.report = lambda *_: b""
+    for path in ("/report.pdf", f"{served.path}/audit/events.csv", f"{served.path}/audit/updates.csv"):
+        header = at_home(served).get(path).headers["content-disposition"]
+        assert header == "attachment; " + saved.format(path.rpartition("/")[2])
