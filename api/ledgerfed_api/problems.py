@@ -10,7 +10,6 @@ import secrets
 from collections.abc import Mapping
 from dataclasses import dataclass
 from http import HTTPStatus
-from typing import Any
 
 from fastapi import FastAPI, Request
 from fastapi.exceptions import RequestValidationError
@@ -21,6 +20,7 @@ from starlette.routing import compile_path
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed_api.below_path import top_of
+from ledgerfed_api.patterns import pattern_in_words
 
 MEDIA_TYPE = "application/problem+json"
 _log = logging.getLogger(__name__)
@@ -219,7 +219,7 @@ def is_browser_at_site(request: Request) -> bool:
 def _answer(request: Request, error: Exception) -> Response:
     match error:
         case RequestValidationError():
-            return problem(request, "invalid-request", "the request is malformed", _fields(error.errors()))
+            return problem(request, "invalid-request", "the request is malformed", field_problems(error))
         case HTTPException(status_code=HTTPStatus.METHOD_NOT_ALLOWED):
             refusal = problem(request, "method-not-allowed", f"{request.method} is not allowed here")
             refusal.headers["Allow"] = _methods_of(request)
@@ -245,11 +245,15 @@ def _methods_of(request: Request) -> str:
     return "GET"
 
 
-def _fields(errors: Any) -> list[FieldProblem]:
+def field_problems(error: RequestValidationError) -> list[FieldProblem]:
+    """Return what is wrong with each field of a request, in words."""
     problems = []
-    for item in errors:
+    for item in error.errors():
         place = item["loc"]
         if place[0] == "query":
             place = place[:2]  # a filter is named without the position of its value
-        problems.append(FieldProblem(pointer="/".join(str(part) for part in place), detail=item["msg"]))
+        detail = item["msg"]
+        if item["type"] == "string_pattern_mismatch":
+            detail = f"Input should be {pattern_in_words(item['ctx']['pattern'])}"
+        problems.append(FieldProblem(pointer="/".join(str(part) for part in place), detail=detail))
     return problems

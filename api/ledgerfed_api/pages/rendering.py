@@ -14,11 +14,12 @@ from urllib.parse import urlencode
 
 from fastapi import Request
 from fastapi.concurrency import run_in_threadpool
+from fastapi.exceptions import RequestValidationError
 from fastapi.responses import Response
 from fastapi.routing import APIRoute
 from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescape
 
-from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError, StoreError
+from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError, NotFoundError, StoreError
 from ledgerfed.node.runtime.health.concerns import Concern
 from ledgerfed.store.study_folders import is_study, study_name
 from ledgerfed_api.access import STUDY_PREFIX, base_of, gets_whole_models, may_read, person_of, route_path
@@ -33,7 +34,7 @@ from ledgerfed_api.pages.navigation import navigation_of, site_names
 from ledgerfed_api.pages.showcase import demo_bar, showcase_of
 from ledgerfed_api.pages.site_wording import add_wording, problem_title, problem_wording
 from ledgerfed_api.person import Credential
-from ledgerfed_api.problems import CATALOGUE, KeyRequiredError, problem
+from ledgerfed_api.problems import CATALOGUE, KeyRequiredError, field_problems, problem
 from ledgerfed_api.site.study_directory import page_of
 from ledgerfed_api.studies import held_in_words
 from ledgerfed_api.view import Desk
@@ -60,6 +61,12 @@ class PageRoute(APIRoute):
         async def explained(request: Request) -> Response:
             try:
                 return await handle(request)
+            except RequestValidationError as error:
+                wrong = (f"{one.pointer.rpartition('/')[2]}: {one.detail}" for one in field_problems(error))
+                invalid = InvalidValueError(f"the address cannot be used ({'; '.join(wrong)})")
+                if not _wants_page(request, invalid):
+                    raise
+                return await run_in_threadpool(_problem_page, request, invalid)
             except LedgerFedError as error:
                 told = _with_its_reason(request, error)
                 if _wants_page(request, told):
@@ -150,6 +157,14 @@ def refusal(request: Request, error: LedgerFedError) -> Response:
     if _wants_page(request, error):
         return _problem_page(request, error)
     return problem(request, error.code, str(error))
+
+
+def answer_unknown_path(request: Request, _error: Exception) -> Response:
+    """Answer a path without a route. Under /v1 that is never a page, since some programs accept HTML too."""
+    error = NotFoundError(f"there is nothing at {request.url.path}")
+    if route_path(request.scope).startswith("/v1/"):
+        return problem(request, error.code, str(error))
+    return refusal(request, error)
 
 
 def static_file(request: Request, name: str) -> Response:

@@ -22,6 +22,7 @@ from fastapi.responses import Response
 from ledgerfed.errors import NotFoundError
 from ledgerfed_api import present_epochs as present
 from ledgerfed_api.paging import PageAsked, cut_list
+from ledgerfed_api.patterns import EPOCH_PATTERN
 from ledgerfed_api.query import filter_query
 from ledgerfed_api.replies import reply_live
 from ledgerfed_api.routes.parameters import DeskOf, FederationId, RoundNumber
@@ -30,7 +31,7 @@ from ledgerfed_api.schemas import DisputeList, EpochAnswer, EpochList, OwnerAnsw
 router = APIRouter(prefix="/v1/federations/{federation}")
 EpochId = Annotated[
     str,
-    Path(pattern="^([0-9]{1,5}|head)$", description="A number, or head for the present one", examples=["0"]),
+    Path(pattern=EPOCH_PATTERN, description="A number, or head for the present one", examples=["0"]),
 ]
 RoundFilter = Annotated[
     tuple[RoundNumber, ...], filter_query("Only faults that belong to this round", alias="round")

@@ -25,6 +25,7 @@ from ledgerfed.store.reading import read_round_by_model, read_rounds
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api import present
 from ledgerfed_api.paging import Key, PageAsked, cut
+from ledgerfed_api.patterns import HASH_PATTERN
 from ledgerfed_api.replies import reply, reply_live
 from ledgerfed_api.risk_figures import model_notes
 from ledgerfed_api.routes.parameters import DeskOf, FederationId
@@ -32,7 +33,7 @@ from ledgerfed_api.schemas import ModelAnswer, ModelList, ModelSummary
 from ledgerfed_api.view import View
 
 router = APIRouter(prefix="/v1/federations/{federation}/models", tags=["models"])
-ModelHash = Annotated[str, Path(pattern="^0x[0-9a-fA-F]{64}$", description="The model hash")]
+ModelHash = Annotated[str, Path(pattern=HASH_PATTERN, description="The model hash")]
 
 
 @router.get("", response_model=ModelList, summary="Every model, newest first")

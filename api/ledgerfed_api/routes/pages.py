@@ -35,6 +35,7 @@ from ledgerfed_api.pages.studies import (
     study_page,
 )
 from ledgerfed_api.paging import WholeAsked
+from ledgerfed_api.patterns import ROUND_PATTERN
 from ledgerfed_api.plug_ins import refuse_plug_in_at
 from ledgerfed_api.present_forecasts import forecasts_page, models_page
 from ledgerfed_api.query import filter_query, query_pairs
@@ -43,7 +44,6 @@ from ledgerfed_api.rights import Content
 from ledgerfed_api.routes.parameters import (
     DATA_PARAMETER,
     MAPPING_PARAMETERS,
-    ROUND_PATTERN,
     DeskOf,
     StudyName,
     member_of,

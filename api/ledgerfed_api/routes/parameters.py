@@ -15,10 +15,10 @@ from pydantic import Field
 
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.hashing import from_hex
+from ledgerfed_api.patterns import ROUND_PATTERN
 from ledgerfed_api.site.study_directory import StudyDirectory
 from ledgerfed_api.view import Desk, View
 
-ROUND_PATTERN = "^([0-9]{1,10}|head|latest|finalized|genesis|0x[0-9a-fA-F]{64})$"
 _ADDRESS = re.compile("0x[0-9a-fA-F]{40}")
 _INDEX = re.compile("[0-9]{1,7}")
 

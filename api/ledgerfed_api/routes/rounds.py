@@ -35,6 +35,7 @@ from ledgerfed.store.reading import count_rounds, read_rounds
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api import present
 from ledgerfed_api.paging import Key, PageAsked, WholeAsked, cut, cut_in_order, cut_list
+from ledgerfed_api.patterns import UPDATE_PATTERN
 from ledgerfed_api.present_certificates import certificate
 from ledgerfed_api.query import filter_query
 from ledgerfed_api.replies import reply, reply_document, reply_live
@@ -71,7 +72,7 @@ _REASONS_OF_VERDICT["absent"] = frozenset({Reason.ABSENT})
 UpdateId = Annotated[
     str,
     Path(
-        pattern="^([0-9]{1,7}|0x[0-9a-fA-F]{64})$",
+        pattern=UPDATE_PATTERN,
         description="Registry index of the node, or update hash",
         examples=["3"],
     ),

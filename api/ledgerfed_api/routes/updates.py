@@ -23,9 +23,10 @@ from pydantic import Field
 from ledgerfed.results.updates import ON_HIDDEN, RowVerdict, UpdateRow
 from ledgerfed_api import present
 from ledgerfed_api.paging import Key, PageAsked, cut
+from ledgerfed_api.patterns import ROUND_PATTERN
 from ledgerfed_api.query import filter_query
 from ledgerfed_api.replies import reply_live
-from ledgerfed_api.routes.parameters import ROUND_PATTERN, DeskOf, FederationId, member_of
+from ledgerfed_api.routes.parameters import DeskOf, FederationId, member_of
 from ledgerfed_api.schemas import UpdateTable
 from ledgerfed_api.update_table import UpdateFilter, read_updates
 from ledgerfed_api.view import View

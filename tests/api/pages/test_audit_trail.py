@@ -3,11 +3,18 @@
 from __future__ import annotations
 
 import re
+import socket
+import threading
 from html import unescape
 
 import pytest
 from fastapi.testclient import TestClient
+from selenium.webdriver import ActionChains
 from support.federations.simulated_federation import write_names
+from support.harness.chromium import visiting
+from support.harness.waiting import PATIENCE, until
+
+from ledgerfed.transport.web_server import web_server
 
 pytestmark = pytest.mark.slow
 BROWSER = {"accept": "text/html"}
@@ -106,3 +113,68 @@ def test_a_download_is_named_after_its_study(serve, monkeypatch, name, saved):
     for path in ("/report.pdf", f"{served.path}/audit/events.csv", f"{served.path}/audit/updates.csv"):
         header = at_home(served).get(path).headers["content-disposition"]
         assert header == "attachment; " + saved.format(path.rpartition("/")[2])
+
+
+@pytest.mark.parametrize(
+    "path", ["/proofs/inclusion?round=two&node=0", "/updates?round=two", "/rounds/two", "/epochs/two"]
+)
+def test_a_wrong_parameter_is_explained_without_a_regular_expression(served, path):
+    (error,) = served.get(path).json()["errors"]
+    assert re.fullmatch(r"Input should be an? (round|epoch)'s number, [\w ,]+", error["detail"])
+
+
+@pytest.mark.parametrize(
+    ("path", "status", "words"),
+    [("/nope", 404, "There is nothing at /nope"), ("/rounds?before=two", 422, "before: Input should be")],
+)
+def test_a_browser_gets_a_page_for_a_wrong_address_and_a_program_a_document(served, path, status, words):
+    page, document = served.client.get(path, headers=BROWSER), served.client.get(path)
+    assert page.status_code == document.status_code == status
+    assert words in page.text
+    assert "To the overview" in page.text
+    assert document.json()["status"] == status
+    assert served.client.get("/v1/nope", headers=BROWSER).json()["code"] == "not-found"
+
+
+@pytest.fixture
+def visit(serve, tmp_path):
+    """Yield a browser, and a server whose members have names, with its address."""
+    served = serve()
+    write_names(served.workspace, ("North", "West", "East", "South"))
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        url = f"http://127.0.0.1:{listener.getsockname()[1]}"
+        server = web_server(served.client.app, log_level="error", lifespan="off")
+        thread = threading.Thread(target=server.run, kwargs={"sockets": [listener]}, daemon=True)
+        thread.start()
+        try:
+            with visiting(tmp_path / "browser") as browser:
+                yield browser, url, served
+        finally:
+            served.client.app.state.closing = server.should_exit = True
+            thread.join(PATIENCE)
+
+
+def test_one_click_on_a_hash_shows_its_proof_which_follows_the_chosen_member(visit):
+    browser, url, served = visit
+    for page in ("/members/3", "/rounds/1"):
+        browser.get(url + page)
+        browser.find('a[href="/rounds/1#proof-3"]').send_keys("\n")
+        browser.sees("Yes. Your browser has computed the same root from South's update", "#check")
+    browser.fill({"node": "West"})
+    browser.sees("the same root from West's update", "#check")
+    proof, shown = served.get("/proofs/inclusion?round=1&node=1").json(), browser.text("#proof")
+    assert re.findall(r"0x\w+", shown)[1:] == [proof["leaf"], *proof["siblings"], proof["root"]]
+
+
+def test_the_first_tab_reaches_a_link_and_back_restores_the_filter(visit):
+    browser, url, _ = visit
+    browser.get(url + "/trail")
+    browser.sees("live", "#stream")
+    ActionChains(browser).send_keys("\t").perform()
+    assert browser.switch_to.active_element.tag_name == "a"
+    browser.fill({"verdict": "Rejected"})
+    browser.press("Show")
+    until(lambda: "verdict=rejected" in browser.current_url)
+    browser.back()
+    until(lambda: "?" not in browser.current_url)
+    assert browser.find("[name=verdict]").get_property("value") == ""

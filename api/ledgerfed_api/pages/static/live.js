@@ -49,6 +49,7 @@ async function watch() {
     if (error.message === `status ${UNAUTHORIZED}`) askToSignIn(gone, "This page keeps what you have typed.");
     else if (gone.textContent !== words) gone.textContent = words;
   }
+  banner.parentElement.tabIndex = banner.parentElement.textContent.trim() ? 0 : -1; // long notices scroll; empty ones take no Tab
   state.textContent = gone.textContent ? "connection lost, trying again" : "live";
   document.title = (gone.textContent || banner.querySelector(".alarm") ? "⚠ " : "") + document.title.replace(/^⚠ /, "");
   setTimeout(watch, BANNER_MS);
@@ -91,6 +92,11 @@ function listen() {
   stream = new EventSource(document.body.dataset.events);
   stream.addEventListener("ledger", renew);
 }
+
+// After Back, a filter says what the page shows, and not what was chosen to leave it.
+addEventListener("pageshow", event => {
+  if (event.persisted) for (const form of main.querySelectorAll("form[action][autocomplete=off]")) form.reset();
+});
 
 // On a phone, the link of this page may lie beyond the end of its row.
 for (const link of document.querySelectorAll(".link-row [aria-current]")) {
