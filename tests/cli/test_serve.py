@@ -20,6 +20,7 @@ from urllib.parse import urlsplit
 
 import httpx
 import pytest
+from fastapi.testclient import TestClient
 from support.harness.chromium import visiting
 from support.harness.command_line import PROGRAM
 from support.harness.node_processes import Running
@@ -91,6 +92,28 @@ def test_a_report_that_the_page_offers_comes_with_the_archive_that_it_is_about(
     assert archive.headers["content-disposition"] == 'attachment; filename="demo-forecast-bundle.zip"'
     assert "audit verify demo-forecast-bundle.zip" in report
     assert "<title>Audit of the federation “Ridership at Chicago railway stations”" in report
+
+
+@pytest.mark.slow
+def test_a_second_report_verifies_nothing_anew_unless_a_file_is_damaged(
+    demonstration: Demonstration, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    copy, verified = shutil.copytree(demonstration[0], tmp_path / "copy"), []
+    monkeypatch.setattr(
+        "ledgerfed.audit.verify.verify_bundle",
+        lambda path, *others, **named: verified.append(path) or verify_bundle(path, *others, **named),
+    )
+    with serve.workspace_server(copy) as server:
+        at_home = TestClient(server.config.app, "http://localhost", client=("127.0.0.1", 50_000))
+        first = at_home.get("/report.html")
+        assert "13 of 13 checks passed" in first.text
+        assert (at_home.get("/report.html").text, len(verified)) == (first.text, 1)
+
+        name = demonstration[1]["rounds"][0]["manifest_hash"].removeprefix("0x")
+        (copy / "blobs" / name[:2] / name[2:4] / name).write_bytes(b"damaged")
+        refusal = at_home.get("/report.html")
+        assert refusal.status_code == 503
+        assert "A stored file is damaged" in refusal.json()["detail"]
 
 
 def test_the_page_of_a_round_says_what_it_cost_and_who_paid(
