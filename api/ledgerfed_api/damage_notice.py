@@ -11,8 +11,8 @@ from ledgerfed.node.runtime.storage.showcase import is_simulated
 from ledgerfed_api.view import Desk
 
 _FROM_A_COPY: Final = (
-    "Put an intact copy back, from a backup or from the folder `blobs` of a bundle, or run the demo or "
-    "simulation again."
+    "Put an intact copy back, from a backup or from this federation's audit bundle. Or start over: "
+    "the demo with --fresh, or a simulation in a new directory."
 )
 _FROM_A_MEMBER: Final = Wording(
     "The running node fetches such a file from another member. If this notice stays, start this node and "
