@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from ledgerfed.data.modalities.table_encoders.chosen_variables import all_variables_chosen
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.wanted_columns import AN_EVENT, WantedColumn
@@ -62,8 +63,8 @@ def draft_mapping(draft: SavedDraft, data: SiteData, chosen: Mapped) -> tuple[Ma
 
 @contextmanager
 def draft_keywords(draft: SavedDraft, data: SiteData) -> Iterator[dict[str, Any]]:
-    """Yield a draft's `keywords`, with the name of its event."""
-    with draft.keywords() as keywords:
+    """Yield a draft's `keywords`, with the name of its event; a risk model must use what is ticked."""
+    with draft.keywords() as keywords, all_variables_chosen():
         if draft.event and draft.predecessor is None:
             keywords["outcome_event"] = f"{_target_label(draft, data)}={draft.event}"
         yield keywords

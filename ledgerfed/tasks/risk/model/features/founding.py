@@ -61,6 +61,7 @@ from ledgerfed.tasks.risk.model.data_checks.follow_up_leakage import (
     leak_notes,
     require_prediction_times,
 )
+from ledgerfed.tasks.risk.model.features.chosen_predictors import require_chosen_used, unset_flags
 from ledgerfed.tasks.risk.model.features.code_bounds import with_bounds
 from ledgerfed.tasks.risk.model.features.default_indicators import with_indicators
 from ledgerfed.tasks.risk.model.features.default_window import with_steady_statistics, with_window
@@ -134,6 +135,9 @@ def propose_basis(
     origins = {name: table.origin for name, table in surveyed.tables.items()}
     findings = *leak_notes(basis, surveyed.outcomes, surveyed.encoded, origins), *notes_of(surveyed.encoded)
     require_no_fault(unanswered(findings, data.confirmed))
+    for encoding in surveyed.encodings:
+        table, modality = surveyed.tables[encoding.name], surveyed.encoded[encoding.name]
+        require_chosen_used(basis, encoding, table, modality, options.encoders.get(encoding.name, {}))
 
     if options.interactions:
         # The founder has no table of its partners' modalities, so these must not be encoded again.
@@ -278,7 +282,12 @@ def basis_of(
     for encoding in found.encodings:
         modality = found.encoded[encoding.name]
         origin = found.tables[encoding.name].origin
-        offered, unused = offer_columns(encoding, modality, sources, options, coarse=coarse, subject=subject)
+        # With several sources, all members' cases are here, and no partner can set a flag that they do not.
+        chosen = options.encoders.get(encoding.name, {})
+        unset = unset_flags(encoding, modality, chosen) if len(sources) == 1 else {}
+        offered, unused = offer_columns(
+            encoding, modality, sources, options, coarse=coarse, subject=subject, defaults=unset
+        )
         offers += offered
         if unused:
             constant = "constant within each member" if len(sources) > 1 else "constant"
@@ -349,11 +358,13 @@ def offer_columns(
     *,
     coarse: bool,
     subject: Subjects | None = None,
+    defaults: Mapping[str, Column] | None = None,
 ) -> tuple[list[Offer], list[str]]:
     """Return the columns that a modality offers, and its variables that give none; no outcome is read."""
     new_units = _make_columns(encoding.name, modality, sources, options, coarse=coarse, subject=subject)
-    # New units go before an earlier study's, and those before the default of an indicator.
-    columns = _make_indicator_units(encoding) | kept_units(encoding.name, options, coarse=coarse) | new_units
+    # New units go before an earlier study's, and those before any default.
+    columns = {**(defaults or {}), **_make_indicator_units(encoding)}
+    columns |= kept_units(encoding.name, options, coarse=coarse) | new_units
     founder_cases = sources[0] if sources else None
     offers = [*offers_of(encoding, modality, columns, options, founder_cases)]
     used = {feature.variable for feature in modality.features if feature.name in columns}
