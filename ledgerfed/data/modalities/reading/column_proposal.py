@@ -181,7 +181,8 @@ def _are_codes_or_classes(texts: list[str]) -> bool:
 
 
 def _merge_spellings(texts: Iterable[str]) -> dict[str, tuple[str, ...]]:
-    alike: dict[str, list[str]] = {}
+    alike: dict[str, tuple[str, ...]] = {}  # a list for each id would keep the garbage collector busy
     for text in sorted(texts):
-        alike.setdefault(text.casefold(), []).append(text)
-    return {spellings[0]: tuple(spellings) for spellings in alike.values()}
+        folded = text.casefold()
+        alike[folded] = (*alike.get(folded, ()), text)
+    return {spellings[0]: spellings for spellings in alike.values()}

@@ -107,7 +107,7 @@ def cells_of(values: np.ndarray[Any, Any] | Sequence[object]) -> list[str]:
 
 def is_number(cell: str) -> bool:
     """Return whether a cell is a number, with either decimal sign."""
-    return any(_value(cell, decimal) is not None for decimal in _PATTERNS)
+    return number_in(cell) is not None
 
 
 def number_in(cell: str) -> float | None:
@@ -286,8 +286,8 @@ def _value(cell: str, decimal: str) -> float | None:
     """Return the value of a cell with this decimal sign, None if it is no number."""
     if decimal == "," and isinstance(cell, Exact):
         return None
-    if cell.lower() in _WORDS:
-        return _WORDS[cell.lower()]
+    if cell[:1].isalpha():  # no pattern begins with a letter, as most ids do
+        return _WORDS.get(cell.lower())
     if not cell.isascii():  # full-width digits, spaces that do not break, the typographic minus
         cell = unicodedata.normalize("NFKC", cell).replace("\N{MINUS SIGN}", "-").replace("’", "'")
     if cell.startswith("(") and cell.endswith(")"):
