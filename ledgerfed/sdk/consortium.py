@@ -39,7 +39,7 @@ from ledgerfed.node.runtime.studies.review.table_check import wanted_by
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.task import RISK
 from ledgerfed.sdk.data_keywords import Mapped, find_data_set, product_of_study, with_data_set, with_times
-from ledgerfed.sdk.datasets import SiteData
+from ledgerfed.sdk.datasets import SiteData, id_readers
 from ledgerfed.sdk.keywords import ApproveKeywords, OfPropose, Place
 from ledgerfed.sdk.listed_columns import through_codebooks
 from ledgerfed.sdk.members import open_study
@@ -768,14 +768,16 @@ class Consortium:
         Raises
         ------
         NotFoundError
-            No study has an id.
+            No study or data set has an id.
         """
         from ledgerfed.tasks.site_withdrawal import withdraw_everywhere
         from ledgerfed.tasks.withdrawal import WAIT_SECONDS
 
         seconds = WAIT_SECONDS if wait is None else wait
         with file_errors():
-            return withdraw_everywhere(self.directory, ids, wait=seconds, tell=self._tell)
+            return withdraw_everywhere(
+                self.directory, ids, wait=seconds, tell=self._tell, data_sets=id_readers
+            )
 
     def check_record(self, head: str | None = None) -> dict[str, Any]:
         """Check the hash chain of the site's record of what it has signed and done.

@@ -1,22 +1,22 @@
 """Withdraws patients from all studies of a site, and says of each study whether that has reached it.
 
 Rules:
-- an id must be known to a study or be withdrawn already. Else nobody is withdrawn;
+- an id must be known to a study or a data set, or be withdrawn already. Else nobody is withdrawn;
 - the consortium's record of withdrawals holds for all studies, also later ones. Risk models refit without the
-  patient; statistics drop it until their rows are fixed for good, and forecasts when they next read their
+  patient; statistics drop it until their first answer leaves, and forecasts when they next read their
   table. Any other task can answer for itself (`Task.withdraw`). A plug-in that does not is refused, and
   gets no data, while its table has the id;
 - a study that writes the id with other separators is reached too, and its answer has that spelling. Where
   the two may be different patients, as `1-23` and `12-3`, only a task that links ids takes them for one; any
   other names the spelling, and keeps its rows;
 - every study that has, or is promised, the site's data gets an answer, and one that fails stops no other;
-- the site's record names a withdrawal by its reference, the beginning of a keyed hash, and never by the id.
+- the site's record names a withdrawal once, by the beginning of a keyed hash, and never by the id.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from enum import StrEnum
@@ -32,7 +32,7 @@ from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.progress import CallbackReporter, Reporter
 from ledgerfed.node.runtime.storage import member_record
-from ledgerfed.node.runtime.storage.directory import JOINED, founded
+from ledgerfed.node.runtime.storage.directory import JOINED, founded, require_founded
 from ledgerfed.node.runtime.storage.withdrawal_record import Record, add_to_record, read_record
 from ledgerfed.node.runtime.studies.review.overlap import SiteStudy, Standing, recorded_ids, site_studies
 from ledgerfed.node.runtime.studies.review.site_view import present_patients
@@ -51,8 +51,10 @@ from ledgerfed.tasks.withdrawal import (
     units_of,
 )
 
+type DataSets = Callable[[Path], Mapping[str, Callable[[], Iterable[str]]]]
+"""Given a site's directory, returns what reads the patients' ids in each of its data sets, by name."""
 _QUIET: Final = CallbackReporter(lambda _: None)
-_LATER: Final = "later studies leave it out, also if a later table has the id again"
+_LATER: Final = "later studies leave this id out, also if a later table has it again"
 _ONE_STUDY: Final = "the command withdraw without --study covers all studies, also a rerun of this one"
 
 
@@ -88,10 +90,11 @@ class StudyReach:
 
 @dataclass(frozen=True, slots=True)
 class SiteWithdrawal:
-    """An answer for each patient and each of the site's `studies`; unless it `is_site_wide`, for one."""
+    """An answer for each of the `ids` and of the site's `studies`; unless it `is_site_wide`, for one."""
 
     studies: tuple[StudyReach, ...]
     is_site_wide: bool = True
+    ids: tuple[str, ...] = ()
 
     @property
     def missed(self) -> tuple[StudyReach, ...]:
@@ -100,7 +103,7 @@ class SiteWithdrawal:
 
     def lines(self) -> list[str]:
         """Return it in words."""
-        return [line for unit in dict.fromkeys(one.id for one in self.studies) for line in self._of(unit)]
+        return [line for unit in self.ids for line in self._of(unit)]
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
@@ -134,12 +137,19 @@ def has_studies(directory: Path) -> bool:
 
 
 def withdraw_everywhere(
-    directory: Path, ids: Sequence[str | int], *, wait: float = WAIT_SECONDS, tell: Reporter | None = None
+    directory: Path,
+    ids: Sequence[str | int],
+    *,
+    wait: float = WAIT_SECONDS,
+    tell: Reporter | None = None,
+    data_sets: DataSets = lambda _home: {},
 ) -> SiteWithdrawal:
     """Withdraw patients at a site, and wait so many seconds at most for the first models without them.
 
+    The site's `data_sets` are only read for an id that no study has.
+
     Raises:
-        NotFoundError: no study knows an id; nobody is withdrawn then.
+        NotFoundError: no study or data set has an id; nobody is withdrawn then.
         ConfigurationError: the consortium's record of withdrawals is damaged.
     """
     home, units, deadline = consortium_home(directory), units_of(ids), time.monotonic() + wait
@@ -147,20 +157,22 @@ def withdraw_everywhere(
     twins = {unit for unit in units if any(study.has_twin(unit) for study in studies)}
     for study in studies:
         study.adopt_spellings([unit for unit in units if unit not in twins])
-    _require_known(home, units, studies, before)
+    _require_known(home, units, studies, before, data_sets)
     spelt: dict[str, set[str]] = {unit: set() for unit in units}
     for study in studies:
         for unit, names in study.known.items():
             spelt.setdefault(study.adopted.get(unit, unit), set()).update(names)
     record = add_to_record(home, spelt, twins)
     found = [study.answers(0.0) for study in studies]  # all caches are erased before anything is awaited
-    for unit in units:
-        site_record.note(home, site_record.WITHDRAW, "", what=f"withdrawal {record.entry(unit).mark[:8]}")
+    noted = {entry.get("what") for entry in site_record.entries(home)}
+    for reference in (f"withdrawal {record.entry(unit).mark[:8]}" for unit in units):
+        if reference not in noted:
+            site_record.note(home, site_record.WITHDRAW, "", what=reference)
     for at, study in enumerate(studies):
         is_waiting = any(one.withdrawal and one.withdrawal.state is State.WAITING for one in found[at])
         if is_waiting and (left := deadline - time.monotonic()) > 0:
             found[at] = [*map(_with_first_notes, study.answers(left), found[at])]
-    return SiteWithdrawal(tuple(one for answers in found for one in answers))
+    return SiteWithdrawal(tuple(one for answers in found for one in answers), ids=tuple(units))
 
 
 def answers_for_itself(directory: Path) -> bool:
@@ -178,10 +190,10 @@ def withdraw_from_study(directory: Path, ids: Sequence[str | int]) -> SiteWithdr
     if site_study is None:
         raise NotFoundError(f"this site has given no data to the study of {directory}")
     study = _Study(site_study, units, None)
-    _require_known(directory, units, [study], read_record(directory))
+    _require_known(directory, units, [study], read_record(directory), lambda _home: {})
     add_to_record(directory, dict.fromkeys(units, ()))
     is_root = directory.samefile(consortium_home(directory))
-    return SiteWithdrawal(tuple(study.answers(0.0)), is_site_wide=is_root)
+    return SiteWithdrawal(tuple(study.answers(0.0)), is_site_wide=is_root, ids=tuple(units))
 
 
 def _study_in(directory: Path) -> SiteStudy | None:
@@ -189,19 +201,39 @@ def _study_in(directory: Path) -> SiteStudy | None:
     return next((study for study in studies if study.folder and study.folder.samefile(directory)), None)
 
 
-def _require_known(home: Path, units: Sequence[str], studies: Sequence[_Study], before: Record) -> None:
-    for unit in units:
-        is_withdrawn = before.entry(unit) in before.entries or before.other_spellings([unit])
-        if is_withdrawn or any(unit in study.known for study in studies):
-            continue
-        message = f"no study of {home} is known to have {unit!r}, so nobody was withdrawn; check the id"
+def _require_known(
+    home: Path,
+    units: Sequence[str],
+    studies: Sequence[_Study],
+    before: Record,
+    data_sets: DataSets,
+) -> None:
+    unknown = [
+        unit for unit in units if not before.has(unit) and not any(unit in study.known for study in studies)
+    ]
+    blind = [f"{study.name}: {study.doubt}" for study in studies if study.doubt]
+    readers = data_sets(home) if unknown else {}
+    for name, read_ids in readers.items():
+        if not unknown:
+            break
+        try:
+            present = {*map(plain, read_ids())}
+        except LedgerFedError as error:
+            blind.append(f"the data set {name}: {error}")
+        else:
+            unknown = [unit for unit in unknown if plain(unit) not in present]
+    if not unknown:
+        return
+    unit, where = unknown[0], "study or data set" if readers else "study"
+    message = f"no {where} of {home} is known to have {unit!r}, so nobody was withdrawn; check the id"
+    if not readers:
         message += ", or delete the rows of a patient who is in no study yet"
-        for study in studies:
-            if unit in study.alike:
-                message += f". Of {study.name}: {study.about_alike(unit)}"
-        if blind := "; ".join(f"{study.name}: {study.doubt}" for study in studies if study.doubt):
-            message += f". These cannot be searched: {blind}"
-        raise NotFoundError(message)
+    for study in studies:
+        if unit in study.alike:
+            message += f". Of {study.name}: {study.about_alike(unit)}"
+    if blind:
+        message += f". These cannot be searched: {'; '.join(blind)}"
+    raise NotFoundError(message)
 
 
 def risk_folders(directory: Path) -> dict[str, Path]:
@@ -360,6 +392,8 @@ class _Study:
             reach, why = Reach.NOT_IN, "it has not had this id"
         elif made is not None and (not is_over or made.state in (State.OUT, State.NEVER_IN)):
             reach, why = Reach.REACHED, f"{made.state}: {made.summary}"
+        elif _is_in_no_sum(study, self.adopted.get(unit, unit)):
+            reach, why = Reach.REACHED, "none of its sums has the patient, and none will"
         elif (self._honours() or _drops_at_the_start(study)) and not is_over:
             reach, why = Reach.REACHED, "it has no round here yet, and leaves the patient out"
         else:
@@ -388,11 +422,31 @@ def _load_if_withdrawing(name: str) -> Task | None:
 
 def _drops_at_the_start(study: SiteStudy) -> bool:
     """Return whether a study has yet to read the rows that it will use."""
-    from ledgerfed.tasks.statistics.snapshot import SNAPSHOT
-
-    if study.outline.task == STATISTICS:
-        return study.folder is not None and not (study.folder / SNAPSHOT).exists()
     return study.standing is Standing.APPROVED and study.outline.task == FORECAST
+
+
+def _is_in_no_sum(study: SiteStudy, unit: str) -> bool:
+    """Return whether a study of statistics has left a withdrawn patient out, or will."""
+    from ledgerfed.tasks.statistics.snapshot import SNAPSHOT, leaves_out
+
+    if study.outline.task != STATISTICS or study.folder is None:
+        return False
+    is_erased = study.standing is Standing.ENDED and not (study.folder / SNAPSHOT).exists()
+    return not is_erased and leaves_out(study.folder, unit)
+
+
+def _is_finished(study: SiteStudy) -> bool:
+    """Return whether a study of statistics has had all its sums."""
+    from ledgerfed.node.training.answers import is_complete
+    from ledgerfed.tasks.statistics.task import MultiCentreStatistics
+
+    if study.outline.task != STATISTICS or study.folder is None:
+        return False
+    try:
+        model = MultiCentreStatistics().kept_model(study.folder)
+    except NotFoundError:  # no sum is certified yet
+        return False
+    return is_complete(require_founded(study.folder).config, model)
 
 
 def _has_history(study: SiteStudy) -> bool:
@@ -415,11 +469,10 @@ def _remedy(study: SiteStudy) -> str:
     remedy = remedy_of(product or study.outline.task)
     if product != STATISTICS:
         return remedy
-    return Wording(
-        f"{remedy}, or leave this one if it is not complete",
-        "it has started, and its results keep the patient: totals with and without one patient would show "
-        "that patient. If it is not finished, your site can still leave it",
-    )
+    kept = "its results keep the patient: totals with and without one patient would show that patient"
+    if _is_finished(study):
+        return Wording(remedy, f"it is finished, and {kept}")
+    return Wording(f"{remedy}, or leave this one", f"it has begun, and {kept}. Your site can still leave it")
 
 
 def _with_first_notes(later: StudyReach, first: StudyReach) -> StudyReach:

@@ -21,9 +21,12 @@ pages = APIRouter(route_class=PageRoute, tags=["dashboard"], default_response_cl
 @router.post("/withdrawals", summary="Withdraw a patient from all studies")
 def withdraw_patient(request: Request, site: Site, given: NewWithdrawal) -> PatientWithdrawal:
     """For custodians. It does what `ledgerfed withdraw ID --wait 0` does; sent again, it gives the state."""
+    from ledgerfed.node.runtime.storage.withdrawal_record import read_record
     from ledgerfed.sdk.drafts import FieldError
-    from ledgerfed.tasks.withdrawal import State
+    from ledgerfed.tasks.withdrawal import State, units_of
 
+    if given.only_state and not read_record(site.site.directory).has(*units_of([given.id])):
+        return PatientWithdrawal(is_withdrawn=False, studies=[], is_complete=False)
     try:
         with acting(person=person_of(request).in_record):
             outcome = site.site.withdraw(given.id, wait=0)

@@ -15,6 +15,7 @@ class NewWithdrawal(BaseModel):
 
     model_config = strict_like(id="P023")
     id: str = Field(max_length=200, pattern=r"\S", description="As the site's tables write it")
+    only_state: bool = Field(default=False, description="Withdraw nobody who is not withdrawn already")
 
 
 class WithdrawalInStudy(Schema):
@@ -29,8 +30,9 @@ class WithdrawalInStudy(Schema):
 
 
 class PatientWithdrawal(Schema):
-    """The patient is withdrawn at this site, also from later studies."""
+    """Where a patient's withdrawal at this site stands; it also holds for later studies."""
 
+    is_withdrawn: bool = Field(default=True, description="False only under `only_state`")
     studies: list[WithdrawalInStudy]
     is_complete: bool = Field(description="It has reached every study that has, or may have, the patient")
 

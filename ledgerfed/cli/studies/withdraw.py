@@ -43,6 +43,7 @@ def withdraw(
 
     Example: ledgerfed withdraw P023
     """
+    from ledgerfed.sdk.datasets import id_readers
     from ledgerfed.tasks.site_withdrawal import answers_for_itself, has_studies, withdraw_everywhere
 
     tell = TerminalReporter(as_json=as_json)
@@ -56,7 +57,8 @@ def withdraw(
     elif is_one_study:
         _in_one(directory, ids, wait, tell, as_json=as_json)
     elif ids:
-        _emit_answers(withdraw_everywhere(directory, ids, wait=wait, tell=tell), as_json=as_json)
+        done = withdraw_everywhere(directory, ids, wait=wait, tell=tell, data_sets=id_readers)
+        _emit_answers(done, as_json=as_json)
     else:
         _list_all(directory, as_json=as_json)
 

@@ -59,7 +59,7 @@ class OpenSums(NodeTask):
         batch = self._batches.current()
         sum_start = self._batches.start(Spent())  # nothing is spent: the same rows answer every sum of a plan
         summand = checked(sum_start, self._task.summand(sum_start))  # raises if it exceeds its bounds
-        self._cohort.bind_rows()  # writes their hash to the journal, before the answer leaves
+        self._cohort.note_answer()  # writes the hash of its rows to the journal
         return Entry(
             base_model=batch.before.base.hash(),
             n_samples=summand.cases,
@@ -67,6 +67,10 @@ class OpenSums(NodeTask):
             votes=summand.votes,
             public=open_values(summand.values),
         )
+
+    def may_open(self) -> bool:
+        """Make the member's rows final, and return whether its sealed entry is from them."""
+        return self._cohort.may_open()
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         """Return a receipt for each member, by index; `held` are those whose entries have arrived."""

@@ -97,6 +97,10 @@ class NodeTask(ABC):
         """Return whether the member has data enough for an update; a shortage is reported once."""
         return True
 
+    def may_open(self) -> bool:
+        """Return whether the member's sealed update may leave; not if it has a patient who has withdrawn."""
+        return True
+
     def may_score(self) -> bool:
         """Return whether the member has data enough to score the others' updates."""
         return True
@@ -142,6 +146,7 @@ class OwnRows:
         are_as_before: the member's statement that its rows are unchanged, if the journal lacks the digest.
         released_digest: returns the digest of the same rows as an earlier release put it in the journal.
         is_named: whether the member consents that its own estimates are opened.
+        settle: makes rows final that can still lose withdrawn patients, and returns their digest then.
     """
 
     digest: bytes
@@ -149,6 +154,7 @@ class OwnRows:
     are_as_before: bool = False
     released_digest: Callable[[], bytes] = bytes
     is_named: bool = False
+    settle: Callable[[], bytes] | None = None
 
 
 class Schedule(Protocol):

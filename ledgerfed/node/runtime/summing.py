@@ -130,6 +130,11 @@ class SummingTask(RosterTask):
     def answers(self, site: Site, config: FederationConfig) -> Answers:
         """Return the member's rows as they answer the plan; called once at each start of its node."""
 
+    def settling(self, site: Site) -> Callable[[], bool] | None:
+        """Return what makes the rows of `answers` final, and says if that changed them; None if they are."""
+        del site
+        return None
+
     def summands(self, site: Site, config: FederationConfig) -> Callable[[NodeContext], Summands]:
         """Return what makes the member's part in each sum; one of size 0 needs no rows."""
         options = self._valid(site.client).options
@@ -139,14 +144,24 @@ class SummingTask(RosterTask):
             if not config.size_of(node.index):
                 return Summands(task=Onlooker())
             answers = read_once()
+            task = AnsweringTask(answers, node.signing.lasting_secret("flags"))
+            make_final = self.settling(site)
+
+            def settle() -> bytes:
+                if make_final is not None and make_final():
+                    read_once.cache_clear()
+                    task.answers = read_once()
+                return task.answers.digest
+
             rows = OwnRows(
                 digest=answers.digest,
                 allows_restart=options.get(ALLOW_RESTART, False),
                 is_named=options.get(NAMED) is True,
                 are_as_before=options.get(SAME_ROWS, False),
                 released_digest=getattr(answers, "released_digest", bytes),
+                settle=None if make_final is None else settle,
             )
-            return Summands(task=AnsweringTask(answers, node.signing.lasting_secret("flags")), rows=rows)
+            return Summands(task=task, rows=rows)
 
         return of_node
 

@@ -48,12 +48,14 @@ class Rows:
     """The `values` float64 [n] of each variable: its number, or the index of its level; NaN if missing.
 
     `notes` say how cells were read. They hold the site's own values and counts, so they stay at the site.
-    `ids` has each row's id in hex as `short_hash` gives it, or none at all; a snapshot has none.
+    `ids` has each row's id in hex as `short_hash` gives it, or none at all; a final snapshot has none.
+    `left_out` has a snapshot's keyed marks of all who withdrew before it was final.
     """
 
     values: Mapping[str, Floats]
     notes: tuple[str, ...] = ()
     ids: tuple[str, ...] = ()
+    left_out: tuple[str, ...] = ()
 
     def __len__(self) -> int:
         return len(next(iter(self.values.values())))
@@ -142,7 +144,7 @@ class Rows:
 
     def save(self, path: Path, secret: bytes) -> None:
         """Write the rows and the secret of their flags in one step, to a file that only its owner reads."""
-        ids = {"ids": self.ids} if self.ids else {}
+        ids = {"ids": self.ids, "left_out": self.left_out}
         about = json.dumps({"names": [*self.values], "notes": self.notes, "secret": secret.hex(), **ids})
         file = io.BytesIO()  # names come from the plan, so none becomes the name of an entry
         np.savez(file, about=np.frombuffer(about.encode(), np.uint8), values=[*self.values.values()])
@@ -155,9 +157,8 @@ class Rows:
             with path.open("rb") as file, np.load(file, allow_pickle=False) as stored:
                 about = json.loads(stored["about"].tobytes())
                 values = dict(zip(about["names"], stored["values"], strict=True))
-            return cls(values, tuple(about["notes"]), tuple(about.get("ids", ()))), bytes.fromhex(
-                about["secret"]
-            )
+            ids, left_out = tuple(about.get("ids", ())), tuple(about.get("left_out", ()))
+            return cls(values, tuple(about["notes"]), ids, left_out), bytes.fromhex(about["secret"])
         except (OSError, ValueError, KeyError, TypeError, EOFError, zipfile.BadZipFile) as error:
             raise StoreError(
                 f"{path} cannot be read as this member's rows ({error}); restore it from a backup"

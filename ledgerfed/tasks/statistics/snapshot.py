@@ -5,7 +5,8 @@ Two sums over rows that differ would show the difference, and a fit would not co
 Rules:
 - an approval copies the plan's columns, and later changes of the table do not reach the study. A member that
   has joined without one copies them when its node first starts;
-- that start drops whoever has withdrawn, and the ids. What is left is the snapshot, which never changes.
+- that start makes the copy the snapshot. It loses whoever withdraws until the member's first answer leaves;
+- then the ids are dropped, and the snapshot is final: it never changes again.
 """
 
 from __future__ import annotations
@@ -102,7 +103,7 @@ def snapshot_rows(site: Site, plan: AnalysisPlan) -> Rows:
     path = site.home / SNAPSHOT
     if not path.exists():
         _take_snapshot(site, plan)
-    rows, _ = Rows.load(path)
+    rows, _ = _drop_withdrawn(site, for_good=False)
     difference = _describe_difference(site, plan, rows)
     if difference is not None:
         site.tell.once(
@@ -113,22 +114,54 @@ def snapshot_rows(site: Site, plan: AnalysisPlan) -> Rows:
     return rows
 
 
+def settle_rows(site: Site) -> bool:
+    """Make the snapshot final, and return whether it has lost a patient since it was last read."""
+    _, has_changed = _drop_withdrawn(site, for_good=True)
+    return has_changed
+
+
+def is_final(home: Path) -> bool:
+    """Return whether a study's rows can lose no further patient; StoreError: the snapshot is damaged."""
+    return (home / SNAPSHOT).exists() and not Rows.load(home / SNAPSHOT)[0].ids
+
+
+def leaves_out(home: Path, unit: str) -> bool:
+    """Return whether a withdrawn patient is in no answer of a study; raises as `is_final`."""
+    if not (home / SNAPSHOT).exists():
+        return True
+    rows, _ = Rows.load(home / SNAPSHOT)
+    return bool(rows.ids) or read_record(home).withdrawn.mark(unit) in rows.left_out
+
+
+def _drop_withdrawn(site: Site, *, for_good: bool) -> tuple[Rows, bool]:
+    """Return the snapshot, less the withdrawn unless it is final, and whether it has lost any."""
+    path = site.home / SNAPSHOT
+    with locked(consortium_home(site.home) / LOCK):  # a withdrawal comes before this, or finds the result
+        rows, _ = Rows.load(path)
+        if not rows.ids:
+            return rows, False
+        withdrawn = read_record(site.home).withdrawn
+        kept = replace(rows.without(withdrawn), left_out=tuple(sorted(withdrawn.marks)))
+        has_changed = len(kept) < len(rows)
+        if for_good or has_changed:
+            _save_rows(replace(kept, ids=()) if for_good else kept, path)
+    for note in kept.notes[len(rows.notes) :]:
+        site.tell.once("table", note)
+    return kept, has_changed
+
+
 def _take_snapshot(site: Site, plan: AnalysisPlan) -> None:
     approved_path = site.home / APPROVED
     rows = None
     if not approved_path.exists():  # the member has joined without an approval
         rows = table_rows(site, plan)
-    # A withdrawal or a new approval comes before the snapshot, or finds it.
+    # A new approval comes before the snapshot, or finds it.
     with locked(consortium_home(site.home) / LOCK):
         if rows is None:
             rows, _ = Rows.load(approved_path)
         _require_size(site, rows)
-        kept = rows.without(read_record(site.home).withdrawn)
-        _save_rows(replace(kept, ids=()), site.home / SNAPSHOT)
+        _save_rows(rows, site.home / SNAPSHOT)
         approved_path.unlink(missing_ok=True)
-    notes_on_withdrawals = kept.notes[len(rows.notes) :]
-    for note in notes_on_withdrawals:
-        site.tell.once("table", note)
 
 
 def _read_current_rows(site: Site, plan: AnalysisPlan) -> Rows:

@@ -11,6 +11,8 @@ from support.harness.node_processes import called
 
 from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 from ledgerfed.store.site_record import FILE, check_record, entries
+from ledgerfed.tasks.statistics.rows import Rows
+from ledgerfed.tasks.statistics.snapshot import APPROVED
 
 pytestmark = pytest.mark.slow
 PATIENT = "MRN-70007"
@@ -50,6 +52,28 @@ def test_the_answer_is_the_commands_and_no_record_or_log_has_the_id(office, capl
     assert len(read_record(office.home).entries) == 1
     assert PATIENT not in (office.home / FILE).read_text() + caplog.text + office.page("/record")
     assert not check_record(office.home).breaks
+
+
+def test_an_id_that_only_a_data_set_has_is_withdrawn_once_and_later_studies_lack_it(tmp_path):
+    with open_office(tmp_path) as office:
+        office.write(with_ids(stays()))
+        state = {"json": {"id": PATIENT, "only_state": True}}
+        assert not office.client.post("/v1/withdrawals", **state).json()["is_withdrawn"]
+        assert read_record(office.home).entries == ()
+
+        assert withdraw(office).json() == {"is_withdrawn": True, "studies": [], "is_complete": True}
+        assert office.client.post("/v1/withdrawals", **state).json()["is_withdrawn"]
+        assert (
+            f"{PATIENT} is withdrawn at this site"
+            in called("withdraw", PATIENT, "--dir", str(office.home)).out
+        )
+        assert [entry["action"] for entry in entries(office.home)].count("withdraw a patient") == 1
+        assert called("withdraw", "MRN-70008", "--dir", str(office.home)).code == 0
+
+        office.be_asked()
+        assert office.approve().status_code == 200
+        rows, _ = Rows.load(office.home / "studies" / "study" / APPROVED)
+        assert {*stays().stay} - {*rows.values["stay"]} == {17, 18}
 
 
 @pytest.mark.parametrize("typed", ["MRN-7007", " ", "x" * 201])

@@ -43,9 +43,9 @@ def open_the_form(browser):
     browser.sees("The patient's id")
 
 
-def withdraw(browser, patient, answer):
+def withdraw(browser, patient, answer, *, confirms=True):
     browser.fill({"id": patient})
-    browser.press("Withdraw this patient", confirms=True)
+    browser.press("Withdraw this patient", confirms=confirms)
     browser.sees(answer, "#withdrawal output")
     assert browser.current_url.endswith("/withdraw")
 
@@ -86,17 +86,24 @@ def test_a_value_is_treated_as_missing_and_a_patient_is_withdrawn(tmp_path):
         withdraw(browser, "east-7001", "east-7001 is withdrawn at this site.")
         for site in ("south", "west"):
             lf.consortium(homes[site]).studies["stays"].approve("stays")
+        (limits := homes["west"] / "policy.toml").write_text("min_patients = 1000")  # holds the first sum up
+        until(lambda: b'"event": "commit"' in (folder / "east" / "log").read_bytes(), seconds=300)
+        withdraw(browser, "east-7003", "None of its sums has the patient")
+        limits.unlink()
         browser.get(f"{url}/studies/stays")
         browser.sees("See the results", seconds=600)
         browser.press("See the results")
         browser.sees(NOTE)
-        browser.sees("239")
         look(browser, "outside-in-results")
+        browser.press("Show the exact figures")
+        browser.sees("238 rows")
 
         open_the_form(browser)
         withdraw(browser, "east-7002", "that has not reached every study")
         browser.sees("its results keep the patient")
+        assert "leave it" not in browser.text("#withdrawal output")
         look(browser, "withdraw-too-late")
+        withdraw(browser, "east-7001", "None of its sums has the patient", confirms=False)
         browser.press("Record")
         browser.sees("withdraw a patient")
         look(browser, "withdraw-in-record")

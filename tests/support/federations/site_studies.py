@@ -78,6 +78,11 @@ def answers_of(folder, tell=QUIET):
     return task_for(config).answers(remembered(folder).site(folder, tell), config)
 
 
+def send_first_answer(folder):
+    """Make a study's rows final, as its node does then; return whether they have lost a patient."""
+    return task_for(require_founded(folder).config).settling(remembered(folder).site(folder, QUIET))()
+
+
 def rows_answered(folder, tell=QUIET):
     """Return how many rows stand behind a site's answer to the first sum of PLAN."""
     first = replay(require_founded(folder).config, ()).asks[0]

@@ -6,7 +6,9 @@ from contextlib import contextmanager
 
 from selenium.common.exceptions import WebDriverException
 from selenium.webdriver import Chrome, ChromeOptions, ChromeService
+from selenium.webdriver.support.expected_conditions import alert_is_present
 from selenium.webdriver.support.select import Select
+from selenium.webdriver.support.wait import WebDriverWait
 
 from support.harness.browser import Browser
 from support.harness.waiting import until
@@ -43,7 +45,7 @@ class Visitor(Chrome):
         self.sees(label)
         self.find_element("xpath", path).send_keys("\n")
         if confirms:
-            self.switch_to.alert.accept()
+            WebDriverWait(self, 30).until(alert_is_present()).accept()
 
     def fill(self, values):
         for name, value in values.items():

@@ -1,4 +1,5 @@
 // Shows what a withdrawal has reached in each study, and what it cannot undo.
+import { post } from "./forms.js";
 import { element } from "./own-values.js";
 
 const REACH = { reached: ["reached", "good"], "not-in": ["not in it", ""], "not-reached": ["not reached", "bad"], "cannot-tell": ["cannot tell", "wait"], failed: ["failed", "bad"] };
@@ -14,8 +15,22 @@ function aboutStudy({ study, reach, is_waiting, why, remains, notes }) {
 }
 
 const form = document.getElementById("withdrawal");
-form.addEventListener("input", ({ target }) => {
-  form.querySelector("[data-confirm]").dataset.confirm = `Withdraw the patient ${target.value.trim()} for good? This cannot be taken back.`;
+const button = form.querySelector("button");
+
+// Whoever is withdrawn already needs no question. If the node does not say so, it is asked.
+async function isWithdrawn(id) {
+  const answer = await post(button.formAction, { id, only_state: true }).catch(() => undefined);
+  return Boolean(answer?.ok && (await answer.json()).is_withdrawn);
+}
+
+button.addEventListener("click", async event => {
+  event.preventDefault();
+  if (!form.reportValidity()) return;
+  const id = form.elements.id.value.trim();
+  const question = await isWithdrawn(id) ? "" : `Withdraw the patient ${id} for good? This cannot be taken back.`;
+  if (form.elements.id.value.trim() !== id) return;
+  button.dataset.confirm = question;
+  form.requestSubmit(button);
 });
 form.addEventListener("answered", ({ detail: { sent, said } }) => {
   const verdict = `${sent.id} is withdrawn at this site${said.is_complete ? "" : ", but that has not reached every study"}.`;

@@ -137,10 +137,14 @@ class Dealer:
         batch = self._batches.current()
         if (dealt := self._recalled()) is None:
             data = self._deal(batch)
-            self._cohort.bind_rows()
             self._shares.put(DEALING, batch.number, batch.name, data)
+            self._cohort.note_answer()  # after the dealing: without this note, a restart deals again
             dealt = _Dealt.from_bytes(batch, data)
         return dealt.entry
+
+    def may_open(self) -> bool:
+        """Return whether the sealed entry may be opened, as `Cohort.may_open` does."""
+        return self._cohort.may_open()
 
     def show(self) -> None:
         """Spend the values of the sealed entry, and from now on answer requests for its shares."""
@@ -184,7 +188,8 @@ class Dealer:
             self._dealt = None if data is None else _Dealt.from_bytes(batch, data)
         if self._dealt is not None:
             spending = self._dealt.spending
-            if not self._spendings.has(spending) and self._has_withdrawn(spending.subjects):
+            is_outdated = self._has_withdrawn(spending.subjects) or not self._cohort.is_answer_current()
+            if is_outdated and not self._spendings.has(spending):
                 self._dealt = None
         return self._dealt
 

@@ -67,6 +67,10 @@ class Record:
         marks = (mark for entry in self.entries for mark in (entry.mark, entry.compact) if mark)
         return Withdrawn(self.salt, frozenset(marks), is_compact=True)
 
+    def has(self, unit: str) -> bool:
+        """Return whether an id is surely withdrawn, in this spelling or another."""
+        return self.entry(unit) in self.entries or bool(self.other_spellings([unit]))
+
     def other_spellings(self, units: Iterable[str]) -> list[str]:
         """Return, ascending, the ids that are surely withdrawn, but only in another spelling."""
         withdrawn = self.withdrawn

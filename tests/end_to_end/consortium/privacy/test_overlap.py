@@ -15,6 +15,7 @@ from support.federations.site_studies import (
     patients,
     risk_model,
     rows_answered,
+    send_first_answer,
     set_policy,
     started,
     table_one,
@@ -198,7 +199,8 @@ def test_a_withdrawal_reaches_the_risk_models_and_names_every_study_that_it_does
     risk_model(sites, "risk", table, publish_units=True)
     table_one(sites, "waiting", table)
     table_one(sites, "begun", table, offer=PAIR)
-    answers_of(started(sites, "begun", table).folder)
+    answers_of(begun := started(sites, "begun", table).folder)
+    send_first_answer(begun)
     table_one(sites, "others", patients(sites.root / "b.csv", range(200, 300)))
     table_one(sites, "nameless", patients(sites.root / "c.csv", range(120), heading=None))
     folder = sites.record("north", "risk").folder

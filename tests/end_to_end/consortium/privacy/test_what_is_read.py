@@ -5,7 +5,7 @@ from dataclasses import replace
 import pandas as pd
 import pytest
 from support.federations.consortium import QUIET
-from support.federations.site_studies import patients, rows_answered, started, table_one
+from support.federations.site_studies import patients, rows_answered, send_first_answer, started, table_one
 
 from ledgerfed.data.modalities import encode as encoding
 from ledgerfed.data.modalities.encode import encode
@@ -89,7 +89,7 @@ def test_a_withdrawn_series_is_left_out_of_any_later_export(sites, series):
 
 
 @pytest.mark.threat("Y3")
-def test_a_study_has_the_rows_of_the_approval_less_those_withdrawn_before_its_start(sites):
+def test_a_study_has_the_rows_of_the_approval_less_those_withdrawn_before_its_first_sum(sites):
     table = patients(sites.root / "patients.csv", range(120))
     table_one(sites, "table", table, offer=PAIR)
     folder = started(sites, "table", table).folder
@@ -101,9 +101,12 @@ def test_a_study_has_the_rows_of_the_approval_less_those_withdrawn_before_its_st
         "left out 1 row of withdrawn patients",
         "your table has changed since its rows were copied",
     ]
-    assert ((folder / APPROVED).exists(), Rows.load(folder / SNAPSHOT)[0].ids) == (False, ())
     [answer] = withdraw_everywhere(sites.home("north"), ["P008"]).studies
-    assert (answer.reach, rows_answered(folder)) == ("not-reached", 119)
+    assert (answer.reach, send_first_answer(folder), rows_answered(folder)) == ("reached", True, 118)
+    assert ((folder / APPROVED).exists(), Rows.load(folder / SNAPSHOT)[0].ids) == (False, ())
+    answers = withdraw_everywhere(sites.home("north"), ["P009", "p7", "P008"]).studies
+    assert [answer.reach for answer in answers] == ["not-reached", "reached", "reached"]
+    assert rows_answered(folder) == 118
 
 
 @pytest.mark.threat("Y3")

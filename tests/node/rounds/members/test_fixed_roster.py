@@ -43,12 +43,17 @@ class Study:
         for index in range(len(stakes)):
             self.start(index)
 
-    def start(self, index, figure=None, **stated):
+    def start(self, index, figure=None, settles_on=None, **stated):
         answers = Figures(figure or index + 1)
         usual = {"allows_restart": self.world.config.roster[index].allows_restart}
-        summands = Summands(
-            task=AnsweringTask(answers), rows=OwnRows(**{"digest": answers.digest} | usual | stated)
-        )
+        task = AnsweringTask(answers)
+
+        def settle():
+            task.answers = Figures(settles_on)
+            return task.answers.digest
+
+        usual |= {"settle": settle} if settles_on else {}
+        summands = Summands(task=task, rows=OwnRows(**{"digest": answers.digest} | usual | stated))
         self.world.tasks[index] = summing(lambda _: summands)
         self.world.start(index)
         self.network.dead.discard(index)
@@ -168,6 +173,40 @@ def test_a_member_answers_from_no_other_rows_than_at_first(study, hidden):
     assert "commit" not in found.world.steps(1, 2)
 
     found.start(1)
+    found.play(2)
+    assert found.totals() == exact(1, 2, 3, 4)
+
+
+@pytest.mark.slow
+@BOTH_MODES
+@pytest.mark.parametrize("restarts", [False, True])
+def test_rows_that_lose_a_patient_after_the_first_commitment_are_in_no_sum(study, hidden, restarts):
+    found = study(hidden=hidden)
+    found.kill(3)
+    found.start(1, figure=3, settles_on=2)
+    found.idle(3)
+    assert "commit" in found.world.steps(1)
+    if restarts:
+        found.start(1, settles_on=2)
+
+    found.start(3)
+    found.world.run(1)
+    assert "open" not in found.world.steps(1, 1)
+    found.play(2)
+    assert found.totals() == exact(1, 2, 3, 4)
+
+
+@pytest.mark.slow
+@BOTH_MODES
+def test_a_member_that_misses_the_first_seal_is_in_no_doubt_about_its_rows(study, hidden):
+    found = study(hidden=hidden)
+    found.start(3, settles_on=4)
+    found.network.doomed = {3: "leaf"}
+    found.world.run(1, until=lambda: bool(found.network.dead))
+    found.kill(3)
+    found.world.run(1)
+
+    found.start(3, settles_on=4)
     found.play(2)
     assert found.totals() == exact(1, 2, 3, 4)
 
