@@ -1,5 +1,7 @@
 """A result that needs a check reaches a site's researchers and readers only after its custodian's release."""
 
+import html
+import re
 import shlex
 import shutil
 from functools import cache
@@ -99,6 +101,22 @@ def test_a_pair_is_held_on_every_way_out_until_the_custodian_releases_one(home):
         assert people[0].get(f"{path}/fewer").json()["result"]["status"] == "held"
     noted = [(entry["person"], entry["what"]) for entry in entries(home) if entry["action"] == "release"]
     assert noted == [("office", "all")]
+
+
+def test_a_held_figure_has_no_link_and_its_page_leads_to_the_reason(home):
+    keep(home, pair())
+    with serving(home, {"pair": pair()}) as app:
+        custodian = client_of(app, "--role", "custodian", by_cookie=True)
+        page = custodian.get("/studies/pair/results").text
+        assert "This figure is not released" in page
+        assert re.findall(r'href="([^"]*/results/[^"]*\.svg)"', page) == []
+        [why] = re.findall(r'href="([^"]*result=all)"', page)
+        assert "has 679 patients" in custodian.get(html.unescape(why)).text
+
+        output = custodian.get("/v1/outputs").json()["items"][0]
+        custodian.post("/v1/releases", json={key: output[key] for key in ("study", "result", "digest")})
+        [link] = re.findall(r'href="([^"]*/results/[^"]*\.svg)"', custodian.get("/studies/pair/results").text)
+        assert custodian.get(link).text.count("<svg") > 0
 
 
 def test_a_held_result_reads_the_same_whether_its_filter_finds_somebody_or_not(home):

@@ -191,7 +191,7 @@ def _add_exposures(ways: WaysOn, study: StudySummary, record: StudyRecord) -> No
             f"The difference from an earlier study would show the figures of {site}. Yet to accept that: "
             f"{join_names(exposure.awaited)}."
         )
-        if own in exposure.awaited:
+        if own in (site, *exposure.awaited):
             button = Button(
                 label=f"Accept that {_difference(exposure)}",
                 route="approval",

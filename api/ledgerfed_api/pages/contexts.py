@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, Final
 from urllib.parse import quote
@@ -274,7 +275,9 @@ class Page:
         found, results, study = results_of(self.view, request)
         analyses = [table.shows for table in results.tables if isinstance(table, AnalysisTable)]
         is_exact = tier_of(request) is Tier.EXACT
-        path = f"{self._rest_path()}/results"
+        path, reader, released = f"{self._rest_path()}/results", self.reader(request), None
+        if study is not None and analyses:
+            released = replace(study, is_released=True, is_for_members=False).results(self.name)
         return {
             "number": found.number,
             "study": study,
@@ -283,7 +286,7 @@ class Page:
             "has_document": study is not None or self.view.risk is not None,
             "offers_exact": any(analysis.is_for_members for analysis in analyses),
             "is_exact": is_exact and bool(analyses),
-            "sections": page_sections(results, self.reader(request), path, is_exact=is_exact),
+            "sections": page_sections(results, reader, path, is_exact=is_exact, released=released),
         }
 
     def sums(self, before: int | None) -> Context:

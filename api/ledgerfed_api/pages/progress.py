@@ -16,6 +16,7 @@ from ledgerfed.membership.studies.waiting import Awaits, Wait, clock
 from ledgerfed.node.runtime.health.standing import read_sight
 from ledgerfed.node.runtime.studies.condition import StudyState
 from ledgerfed.node.runtime.studies.overview import DAMAGED, ERASED, LAPSED, STOPPED, Part, StudySummary
+from ledgerfed.node.runtime.studies.review.exposure import Exposure
 from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.store.names import read_names
@@ -98,8 +99,14 @@ class Progress:
     awaits_check: bool
 
 
-def progress_of(study: StudySummary, outputs: Sequence[str] = ()) -> Progress:
-    """Return how far a study is; `outputs` are the states of its results that need a custodian's check."""
+def progress_of(
+    study: StudySummary, outputs: Sequence[str] = (), exposures: Sequence[Exposure] = ()
+) -> Progress:
+    """Return how far a study is.
+
+    `outputs` are the states of its results that need a custodian's check, and `exposures` what must be
+    accepted before its first sum.
+    """
     is_held = "waiting" in outputs
     current = _place_of(study, is_held=is_held)
     places = [*Place]
@@ -111,9 +118,10 @@ def progress_of(study: StudySummary, outputs: Sequence[str] = ()) -> Progress:
     steps = [
         Step(_title(study, place), _status(study, place, current), notes.get(place, "")) for place in places
     ]
+    headline = " ".join(dict.fromkeys(map(_of_exposure, exposures))) or _headline(study)
     return Progress(
         steps=steps,
-        headline=_AWAITS_CHECK if current is Place.OUTPUT_CHECK else _headline(study),
+        headline=_AWAITS_CHECK if current is Place.OUTPUT_CHECK else headline,
         notes=_absences(study),
         deadline=_deadline(study.wait),
         awaits_check=is_held,
@@ -180,6 +188,12 @@ def _headline(study: StudySummary) -> str:
     if study.state == StudyState.RUNNING:
         return _of_the_round(study)
     return _OF_STATES.get(study.state, "The study has started without this site.")
+
+
+def _of_exposure(exposure: Exposure) -> str:
+    others = join_names(exposure.awaited)
+    who = f"{exposure.site}, or else {others}," if exposure.may_answer else others
+    return f"Waiting for {who} to accept that this study would show the figures of {exposure.site}."
 
 
 def _of_the_round(study: StudySummary) -> str:

@@ -71,12 +71,13 @@ def page_sections(
     *,
     is_document: bool = False,
     is_exact: bool = False,
+    released: Results | None = None,
 ) -> Markup:
     """Return the sections as well-formed XML, in which all text is escaped.
 
     With the `path` of the results in the REST API, tables and figures have links to their files. What
     `is_document` has its long tables at the end, since paper cannot fold them away. The CSV files of
-    what `is_exact` are so too.
+    what `is_exact` are so too. A figure's file is of the `released` results, so one that they lack has none.
     """
     query = "?exact=true" if is_exact else ""
     sections = [
@@ -85,6 +86,12 @@ def page_sections(
     ]
     if all(section.is_folded for section in sections):
         sections = [replace(section, is_folded=False) for section in sections]
+    has_file = {
+        f"{stem}/{name}"
+        for stem, table in (released or results).by_stem().items()
+        if table.rows
+        for name in file_stems([figure.title for figure in table.figures])
+    }
     page = _templates().get_template("result_sections.html")
     return Markup(
         page.render(
@@ -92,6 +99,7 @@ def page_sections(
             members=results.listed_members,
             csv_link=path and (lambda stem: f"{path}/{quote(stem)}.csv{query}"),
             figure_link=path and (lambda name: f"{path}/{quote(name)}.svg"),
+            has_file=has_file,
             is_document=is_document,
             sizes=SIZES,
             exact=NOT_FOR_PUBLICATION,

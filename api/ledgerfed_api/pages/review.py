@@ -47,6 +47,7 @@ class ReviewForm:
         roles: for each role that a column has in the study, its label and the heading that is preselected.
         columns: the label of each column that may have a role, by its heading.
         exposed: by member, the earlier study whose difference from this one shows its figures.
+        own_name: this site's name; if it is among the `exposed`, its approval must accept that.
         naming_offer: what the site's consent to be named would open; empty if it cannot be given.
         trained_in: the risk study whose files a validation takes if no data set is chosen.
     """
@@ -67,6 +68,7 @@ class ReviewForm:
     roles: Mapping[str, tuple[str, str]] = field(default_factory=dict)
     columns: Mapping[str, str] = field(default_factory=dict)
     exposed: Mapping[str, str] = field(default_factory=dict)
+    own_name: str = ""
     naming_offer: str = ""
     trained_in: str | None = None
 
@@ -137,6 +139,7 @@ def approval_review(request: Request, study: StudySummary, record: StudyRecord) 
         naming_offer=naming_offer(record),
         trained_in=trained_in,
         exposed={exposure.site: exposure.earlier for exposure in Exposures(site.home).of(record)},
+        own_name=study.own.member if study.own else "",
     )
     if study.task not in APPROVED_IN_A_BROWSER:
         why = "This study runs code on your server, so your IT approves it, in a terminal"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote
@@ -13,7 +14,7 @@ from fastapi.responses import Response
 
 from ledgerfed.display.shell import shell_words
 from ledgerfed.display.wording import Wording
-from ledgerfed.errors import StoreError
+from ledgerfed.errors import LedgerFedError, StoreError
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.membership.studies.waiting import Action, Awaits
 from ledgerfed.node.runtime.health.concerns import (
@@ -31,7 +32,7 @@ from ledgerfed.node.runtime.studies.condition import StudyState
 from ledgerfed.node.runtime.studies.overview import Part, StudySummary
 from ledgerfed.node.runtime.studies.review.brief import brief_of
 from ledgerfed.node.runtime.studies.review.disclosing import disclosure_of, may_load, naming_offer
-from ledgerfed.node.runtime.studies.review.exposure import Exposures
+from ledgerfed.node.runtime.studies.review.exposure import Exposure, Exposures
 from ledgerfed.node.runtime.studies.review.wording import for_people, proposed_in_words
 from ledgerfed.node.runtime.studies.validations import training_study
 from ledgerfed.protocol.hashing import to_hex
@@ -265,11 +266,12 @@ def _card(request: Request, study: ListedStudy, outputs: Sequence[str] = ()) -> 
     tone = "good" if summary.state in _GOOD else "wait" if summary.state in _PENDING else "none"
     is_asked = summary.part is Part.ASKED and bool(item.waits)
     has_results = study.base is not None and summary.state == StudyState.FINISHED
+    exposures = _awaited_exposures(study)
     return {
         "item": item,
         "opens": f"{study.base}/results" if has_results else item.links.page,
         "tone": "bad" if study.is_held_up else tone,
-        "progress": progress_of(summary, outputs),
+        "progress": progress_of(summary, outputs, exposures),
         "reason_for_it": _reason_for_it(summary),
         "ways": ways,
         "steps": steps,
@@ -281,6 +283,19 @@ def _card(request: Request, study: ListedStudy, outputs: Sequence[str] = ()) -> 
             _command(f"ledgerfed study {reply.format(summary.name)}", request, home) for reply in replies
         ],
     }
+
+
+def _awaited_exposures(study: ListedStudy) -> list[Exposure]:
+    """Return what must be accepted before the first sum, if that is why this site's node holds back."""
+    summary, record = study.summary, study.record
+    if record is None or summary.last_round or summary.wait is None or summary.wait.awaits is not Awaits.SITE:
+        return []
+    try:
+        exposures = Exposures(record.folder).of(record)
+    except LedgerFedError:  # the study's ways on say why
+        return []
+    declined = {reply.member for reply in summary.answers if reply.part is not Part.MEMBER}
+    return [replace(one, may_answer=one.may_answer and one.site not in declined) for one in exposures]
 
 
 def _reason_for_it(study: StudySummary) -> str:

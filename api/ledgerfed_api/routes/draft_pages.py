@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 from urllib.parse import quote
 
 from fastapi import APIRouter, Query, Request
-from fastapi.responses import HTMLResponse, Response
+from fastapi.responses import HTMLResponse, RedirectResponse, Response
 
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed_api.access import person_of
+from ledgerfed_api.below_path import top_of
 from ledgerfed_api.guarded_route import GuardedRoute
 from ledgerfed_api.pages.rendering import PageRoute
 from ledgerfed_api.problems import FieldProblem, problem
@@ -114,14 +115,19 @@ def send_form(request: Request, filled: schemas.FilledForm) -> schemas.DraftItem
 
 @router.get("/drafts/{name}", summary="Page: a draft", openapi_extra={"parameters": MAPPING_PARAMETERS})
 def show_draft(request: Request, name: Name) -> Response:
-    """For researchers. A custodian checks and signs the draft here, or returns it."""
+    """For researchers. A custodian checks and signs or returns it here; a signed one leads to its study."""
     from ledgerfed.membership.studies.waiting import clock
     from ledgerfed_api.pages.draft_facts import draft_facts
     from ledgerfed_api.pages.review import draft_review
 
     require_role(request, Role.RESEARCHER)
     drafts = draft_desk(request)
-    draft = drafts.store.named(name)
+    try:
+        draft = drafts.store.named(name)
+    except NotFoundError:
+        if name not in site_desk(request).site.studies:
+            raise
+        return RedirectResponse(f"{top_of(request.scope)}/studies/{quote(name)}", 303)
     is_to_sign = person_of(request).may_sign and draft.returned is None
     review = draft_review(site_desk(request), draft) if is_to_sign else None
     context = {"draft": drafts.describe(draft), "review": review, "when": clock}

@@ -217,6 +217,27 @@ def test_going_on_asks_to_accept_what_the_difference_from_an_earlier_study_shows
     assert world.summary("north", "again").own.exposes == ("west",)
 
 
+def test_a_study_that_exposes_a_site_names_who_can_accept_and_that_site_can(world, offices):
+    settings = {"task": "statistics", "options": {"plan": str(world.sites.root / "plan.toml")}}
+    answer_study(world.sites.home("west"), STUDY, Stance.DECLINE)
+    for site in THREE:
+        world.approve(site, least=3)
+    world.step()
+    world.seal()
+    world.sites.propose("north", "again", world.tables / "north.csv", {"invited": INVITED}, **settings)
+    world.sites.share()
+    world.follow_too("again")
+    for site in INVITED[1:]:
+        world.approve(site, "again")
+    world.step()
+
+    awaited = "Waiting for west, or else north, south and east, to accept that this study would show"
+    for site in INVITED:
+        assert awaited in offices.text(site, path="/studies/again")
+    offices.press("west", "Accept that the difference from line shows the figures of west", "again")
+    assert "Waiting for west, or else" not in offices.text("north", path="/studies/again")
+
+
 def test_a_custodian_accepts_changed_terms(world, offices):
     approve(world, *INVITED[1:])
     terms = TermsFile(world.folder("north"))

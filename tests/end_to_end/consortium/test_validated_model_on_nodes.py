@@ -122,6 +122,8 @@ def validate(sites, browser):
     open_as_custodian(browser, sites, outsider, VALIDATION)
     browser.press("Confirm its codebook")
     confirm_codebook(browser)
+    browser.sees("That is this site. If you do not accept it, decline.")
+    assert browser.find('[name="expose/#0"]').get_property("required")
     check_and_sign(browser, "Approve and sign", "approve-outside", "expose/#0")
 
     for name in sites.names:

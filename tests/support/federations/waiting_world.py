@@ -71,14 +71,18 @@ class World:
         self.chain, self.summed, self.accepted, self.limits = {}, {}, set(), {}
         self.addresses = dict(zip(NAMES, founded(self.sites.home("north")).addresses, strict=True))
         self.members, self.books = [*NAMES], {name: StudyBook(self.sites.home(name)) for name in NAMES}
-        self.studies = [study for study in SEVERAL if self.folder("north", study).exists()]
-        tell = CallbackReporter(self.said.append)
-        self.shrinking = {
-            (name, study): Shrinking(self.folder(name, study), self.addresses[name], tell)
-            for name in NAMES
-            for study in self.studies
-        }
+        self.studies, self.shrinking = [], {}
+        for study in SEVERAL:
+            if self.folder("north", study).exists():
+                self.follow_too(study)
         patch.setattr(time, "time", lambda: self.now)
+
+    def follow_too(self, study):
+        """Let the nodes start and run a study that is proposed."""
+        self.studies.append(study)
+        tell = CallbackReporter(self.said.append)
+        for name in NAMES:
+            self.shrinking[name, study] = Shrinking(self.folder(name, study), self.addresses[name], tell)
 
     @property
     def here(self):

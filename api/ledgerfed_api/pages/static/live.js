@@ -3,7 +3,7 @@
 // renewed after each event of the ledger, and at intervals that grow with the time that the server needs for it.
 import { SIGN_IN, UNAUTHORIZED, askToSignIn } from "./session.js";
 
-const BANNER_MS = 5000, ANSWER_MS = 15000, PAGE_MS = 5000, SLOWEST_MS = 60000;
+const BANNER_MS = 5000, ANSWER_MS = 15000, PAGE_MS = 5000, SLOWEST_MS = 60000, NOT_FOUND = 404;
 const main = document.querySelector("main"), banner = document.getElementById("banner");
 const gone = document.getElementById("gone"), state = document.getElementById("stream");
 const parsed = text => new DOMParser().parseFromString(text, "text/html");
@@ -71,6 +71,7 @@ async function renew() {
       if (!hasEntries) return location.replace(answer.url);
       throw new Error("the session has ended");
     }
+    if (document.getElementById("draft") && (answer.redirected || answer.status === NOT_FOUND)) return location.reload(); // signed, or discarded
     if (answer.ok && main.hasAttribute("data-problem")) return location.reload(); // it may need other scripts
     const text = await answer.text(), fresh = text !== shown && (answer.ok || main.hasAttribute("data-problem")) && parsed(text).querySelector("main");
     if (fresh) {
