@@ -19,6 +19,7 @@ from ledgerfed.report.findings import main_limits, pluralize
 from ledgerfed.report.risk_sections import predicted
 from ledgerfed.results.risk.defence_notes import notes_on
 from ledgerfed.results.risk.figures import NO_DEVICE, RiskFigures, modality_use
+from ledgerfed.results.risk.heading import ABOUT_CASES
 
 _ITEMS: Final = {
     "Title and introduction": (
@@ -131,6 +132,7 @@ def _describe_fit(risk: RiskFigures) -> dict[str, str]:
     if basis.horizon:
         outcome = f"From an event log: {predicted(basis)}. Censoring is taken to be uninformative."
     numbers = f"For the fit, members declared {last.fit.cases:,} cases with {last.fit.events:,} events."
+    numbers += f" {ABOUT_CASES}"
     if risk.is_noisy:
         numbers = "Under differential privacy, the fit's cases and events are not counted."
     return {

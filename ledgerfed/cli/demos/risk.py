@@ -162,7 +162,8 @@ def _describe_details(
 def _describe_patients(demo: RiskDemo) -> str:
     clinics = len(demo.federation.members)
     return (
-        f"{demo.patients} patients of a Mayo Clinic trial, assigned at random to {clinics} simulated clinics"
+        f"{demo.patients} patients of a Mayo Clinic trial ({demo.patients_with_event} with the event), "
+        f"assigned at random to {clinics} simulated clinics"
     )
 
 

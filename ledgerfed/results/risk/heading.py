@@ -22,6 +22,10 @@ from ledgerfed.results.risk.feature_words import parts_of
 
 MOST_NAMED: Final = 40
 """So many predictors are named, for a reader to spot one that does not belong."""
+ABOUT_CASES: Final = (
+    "A case is one subject, such as a patient, at one time, such as a visit. So a patient can be several "
+    "cases, and one death several events."
+)
 _OWN_COLUMNS: Final = "columns"
 """The encoder of the predictors that stand in the table of outcomes."""
 
@@ -33,6 +37,7 @@ def risk_heading(
     events: int | None = None,
     cases: int | None = None,
     units: int | None = None,
+    units_with_event: int = 0,
     time_unit: str = "",
     noun: str = "subjects",
     may_have_noise: bool = False,
@@ -45,6 +50,7 @@ def risk_heading(
         events: how many cases have the event; None if that is not known.
         cases: how many there are; None if that is not known.
         units: the patients or machines that they are of; None where members only declare their cases.
+        units_with_event: how many of those have a case with the event.
         time_unit: that of a horizon which is a bare number, if the study names it.
         noun: what the units are.
         may_have_noise: whether declared events may have noise, as in the refit of a descent.
@@ -57,12 +63,15 @@ def risk_heading(
     elif units is None:
         counts = f" ({about}{_pluralize(events, 'event')}) in {_pluralize(cases, 'case')}"
         counts += ", as the members declare,"
+        return compose("{} {}", _sentence(basis, event, counts, time_unit), ABOUT_CASES)
     elif units == cases:
         counts = f" ({_pluralize(events, 'event')}) in {units:,} {noun}"
-    elif basis.horizon and not is_validated_at_entry(basis):
-        counts = f" ({events:,} of {cases:,} cases, over all follow-up) in {units:,} {noun}"
     else:
-        counts = f" ({events:,} of {cases:,} cases) in {units:,} {noun}"
+        counts = f" in {units:,} {noun} ({units_with_event:,} with the event)"
+        of_cases = (
+            f"The {noun} give {cases:,} cases, one for each time of prediction; {events:,} have the event."
+        )
+        return compose("{} {}", _sentence(basis, event, counts, time_unit), of_cases)
     return _sentence(basis, event, counts, time_unit)
 
 

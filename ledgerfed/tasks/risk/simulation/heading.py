@@ -19,7 +19,7 @@ def heading_of(sites: Sites) -> str:
     cohorts = [cohort[measured_cases(sites.basis, cohort)] for cohort in sites.cohorts.values()]
     values = _event_values(sites)
     is_owned = sites.data.checks.has_named_owners
-    patients = (cohort.cases.clusters if is_owned else cohort.cases.units for cohort in cohorts)
+    patients = [cohort.cases.clusters if is_owned else cohort.cases.units for cohort in cohorts]
     notes = sites.data.outcomes.notes if isinstance(sites.data.outcomes, Source) else ()
     return risk_heading(
         sites.basis,
@@ -27,6 +27,9 @@ def heading_of(sites: Sites) -> str:
         events=sum(cohort.events for cohort in cohorts),
         cases=sum(len(cohort) for cohort in cohorts),
         units=sum(len({*own}) for own in patients),
+        units_with_event=sum(
+            len({*own[cohort.y == 1]}) for own, cohort in zip(patients, cohorts, strict=True)
+        ),
         noun="periods" if AS_EVENTS in map(kind_of, notes) else "subjects",
     )
 

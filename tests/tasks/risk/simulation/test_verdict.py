@@ -59,7 +59,12 @@ def test_the_heading_names_the_event_as_the_table_has_it(words, event, named):
 
 
 def test_the_heading_tells_cases_from_patients(visits):
-    assert f"({patients(240).y.sum()} of 240 cases) in 80 subjects" in visits.heading
+    outcomes = patients(240).y.to_numpy().reshape(80, 3)
+    assert f" in 80 subjects ({outcomes.any(axis=1).sum()} with the event) from " in visits.heading
+    events = outcomes.sum()
+    assert visits.heading.endswith(
+        f"give 240 cases, one for each time of prediction; {events} have the event."
+    )
 
 
 def test_a_certified_heading_has_the_declared_counts_and_the_signed_event(fed):
@@ -68,6 +73,7 @@ def test_a_certified_heading_has_the_declared_counts_and_the_signed_event(fed):
     object.__setattr__(proposal, "settings", '{"outcome_event":"Status=dead"}')
     counts = f"({patients(160).y.sum()} events) in 160 cases, as the members declare,"
     assert certified_heading(fed.basis, manifests, proposal).startswith(f"Predicting Status = dead {counts}")
+    assert certified_heading(fed.basis, manifests).endswith("several cases, and one death several events.")
     hidden = replace(manifests[-1], fit=replace(manifests[-1].fit, information=1))
     assert f"(about {counts[1:]}" in certified_heading(fed.basis, [hidden], proposal)
     uncounted = replace(manifests[-1], fit=replace(manifests[-1].fit, cases=0, events=0))
