@@ -157,7 +157,7 @@ def model(
     document["needed_history"] = member.needed_history
     printed = printed_notes(notes, details=details)
     lines = [heading, *printed.alarms, *risk_text.history_lines(member.basis), ""]
-    lines += [*risk_text.counted_lines(cases), *risk_text.ratio_lines(ratios, level, top)]
+    lines += [*risk_text.counted_lines(cases), *risk_text.ratio_lines(ratios, member.basis, level, top)]
     lines += [
         "",
         *risk_text.round_lines(rounds),

@@ -113,26 +113,35 @@ def doubt_lines(risks: pd.DataFrame) -> Iterator[str]:
         )
 
 
-def ratio_lines(ratios: pd.DataFrame, level: float, top: int) -> list[str]:
+def ratio_lines(ratios: pd.DataFrame, basis: RiskBasis, level: float, top: int) -> list[str]:
     """Return the `top` odds ratios, by descending size in standard errors if any is known.
 
     Intercepts are none.
     """
+    from ledgerfed.results.risk.feature_words import change_words
+    from ledgerfed.results.risk.odds_ratios import OddsRatio, in_round_steps
+
     terms = ratios[(ratios["modality"] != "") & ratios["odds_ratio"].notna()]
     if terms.empty:
         return [f"no odds ratios ({', '.join(ratios['withheld'].unique()).strip(', ')})", FOR_INFERENCE]
     if terms["std_error"].isna().all():
-        largest = (terms["coefficient"] * terms["per"]).abs().sort_values(ascending=False).index[:top]
-        heading = "the certified model's odds ratios for a rise by `per`, without intervals"
-        shown = terms.loc[largest, ["modality", "feature", "per", "odds_ratio"]]
-        return [f"{heading}; the largest {len(largest)} of {len(terms)}:", *table_lines(shown), FOR_INFERENCE]
-    order = (terms["coefficient"] / terms["std_error"]).abs().sort_values(ascending=False).index[:top]
-    shown = terms.loc[order, ["modality", "feature", "per", "odds_ratio", "lower", "upper"]]
+        sizes = terms["coefficient"] * terms["per"]
+        which = f"without intervals; the largest {min(top, len(terms))} of {len(terms)}"
+    else:
+        sizes = terms["coefficient"] / terms["std_error"]
+        which = f"with {level:g}% confidence intervals; {min(top, len(terms))} of {len(terms)}"
+        which += ", the largest against their standard errors first"
+    first = terms.loc[sizes.abs().sort_values(ascending=False).index[:top]]
+
+    changes = {(column.modality, column.label): change_words(basis, column) for column in basis.columns}
+    ratios_shown = in_round_steps(basis, (OddsRatio(**row) for row in first.to_dict("records")))
+    shown = first[["modality", "feature"]].assign(
+        change=[str(changes[term.modality, term.feature]) for term in ratios_shown],
+        odds_ratio=[term.text for term in ratios_shown],
+    )
     if (terms["shrinkage"] > 0).any():
-        shown = shown.assign(shrinkage=terms["shrinkage"])
-    heading = f"the certified model's odds ratios for a rise by `per`, with {level:g}% confidence intervals"
-    which = f"{len(shown)} of {len(terms)}, the largest against their standard errors first"
-    return [f"{heading}; {which}:", *table_lines(shown), FOR_INFERENCE]
+        shown = shown.assign(shrinkage=first["shrinkage"])
+    return [f"the certified model's odds ratios, {which}:", *table_lines(shown), FOR_INFERENCE]
 
 
 def counted_lines(cases: pd.DataFrame) -> list[str]:

@@ -51,3 +51,20 @@ def tell_apart(value: float, low: float, high: float) -> list[str]:
         return [*map(readable, numbers)]
     decimals = max(0, 1 - floor(log10(high - low)))
     return [f"{number:,.{decimals}f}" for number in numbers]
+
+
+def ratio_text(ratio: float) -> str:
+    """Return a ratio as journals print it: with two decimals, and never with fewer than two digits."""
+    if ratio >= 100 or ratio == 0:
+        return readable(ratio)
+    return format(ratio, ".2f" if ratio >= 0.1 else "#.2g")
+
+
+def ratio_texts(ratio: float, low: float, high: float) -> list[str]:
+    """Return a ratio and its interval as `ratio_text` does; all get more decimals if two would be equal."""
+    numbers = ratio, low, high
+    texts = [*map(ratio_text, numbers)]
+    if len({*texts}) == len(texts) or not high * _NARROWEST < high - low or needs_exponent(high):
+        return texts
+    decimals = max(3, 1 - floor(log10(high - low)))
+    return [f"{number:,.{decimals}f}" for number in numbers]

@@ -12,7 +12,7 @@ from typing import Final
 
 from markupsafe import Markup
 
-from ledgerfed.display.numbers import readable
+from ledgerfed.display.numbers import ratio_text
 from ledgerfed.report.plot import (
     INK,
     MAIN,
@@ -135,7 +135,8 @@ def draw_forest(figure: ForestPlot, *, is_narrow: bool = False, has_intervals: b
     plot = plot_with_rows(figure.title, x, labels or [""], **(_NARROW_FOREST if is_narrow else _FOREST))
     if has_intervals:
         level = "95 % " if "95 %" in figure.caption else ""  # a plug-in's intervals may have any level
-        plot.add_column(f"Estimate ({level}interval)", [*map(_format_estimate, figure.estimates)])
+        cells = [_format_estimate(estimate, is_ratio=figure.of_ratios) for estimate in figure.estimates]
+        plot.add_column(f"Estimate ({level}interval)", cells)
     else:
         plot.add_column("Estimate", [_format_end(estimate.value) for estimate in figure.estimates])
     plot.line([(reference, plot.y.low), (reference, plot.y.high)], INK, dashed=True)
@@ -155,21 +156,19 @@ def draw_forest(figure: ForestPlot, *, is_narrow: bool = False, has_intervals: b
     return plot.svg()
 
 
-def _format_estimate(estimate: Estimate) -> str:
+def _format_estimate(estimate: Estimate, *, is_ratio: bool) -> str:
     """Return a value and its interval in two decimals, or as a table has them if that tells too little."""
     numbers = estimate.value, estimate.lower, estimate.upper
     texts = [*map(_format_end, numbers)]
     if None in numbers or len({*texts}) == len(texts):
         return INTERVAL.format(*texts)
-    return with_interval(*numbers)
+    return with_interval(*numbers, is_ratio=is_ratio)
 
 
 def _format_end(number: float | None) -> str:
     if number is None:
         return "∞"
-    if abs(number) >= 100:
-        return readable(number)
-    return format(number, ".2f" if abs(number) >= 0.1 else ".2g")
+    return "-" + ratio_text(-number) if number < 0 else ratio_text(number)
 
 
 def _points(curve: Curve, values: Sequence[float]) -> list[Point]:

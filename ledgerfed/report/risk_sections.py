@@ -28,7 +28,8 @@ from ledgerfed.report.prose import continued, nested, prose, sentence
 from ledgerfed.results.risk.defence_notes import is_grave, notes_on
 from ledgerfed.results.risk.feature_words import change_words, term_words
 from ledgerfed.results.risk.figures import NOISY, UNREPORTED, RiskFigures, modality_use
-from ledgerfed.results.risk.heading import horizon_in_words
+from ledgerfed.results.risk.heading import ABOUT_CASES, horizon_in_words
+from ledgerfed.results.risk.odds_ratios import in_round_steps
 from ledgerfed.results.sums import SumFigures, given_up_words, verified_words
 
 _OF_WINDOWS: Final = {
@@ -73,6 +74,7 @@ def risk_sections(
         .get_template("risk.html")
         .render(
             figures=figures,
+            shown_terms=in_round_steps(basis, figures.terms),
             last=last,
             said=last.validation,
             notes=notes,
@@ -83,6 +85,7 @@ def risk_sections(
             modalities=modality_use(basis, last.summaries),
             changes={key: change_words(basis, column) for key, column in columns.items()},
             meanings=_explain_names(basis, is_in_words=reader is not None),
+            about_cases=ABOUT_CASES,
             unreported=UNREPORTED,
             noisy=NOISY,
             figure_link=figure_link,

@@ -26,7 +26,7 @@ from ledgerfed.results.risk.defence_notes import is_grave, notes_on
 from ledgerfed.results.risk.feature_words import term_words
 from ledgerfed.results.risk.figures import NO_DEVICE, NOISY, ROUNDS, RiskFigures
 from ledgerfed.results.risk.heading import certified_heading, units_in_words
-from ledgerfed.results.risk.odds_ratios import OddsRatio
+from ledgerfed.results.risk.odds_ratios import OddsRatio, in_round_steps
 from ledgerfed.results.value import Estimate, ForestPlot, Grid, Results, Table
 
 if TYPE_CHECKING:
@@ -97,7 +97,8 @@ def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterab
     The `basis` describes the model's columns. A term's `modality` is the source of its feature, such as
     laboratory values; an intercept has none. Of the `notes`, all but the grave ones are marked as routine.
     """
-    with_intervals = [term for term in terms if term.modality and not isnan(term.lower) and term.std_error]
+    shown = in_round_steps(basis, terms)
+    with_intervals = [term for term in shown if term.modality and not isnan(term.lower) and term.std_error]
     with_intervals.sort(key=lambda term: -abs(term.coefficient / term.std_error))
     clearest = with_intervals[:MOST_ESTIMATES]
     words = {(column.modality, column.label): term_words(basis, column) for column in basis.columns}
@@ -113,13 +114,12 @@ def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterab
         of_ratios=True,
     )
     return Table.of_records(
-        (term.document() for term in terms),
+        (term.document() | _as_shown(restated) for term, restated in zip(terms, shown, strict=True)),
         name=ODDS_RATIOS_TABLE,
         heading="Odds ratios",
         title=compose(
-            "Odds ratios of {}{}{} (certified model)",
+            "Odds ratios of {}{} (certified model)",
             predicted(basis),
-            Wording(" for a rise by `per`"),
             ", with 95 % intervals" if clearest else Wording(", with 95 % intervals"),
         ),
         notes=(
@@ -127,8 +127,19 @@ def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterab
             NO_DEVICE,
         ),
         figures=[figure] if clearest else [],
-        page_grid=_build_odds_ratio_grid(terms, words),
+        grid=_build_odds_ratio_grid(shown, {key: label.plain for key, label in words.items()}),
+        page_grid=_build_odds_ratio_grid(shown, words),
     )
+
+
+def _as_shown(term: OddsRatio) -> dict[str, float]:
+    """Return the further columns of CSV and JSON that have the figures of the page, with all digits."""
+    return {
+        "shown_per": term.per,
+        "shown_odds_ratio": term.odds_ratio,
+        "shown_lower": term.lower,
+        "shown_upper": term.upper,
+    }
 
 
 def _build_odds_ratio_grid(terms: Sequence[OddsRatio], words: Mapping[tuple[str, str], str]) -> Grid:
@@ -139,19 +150,10 @@ def _build_odds_ratio_grid(terms: Sequence[OddsRatio], words: Mapping[tuple[str,
     header = ["Predictor", "Odds ratio (95 % CI)" if has_intervals else "Odds ratio"]
     if has_modalities:
         header.append("From")
-    rows = []
-    for term in features:
-        ratio = _format_ratio(term.odds_ratio)
-        if term.withheld:
-            ratio = f"none: {term.withheld}"
-        elif not isnan(term.lower):
-            ratio += f" ({_format_ratio(term.lower)} to {_format_ratio(term.upper)})"
-        rows.append((words[term.modality, term.feature], ratio, term.modality)[: len(header)])
+    rows = [
+        (words[term.modality, term.feature], term.text, term.modality)[: len(header)] for term in features
+    ]
     return Grid(tuple(header), tuple(rows))
-
-
-def _format_ratio(value: float) -> str:
-    return format(value, ".2f" if 0.1 <= value < 100 else ".2g")
 
 
 def _tabulate_risk_model(risk: RiskFigures | None, name: Names) -> Iterator[Table]:

@@ -128,7 +128,7 @@ def _tables(
             *federation.summary(by="modality"),
         ]
     if details or not federation.basis.is_penalised:
-        yield risk_text.ratio_lines(found["coefficients"], level, risk_text.SHOWN)
+        yield risk_text.ratio_lines(found["coefficients"], federation.basis, level, risk_text.SHOWN)
 
 
 def _by_member(compared: pd.DataFrame) -> list[str]:

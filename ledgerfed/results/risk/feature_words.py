@@ -10,14 +10,15 @@ Rules:
   own name. A site's pages show the *plain form*, made of the pieces, in which `TitleOf`, `UnitOf` and
   `LevelOf` stand for what the site's codebook calls a variable, its unit and its levels;
 - a name is taken apart only as its encoder has put it together; that of a plug-in stays whole;
-- a number has its variable's unit only if the statistic is in that unit.
+- a number has its variable's unit only if the statistic is in that unit;
+- an odds ratio is for yes against no, or for the round step that is nearest to its column's scale.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from math import exp
+from math import exp, floor, isclose, log, log10, sqrt
 from typing import Final
 
 from ledgerfed.display.labels import LevelOf, TitleOf, UnitOf
@@ -53,6 +54,10 @@ _FLAG_ENCODERS: Final = ("static", "columns", *_WINDOW_ENCODERS)
 _AGE: Final = "MEDS_BIRTH.age"
 """In an event log of the MEDS standard, the time since the event of birth."""
 _MISSING: Final = "missing"
+_ONE_READING: Final = ("last", "first", "min", "max")
+"""The statistics of a window that are one of the variable's own values."""
+_ROUNDING_OF_UNITS: Final = 0.25
+"""By this share, a published scale may differ from the one that its rounded centre implies."""
 _LARGEST_EXPONENT: Final = 700
 """`exp` overflows a float a little above 709."""
 
@@ -152,7 +157,7 @@ def column_words(basis: RiskBasis, column: Column) -> Wording:
         pieces += [": ", level, " against ", reference]
     elif parts.level:
         pieces.append(": missing against recorded")
-    elif column.flag:
+    elif column.flag or _is_yes_or_no(basis, column):
         pieces += [": ", _yes_or_no(parts, is_set=True), " against ", _yes_or_no(parts, is_set=False)]
     if column.shape is Shape.DEVIATION:
         pieces.append(", unusually high or low")
@@ -161,21 +166,31 @@ def column_words(basis: RiskBasis, column: Column) -> Wording:
     return Wording(column.label, *pieces)
 
 
-def change_words(basis: RiskBasis, column: Column) -> Wording:
-    """Return the change of a feature that its odds ratio is for: one `scale`, its agreed standard deviation.
+def choose_change(basis: RiskBasis, column: Column) -> float:
+    """Return the change for which people read an odds ratio: in recorded units, or in their logarithm."""
+    if column.flag or column.shape is Shape.POINT or _has_units_of_flag(basis, column):
+        return 1.0
+    if not _is_logarithm(basis, column):
+        return _round_step(float(column.scale))
+    factor = exp(min(float(column.scale), _LARGEST_EXPONENT))
+    return log(_round_step(factor) if factor >= 2 else 1 + _round_step(factor - 1))
 
-    The plain form, such as "per 1.2 mg/dL", is empty where `column_words` says what is compared.
+
+def change_words(basis: RiskBasis, column: Column) -> Wording:
+    """Return `choose_change` in words.
+
+    The plain form, such as "per 0.5 mg/dL", is empty where `column_words` says what is compared.
     """
-    if column.flag or column.shape is Shape.POINT:
+    if column.flag or column.shape is Shape.POINT or _is_yes_or_no(basis, column):
         return Wording("yes against no")
     parts = parts_of(basis, column.modality, column.feature)
-    scale, centre = float(column.scale), float(column.centre)
-    text, plain = f"+ {scale:g}", Wording("", f"per {scale:g}", parts.unit)
-    if column.log_shift is not None or parts.is_count:
-        # The column is log(value + log_shift), so a step of one scale is a factor.
-        scale = exp(min(scale, _LARGEST_EXPONENT))
+    step, centre = choose_change(basis, column), float(column.centre)
+    unit = UnitOf(parts.variable, otherwise="unit" if step == 1 else "units") if parts.has_unit else ""
+    text, plain = f"+ {step:g}", Wording("", f"per {step:g}", unit)
+    if _is_logarithm(basis, column):
+        # The column is log(value + log_shift), so a step is a factor.
         centre = exp(min(centre, _LARGEST_EXPONENT)) - float(column.log_shift or 0)
-        text, plain = f"× {scale:.3g}", Wording("", f"per factor of {scale:.3g}")
+        text, plain = f"× {exp(step):g}", Wording("", f"per factor of {exp(step):g}")
     if column.shape is not Shape.DEVIATION:
         return Wording(text, plain)
     further = f"{text.removeprefix('+ ')} further from {centre:.4g}"
@@ -203,6 +218,39 @@ def flag_words(basis: RiskBasis, modality: str, feature: str, *, is_set: bool) -
     else:
         state = [_yes_or_no(parts, is_set=is_set)]
     return Wording(feature if is_set else f"not {feature}", *parts.subject, ": ", *state)
+
+
+def _round_step(size: float) -> float:
+    """Return 1, 2 or 5 times a power of ten, whichever is nearest by its ratio."""
+    steps = (float(f"{digit}e{floor(log10(size))}") for digit in (1, 2, 5, 10))
+    return min(steps, key=lambda step: abs(log(step / size)))
+
+
+def _is_logarithm(basis: RiskBasis, column: Column) -> bool:
+    return column.log_shift is not None or parts_of(basis, column.modality, column.feature).is_count
+
+
+def _has_units_of_flag(basis: RiskBasis, column: Column) -> bool:
+    """Return whether one reading in a window has the mean p and the variance p (1 - p) of zeros and ones."""
+    encoder = basis.encodings[basis.modalities.index(column.modality)].encoder
+    is_reading = encoder in _WINDOW_ENCODERS and column.feature.rpartition(".")[2] in _ONE_READING
+    share = float(column.centre)
+    if not is_reading or column.log_shift is not None or not 0 < share < 1:
+        return False
+    return isclose(float(column.scale), sqrt(share * (1 - share)), rel_tol=_ROUNDING_OF_UNITS)
+
+
+def _is_yes_or_no(basis: RiskBasis, column: Column) -> bool:
+    """Return whether a window's column holds a finding of yes or no, which the basis does not mark as a flag.
+
+    A measurement can have the units of a flag by chance. But where others have deviations, it has one
+    too: a founder leaves that out only for a feature with two values, or nearly so.
+    """
+    if not _has_units_of_flag(basis, column):
+        return False
+    bent = {other.feature for other in basis.columns if other.shape is Shape.DEVIATION}
+    statistic = "." + column.feature.rpartition(".")[2]
+    return column.feature not in bent and any(feature.endswith(statistic) for feature in bent)
 
 
 def _yes_or_no(parts: FeatureParts, *, is_set: bool) -> LevelOf:

@@ -17,21 +17,23 @@ member's rows (`OwnCovariance`), and are NaN without them.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import asdict, dataclass
-from math import exp, isnan, nan, sqrt
+from collections.abc import Iterable, Mapping
+from dataclasses import asdict, dataclass, replace
+from math import exp, isnan, log, nan, sqrt
 from statistics import NormalDist
 from typing import Any, Final
 
 import numpy as np
 import numpy.typing as npt
 
+from ledgerfed.display.numbers import ratio_text, ratio_texts
 from ledgerfed.display.wording import Wording, compose
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.risk.basis import Column, Point, RiskBasis, Shape
 from ledgerfed.protocol.risk.newton import Fit
 from ledgerfed.protocol.score import ONE
+from ledgerfed.results.risk.feature_words import choose_change
 
 SWITCHED_OFF: Final = 1e7
 """A ridge this large switches a group of columns off; held-out members did not support it."""
@@ -68,6 +70,7 @@ class OddsRatio:
         coefficient: the log odds for one unit of the feature as members record it, or of its logarithm.
         std_error: its standard error; NaN if the term is withheld, or the precision is unknown.
         per: the change that the odds ratio is for, in those units: the scale, or 1 for a 0/1 column.
+            `in_round_steps` gives it the value that people read.
         odds_ratio: the factor of the odds; NaN if the term is withheld.
         lower: the lower end of its interval, which is widened by the fit's design effect; NaN where
             `std_error` is.
@@ -87,6 +90,15 @@ class OddsRatio:
     upper: float
     shrinkage: float = 0.0
     withheld: str = ""
+
+    @property
+    def text(self) -> str:
+        """The odds ratio with any interval as every table prints it, or why there is none."""
+        if self.withheld:
+            return f"none: {self.withheld}"
+        if isnan(self.lower):
+            return ratio_text(self.odds_ratio)
+        return "{} ({} to {})".format(*ratio_texts(self.odds_ratio, self.lower, self.upper))
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object, with None for NaN."""
@@ -154,7 +166,7 @@ def odds_ratios(
     errors[~is_known] = nan
 
     columns = [
-        (column.modality, column.label, choose_change(column), fit.ridge[column.group] / ONE)
+        (column.modality, column.label, _scale_of(column), fit.ridge[column.group] / ONE)
         for column in basis.columns
     ]
     columns += [("", name, 1.0, 0.0) for name in basis.intercept_names]
@@ -187,6 +199,23 @@ def odds_ratios(
     return terms
 
 
+def in_round_steps(basis: RiskBasis, terms: Iterable[OddsRatio]) -> list[OddsRatio]:
+    """Return the terms as people read them: each for the change that `feature_words` names."""
+    changes = {(column.modality, column.label): choose_change(basis, column) for column in basis.columns}
+    restated = []
+    for term in terms:
+        per = changes[term.modality, term.feature] if term.modality else term.per
+        ratios = term.odds_ratio, term.lower, term.upper
+        ratio, lower, upper = (_raise_ratio(ratio, per / term.per) for ratio in ratios)
+        restated.append(replace(term, per=per, odds_ratio=ratio, lower=lower, upper=upper))
+    return restated
+
+
+def _raise_ratio(ratio: float, power: float) -> float:
+    """Return a ratio to a power, without an overflow; 0 and NaN stay."""
+    return exp(min(power * log(ratio), _LARGEST_EXPONENT)) if ratio > 0 else ratio
+
+
 def precision_of(model: GlobalModel) -> npt.NDArray[np.float64]:
     """Return a model's precision [d, d] in floats; the model stores its upper triangle."""
     upper = np.zeros((model.width, model.width))
@@ -205,8 +234,8 @@ def find_covariance(
     return own.matrix, own.known
 
 
-def choose_change(column: Column) -> float:
-    """Return by how many recorded units a column changes for its odds ratio."""
+def _scale_of(column: Column) -> float:
+    """Return by how many recorded units a column changes for the odds ratio that programs get."""
     return 1.0 if column.flag or column.shape is Shape.POINT else float(column.scale)
 
 

@@ -32,7 +32,9 @@ def format_contrasts(result: AnalysisResult, fit: Regression, part: Part) -> Gri
     if part.name == CONTRASTS:
         columns[groups] = lambda row: f"{row['group']} against {row['reference']}"
         names = ("ratio", "ratio_lower", "ratio_upper") if ratio else ("estimate", "lower", "upper")
-        columns[f"{ratio or 'difference'} (95 % CI)"] = lambda row: with_interval(*map(row.get, names))
+        columns[f"{ratio or 'difference'} (95 % CI)"] = lambda row: with_interval(
+            *map(row.get, names), is_ratio=ratio is not None
+        )
         columns["p"] = partial(format_cell, "p")
     else:
         columns[groups] = partial(format_cell, "group")

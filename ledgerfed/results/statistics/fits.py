@@ -45,11 +45,16 @@ def header_of(fit: Regression) -> tuple[str, ...]:
     return _HEADER if fit.visits is None else _HEADER_WITH_DF
 
 
+def model_name(fit: Regression) -> str:
+    """Return what stands before the word "regression", such as "Logistic"."""
+    if fit.visits is not None:
+        return "Repeated-measures (MMRM)"
+    return "Fine-Gray" if fit.methods.competing else _MODEL_NAMES[fit.family]
+
+
 def make_title(fit: Regression) -> str:
     """Return a regression in words: its model, its formula and its methods."""
-    model = "Fine-Gray" if fit.methods.competing else _MODEL_NAMES[fit.family]
-    if fit.visits is not None:
-        model = "Repeated-measures (MMRM)"
+    model = model_name(fit)
     formula = Wording(fit.formula, "of ", column_name(fit.outcome.name))  # a site's pages show no formula
     event = compose(", with the event {}", column_name(fit.event or "")) if fit.family == COX else ""
     return join(", ", [compose("{} regression {}{}", model, formula, event), *methods_in_words(fit)])

@@ -13,6 +13,7 @@ Both are already on the scale on which they are shown, such as that of odds rati
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Final
 
 from ledgerfed.consensus.totals.statistics.named_sites import SITES
@@ -79,12 +80,13 @@ def site_grid(result: AnalysisResult, part: Part) -> Grid | None:
         header.append("at a new site (95 % prediction interval)")
     rows = []
     for row in part.records():
+        format_estimate = partial(with_interval, row["estimate"], is_ratio=compared.is_ratio(row["term"]))
         cells = [
             compared.describe(row["term"], row["term"]),
             str(row[site_column]),
-            with_interval(row["estimate"], row["lower"], row["upper"]),
+            format_estimate(row["lower"], row["upper"]),
         ]
         if part.name == SITE_SUMMARY:
-            cells.append(with_interval(row["estimate"], row["prediction_lower"], row["prediction_upper"]))
+            cells.append(format_estimate(row["prediction_lower"], row["prediction_upper"]))
         rows.append(tuple(cells))
     return Grid(tuple(header), tuple(rows), part.title)

@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
-from ledgerfed.display.numbers import readable, tell_apart
+from ledgerfed.display.numbers import ratio_text, ratio_texts, readable, tell_apart
 from ledgerfed.protocol.statistics.analysis_plan import ROUND_TO
 from ledgerfed.results.statistics.labels import column_label
 from ledgerfed.results.statistics.parts import Part
@@ -86,11 +86,13 @@ def format_cell(name: str, row: Record) -> str:
     return format_number(value, "z.3f" if "smd" in name else "")
 
 
-def with_interval(value: float | None, low: float | None, high: float | None) -> str:
+def with_interval(
+    value: float | None, low: float | None, high: float | None, *, is_ratio: bool = False
+) -> str:
     """Return a value with its interval, in as many digits as tell them apart."""
     if value is None or low is None or high is None:
-        return format_number(value)
-    return INTERVAL.format(*tell_apart(value, low, high))
+        return ratio_text(value) if is_ratio and value is not None else format_number(value)
+    return INTERVAL.format(*(ratio_texts if is_ratio else tell_apart)(value, low, high))
 
 
 def format_number(value: float | None, format_spec: str = "") -> str:

@@ -153,7 +153,7 @@ def sites_figure(result: AnalysisResult) -> Figure:
         if forest.of_ratios:
             _use_ratio_axis(chart)
         _name_rows(chart, [label(row.label) for row in forest.estimates], style)
-        _name_rows(chart.twinx(), [with_interval(*row) for row in rows], style)
+        _name_rows(chart.twinx(), [with_interval(*row, is_ratio=forest.of_ratios) for row in rows], style)
         chart.set_title(label(forest.title, _LONGEST_TITLE), loc="left", fontsize=10, **style)
         chart.set_xlabel(f"{forest.x_title}, with 95 % interval")
     figure.supxlabel(f"{basis_of(result)}\n{marking_of(result)}", fontsize=9)

@@ -159,7 +159,7 @@ def test_without_a_site_file_the_operator_keeps_commands_and_keys(home, tmp_path
         )
     assert "ledgerfed up starts it again" in results.text
     assert "are redacted (min_cell)" in results.text
-    assert "lactate, newest value (per 1.5)" in model.text
+    assert "lactate, newest value (per 2 units)" in model.text
 
 
 def test_the_five_lines_and_the_settings_say_what_a_key_does(app):
@@ -197,7 +197,7 @@ def test_results_have_the_labels_and_units_of_the_codebook(app):
     assert "Treatment: treated against control" in statistics
     for page in ("results", "model"):
         risks = read(app, "reader", f"/studies/sepsis/{page}").text
-        assert "Lactate, newest value (per 1.5 mmol/L)" in risks
+        assert "Lactate, newest value (per 2 mmol/L)" in risks
         assert "Death in hospital" in risks
     assert "Lactate, newest value 4.1 mmol/L (+" in read(app, "custodian", "/studies/sepsis/risks").text
 

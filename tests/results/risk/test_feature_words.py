@@ -1,5 +1,7 @@
 """A risk model's features in words: with labels and units where these are certain, and else without."""
 
+from math import exp
+
 import pytest
 
 from ledgerfed.display.labels import Label
@@ -7,7 +9,13 @@ from ledgerfed.display.wording import plain_of
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.risk.basis import Column, Point, RiskBasis, Shape
 from ledgerfed.protocol.risk.rule import Condition, Rule
-from ledgerfed.results.risk.feature_words import change_words, flag_words, term_words, value_words
+from ledgerfed.results.risk.feature_words import (
+    change_words,
+    choose_change,
+    flag_words,
+    term_words,
+    value_words,
+)
 
 ENCODINGS = (
     Encoding("table", "columns", {"levels": {"cp": ["0", "1", "a=b"]}}),
@@ -45,8 +53,8 @@ def column(modality, feature, **fields):
         (column("labs", "bili.last"), "Serum bilirubin, newest value (per 1 mg/dL)"),
         (column("labs", "bili.slope"), "Serum bilirubin, slope over time (per 1)"),
         (column("labs", "bili.age"), "Serum bilirubin, time since the newest value (per 1)"),
-        (column("labs", "bili.count"), "Serum bilirubin, number of values plus one (per factor of 2.72)"),
-        (column("table", "bili", log_shift="0"), "Serum bilirubin (per factor of 2.72)"),
+        (column("labs", "bili.count"), "Serum bilirubin, number of values plus one (per factor of 2)"),
+        (column("table", "bili", log_shift="0"), "Serum bilirubin (per factor of 2)"),
         (
             column("table", "bili", shape=Shape.DEVIATION),
             "Serum bilirubin, unusually high or low (per 1 mg/dL above or below 2 mg/dL)",
@@ -74,7 +82,7 @@ def test_a_term_is_in_words_on_a_page_and_keeps_its_name_elsewhere(term, words):
 
 
 def test_without_a_codebook_only_the_generated_part_is_in_words():
-    assert term_words(BASIS, column("labs", "bili.last")).plain == "bili, newest value (per 1)"
+    assert term_words(BASIS, column("labs", "bili.last")).plain == "bili, newest value (per 1 unit)"
     assert term_words(BASIS, column("table", "cp=1", flag=True)).plain == "cp: 1 against 0"
 
 
@@ -89,3 +97,29 @@ def test_a_value_has_its_unit_and_a_flag_its_level():
 def test_the_report_keeps_its_changes():
     assert change_words(BASIS, column("labs", "bili.last")) == "+ 1"
     assert change_words(BASIS, column("table", "bili", shape=Shape.DEVIATION)) == "1 further from 2"
+
+
+@pytest.mark.parametrize(
+    ("scale", "log_shift", "words", "change"),
+    [
+        ("0.46", None, "per 0.5 mg/dL", 0.5),
+        ("8.7", None, "per 10 mg/dL", 10),
+        ("0.0027", None, "per 0.002 mg/dL", 0.002),
+        ("0.9", "0.1", "per factor of 2", 2),
+        ("0.11", "0.1", "per factor of 1.1", 1.1),
+    ],
+)
+def test_an_odds_ratio_is_for_a_round_step_with_its_unit(scale, log_shift, words, change):
+    term = Column("labs", "bili.last", "3", scale, log_shift)
+    assert plain_of(change_words(BASIS, term), LABELS) == words
+    chosen = choose_change(BASIS, term)
+    assert (exp(chosen) if log_shift else chosen) == pytest.approx(change)
+
+
+def test_a_finding_in_a_window_is_yes_against_no_and_a_measurement_with_the_same_units_is_not():
+    finding, grade = (Column("labs", name, "0.07", "0.26") for name in ("ascites.last", "edema.last"))
+    bent = Column("labs", "edema.last", "0.07", "0.26", shape=Shape.DEVIATION)
+    basis = RiskBasis("died", ENCODINGS, (finding, grade, bent))
+    assert term_words(basis, finding).plain == "ascites, newest value: yes against no"
+    assert term_words(basis, grade).plain == "edema, newest value (per 1 unit)"
+    assert choose_change(basis, finding) == choose_change(basis, grade) == 1

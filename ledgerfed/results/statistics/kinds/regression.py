@@ -249,7 +249,7 @@ def _format_coefficients(result: AnalysisResult, fit: Regression) -> Grid:
 
     rows = []
     for position, row in enumerate(result.records()):
-        effect = with_interval(*(row[name] for name in effect_columns))
+        effect = with_interval(*(row[name] for name in effect_columns), is_ratio=ratio is not None)
         p, z = row["p"], row[statistic]
         if position in why_not_estimable:
             effect = "reference" if why_not_estimable[position] == REFERENCE else "not estimable"
@@ -281,7 +281,7 @@ def _format_part(result: AnalysisResult, fit: Regression, part: Part) -> Grid | 
         if row.get("term") in spline_pieces:
             return _PIECE
         ratios = [None if figure is None else exp(min(figure, _LARGEST_EXPONENT)) for figure in figures]
-        return with_interval(*ratios)
+        return with_interval(*ratios, is_ratio=True)
 
     if part.name == SPLINE_CURVES:
         columns = plain_columns(part.header[:2])

@@ -121,7 +121,7 @@ def test_a_fit_that_cannot_estimate_effects_predicts_and_shows_no_odds_ratio(tab
     assert set(found.withheld) == {why}
     assert found[["odds_ratio", "lower", "upper", "std_error"]].isna().all(axis=None)
     assert fed.predict(table.drop(columns="y")).risk.notna().all()
-    assert ratio_lines(found, 95, 20)[0] == f"no odds ratios ({why})"
+    assert ratio_lines(found, fed.basis, 95, 20)[0] == f"no odds ratios ({why})"
     figures = RiskFigures.after(fed._defences, [RiskRound(3, fed.trained.rounds.fit, {}, hidden=True)])
     assert {term["odds_ratio"] for term in figures.document()["coefficients"]} == {None}
     page = risk_sections(figures, str)
