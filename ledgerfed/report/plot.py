@@ -104,9 +104,9 @@ class Plot:
     _legend_rows: int = 0
 
     def __post_init__(self) -> None:
-        y_labels = _widest([line for _, label in self.y.ticks for line in label.split("\n")])
+        y_labels = widest([line for _, label in self.y.ticks for line in label.split("\n")])
         overhang = (
-            _widest([label for _, label in self.x.ticks]) // 2 + _GAP
+            widest([label for _, label in self.x.ticks]) // 2 + _GAP
         )  # of a label at an end of the axis
         self.left = max(self.left, overhang, y_labels + _GAP + (_Y_TITLE if self.y.title else _GAP))
         self.right = max(self.right, overhang)
@@ -150,7 +150,7 @@ class Plot:
 
     def add_column(self, heading: str, cells: Sequence[str]) -> None:
         """Write a text to the right of each row; the plot grows by their room, and its axes stay."""
-        room = _widest([heading, *cells]) + 2 * _GAP
+        room = widest([heading, *cells]) + 2 * _GAP
         self.width, self.right = self.width + room, self.right + room
         start = self.width - room
         self._shapes.append(_svg_text(start, self.top - _GAP, heading, "start"))
@@ -230,7 +230,8 @@ def fitted(text: str, room: float) -> str:
     return next((label for label in shorter if _estimate_width(label) <= room), without_middle(shown, 4))
 
 
-def _widest(texts: Sequence[str]) -> int:
+def widest(texts: Sequence[str]) -> int:
+    """Return about how many pixels the longest of the texts needs."""
     return ceil(max(map(_estimate_width, texts), default=0))
 
 

@@ -18,6 +18,7 @@ from support.harness.ports import reserved_port
 from support.harness.waiting import until
 from support.statistics.shown_studies import ANALYSES, MARKUP, hostile_walk, study_of, trial, walk_of
 
+from ledgerfed.results.csv_tables import file_stems
 from ledgerfed.store.site_record import entries
 from ledgerfed.tasks.statistics.outputs import decide_output, site_outputs
 
@@ -102,14 +103,33 @@ def test_every_role_gets_the_figures_and_the_document_of_a_readers_pages(site, s
         assert text.index("Life table of survival") > text.index("hazard ratio")
 
 
+def test_a_curves_file_has_its_numbers_at_risk_and_its_notes(site):
+    page = "/studies/trial/results"
+    file = next(link for link in links(site.reader, page, ".svg") if "/survival/" in link)
+    drawn = ElementTree.fromstring(site.reader.get(file).text)
+    words = " ".join(text.text for text in drawn.findall("{*}text"))
+    at_risk = re.search(
+        r'aria-label="Numbers at risk.*?<tbody>(.*?)</tbody>', site.reader.get(page).text, re.DOTALL
+    )
+    assert " ".join(re.sub("<.*?>", " ", at_risk[1]).split()) in words
+    for said in (
+        "Numbers at risk",
+        "the middle of a range",
+        "ends where fewer than",
+        "Released: small counts",
+    ):
+        assert said in words
+
+
 def test_a_held_or_refused_result_is_in_no_file_of_any_role(tmp_path):
     rows = trial().fillna({"age": 60})
     rows.loc[0, "age"] = 99
     walk = walk_of([ALL, FEWER], rows=rows).finish()
     figure = study_of(walk).in_report.results(str).named("all")[1].readable.rows[0][1].split()[0]
     with site_with(tmp_path, walk) as (home, people):
-        files = links(people["custodian"], "/studies/one/results", ".svg")
         (document,) = links(people["custodian"], "/studies/one/results", "results.html")
+        stems = {name: file_stems([f"Forest plot of {name}"])[0] for name in ("all", "fewer")}
+        files = [f"{document.removesuffix('.html')}/{name}/{stem}.svg" for name, stem in stems.items()]
 
         def check(statuses):
             for role, client in people.items():

@@ -26,6 +26,7 @@ from ledgerfed.report.page_reader import PageReader
 from ledgerfed.report.pdf.document import pdf_of
 from ledgerfed.report.risk_sections import risk_sections, templates
 from ledgerfed.report.scheme_results import ODDS_RATIOS_TABLE, ROUNDS_TABLE
+from ledgerfed.results.csv_tables import file_stems
 from ledgerfed.results.risk.figures import NO_DEVICE
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api import risk_figures
@@ -91,12 +92,20 @@ def get_result_figure(
     ask_for_released(request)
     with desk.look(federation) as view:
         is_statistics = isinstance(view.newest_config().plan, AnalysisPlan)
-        _, results, _ = results_of(view, request, with_own=not is_statistics)
+        _, certified, _ = results_of(view, request, with_own=False)
+        results = certified if is_statistics else results_of(view, request, with_own=True)[1]
         reader = Page(view).reader(request)
     stem, table = results.named(result_id)
     if not table.rows:
         raise NotFoundError(table.why_empty)
-    return _attach(figure_file(page_sections(results, reader), f"{stem}/{name}"), f"{stem}-{name}", "svg")
+    # Notes from the member's own rows belong only to a figure that is made of those rows too.
+    table = next((shared for shared in certified.tables if shared.figures == table.figures), table)
+    notes = [*map(reader.name, (table.basis, *table.notes, table.marking))]
+    is_first = file_stems([figure.title for figure in table.figures])[:1] == [name]
+    file = figure_file(
+        page_sections(results, reader), f"{stem}/{name}", notes, table.summary if is_first else None
+    )
+    return _attach(file, f"{stem}-{name}", "svg")
 
 
 @router.get("/rounds/{round_id}/figures/{name}.svg", summary="A model's figure", **_describe("risk", "svg"))
@@ -107,7 +116,7 @@ def get_model_figure(
     with desk.look(federation) as view:
         risk_figures.require_risk(view)
         sections = _render_model(view, view.round(round_id), Page(view).reader(request))
-    return _attach(figure_file(sections, name), name, "svg")
+    return _attach(figure_file(sections, name, [NO_DEVICE]), name, "svg")
 
 
 @router.get("/rounds/{round_id}/export", summary="The risk model as a file", **_describe("risk", "json"))
