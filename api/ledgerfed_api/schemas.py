@@ -820,12 +820,12 @@ class Node(Schema):
     keys: list[Key] = Field(description="Every key it had, with the epoch from which on")
     reputation: Reputation | None
     family: str | None = Field(
-        description="The model family that its newest open forecast update states, such as arma, mixed or "
-        "other; nobody verifies it. Null if none is stated"
+        description="The model family that its newest admitted forecast update states, such as arma, mixed "
+        "or other; nobody verifies it. Null if none is stated"
     )
     family_words: str | None = Field(description="The same in the field's words, such as ARMA")
     modalities: list[str] | None = Field(
-        description="The kinds of data in its newest open update of a forecast or a risk model, or null"
+        description="The kinds of data in its newest admitted update of a forecast or a risk model, or null"
     )
 
 
