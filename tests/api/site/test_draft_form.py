@@ -284,13 +284,13 @@ def test_a_plan_from_the_form_fits_the_sites_own_headings_and_codes(home, resear
 
 @pytest.mark.slow
 def test_a_risk_study_from_the_form_is_signed_copied_and_extended(home, researcher, custodian):
-    risk = RISK | {"time": "days", "horizon": "365", "settings": {"site_intercepts": "true"}}
+    risk = RISK | {"time": "days", "horizon": "365", "settings": {"site_intercepts": "false"}}
     assert researcher.post("/propose/draft", json=ABOUT | {"task": "risk", "risk": risk}).is_success
     sign(custodian, "deaths")
     earlier, codebook = read_earlier_study(home, "deaths"), SiteData.all(home)["registry"].codebook()
     copied = choices_of_copy(earlier, "registry", codebook).risk
     assert (copied.target.column, copied.predictors, copied.horizon) == ("vital", ("age", "sex"), "365")
-    assert (copied.time, copied.series, copied.settings["site_intercepts"]) == ("days", "patient", "true")
+    assert (copied.time, copied.series, copied.settings["site_intercepts"]) == ("days", "patient", "false")
     assert "Vital status" in researcher.get("/propose?predecessor=deaths").text
 
     changed = risk | {"predictors": ["age", "crp"], "settings": {}}
