@@ -33,7 +33,7 @@ def figure_file(sections: str, name: str, notes: Sequence[str] = (), grid: Grid 
     figures = {figure.get("data-name"): figure for figure in fromstring(f"<p>{sections}</p>").iter("figure")}
     if name not in figures:
         raise NotFoundError(f"no figure {name!r:.80} is released; the page links the figures that there are")
-    (plot,), caption = figures[name]
+    (plot, *_), caption = figures[name]
     title, *shapes = plot
     width, height = map(int, plot.attrib["viewBox"].split()[2:])
     room = width - 2 * _MARGIN

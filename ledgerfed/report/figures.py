@@ -5,7 +5,7 @@ A figure arrives as data only. This module chooses its axes and colours, and a `
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import cycle
 from math import ceil, floor, inf, log10
 from typing import Final
@@ -44,6 +44,8 @@ _WIDTH: Final = 460
 _FOREST: Final = {"label_room": 280, "axis_length": 280}
 _NARROW_FOREST: Final = {"label_room": 130, "axis_length": 160}
 """The pixels of a forest plot's labels and axis; two narrow ones fit side by side on paper."""
+_PHONE_FOREST: Final = {"label_room": 140, "axis_length": 180}
+"""The same on a phone, where only the table beside the plot has the numbers."""
 _SQUARE: Final = 420
 """The height at which both axes are about as long."""
 _TICKS: Final = (
@@ -68,6 +70,13 @@ def svg_of(figure: Figure, *, is_narrow: bool = False) -> Markup:
     if isinstance(figure, LineChart):
         return _draw_lines(figure)
     return draw_forest(figure, is_narrow=is_narrow)
+
+
+def phone_svg_of(figure: Figure) -> Markup:
+    """Return what a phone shows in place of a forest plot; nothing for any other figure, since that fits."""
+    return (
+        _plot_forest(figure, _PHONE_FOREST).svg("plot phone") if isinstance(figure, ForestPlot) else Markup()
+    )
 
 
 def _draw_lines(chart: LineChart) -> Markup:
@@ -122,23 +131,26 @@ def _share_axis(title: str, lowest: float, highest: float) -> Axis:
 
 
 def draw_forest(figure: ForestPlot, *, is_narrow: bool = False, has_intervals: bool = True) -> Markup:
-    """Return a forest plot, with labels at the left and numbers at the right; row k is at the height -k.
-
-    A number that is None stands at the right end. Without `has_intervals`, only the values are shown.
-    """
-    rows = [(estimate.value, estimate.lower, estimate.upper) for estimate in figure.estimates]
-    reference = figure.line_at
-    ends = [reference, *(end for row in rows for end in row if end is not None)]
-    title = figure.x_title
-    x = _ratio_axis(title, ends) if figure.of_ratios else linear_axis(title, min(ends), max(ends))
-    labels = [estimate.label for estimate in figure.estimates]
-    plot = plot_with_rows(figure.title, x, labels or [""], **(_NARROW_FOREST if is_narrow else _FOREST))
+    """Return a forest plot with its numbers at the right; without `has_intervals`, only the values."""
+    plot = _plot_forest(figure, _NARROW_FOREST if is_narrow else _FOREST)
     if has_intervals:
         level = "95 % " if "95 %" in figure.caption else ""  # a plug-in's intervals may have any level
         cells = [_format_estimate(estimate, is_ratio=figure.of_ratios) for estimate in figure.estimates]
         plot.add_column(f"Estimate ({level}interval)", cells)
     else:
         plot.add_column("Estimate", [_format_end(estimate.value) for estimate in figure.estimates])
+    return plot.svg()
+
+
+def _plot_forest(figure: ForestPlot, room: Mapping[str, int]) -> Plot:
+    """Return labels and marks; row k is at the height -k, and a number that is None at the right end."""
+    rows = [(estimate.value, estimate.lower, estimate.upper) for estimate in figure.estimates]
+    reference = figure.line_at
+    ends = [reference, *(end for row in rows for end in row if end is not None)]
+    title = figure.x_title
+    x = _ratio_axis(title, ends) if figure.of_ratios else linear_axis(title, min(ends), max(ends))
+    labels = [estimate.label for estimate in figure.estimates]
+    plot = plot_with_rows(figure.title, x, labels or [""], **room)
     plot.line([(reference, plot.y.low), (reference, plot.y.high)], INK, dashed=True)
     for place, row in enumerate(rows):
         value, low, high = (inf if end is None else end for end in row)
@@ -153,7 +165,7 @@ def draw_forest(figure: ForestPlot, *, is_narrow: bool = False, has_intervals: b
             plot.mark((value, -place), colour, _DIAMOND)
         else:
             plot.dot((value, -place), colour)
-    return plot.svg()
+    return plot
 
 
 def _format_estimate(estimate: Estimate, *, is_ratio: bool) -> str:

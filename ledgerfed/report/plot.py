@@ -157,7 +157,7 @@ class Plot:
         for row, cell in enumerate(cells):
             self._shapes.append(_svg_text(start, self._to_pixels((self.x.low, -row))[1] + 4, cell, "start"))
 
-    def svg(self) -> Markup:
+    def svg(self, classes: str = "plot") -> Markup:
         """Return the plot over its grid, with all text escaped."""
         grid = replace(self, _shapes=[])
         floor_at, texts, free_from = self.height - _BOTTOM, [], 0.0
@@ -186,7 +186,7 @@ class Plot:
         size = f'viewBox="0 0 {self.width} {self.height + _ROW * self._legend_rows}" width="{self.width}"'
         if self.y.has_rows:  # a page lets it scroll, as a table does, since its text must not shrink
             size += ' data-rows=""'
-        opening = f'<svg class="plot" {size} role="img"><title>{escape(visible(self.title))}</title>'
+        opening = f'<svg class="{classes}" {size} role="img"><title>{escape(visible(self.title))}</title>'
         return Markup("".join([opening, *grid._shapes, *self._shapes, *texts, "</svg>"]))
 
     def _format_points(self, points: Sequence[Point]) -> str:

@@ -8,6 +8,7 @@ model, adapted to those data. A term's `modality` is the source of its feature; 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from math import ceil, isnan, sqrt
 from typing import Final
 
@@ -16,7 +17,7 @@ from markupsafe import Markup
 from ledgerfed.consensus.newton.decision import CONVERGED, CONVERGED_WITHOUT_RIDGE
 from ledgerfed.protocol.risk.basis import RiskBasis
 from ledgerfed.protocol.score import ONE
-from ledgerfed.report.figures import draw_forest
+from ledgerfed.report.figures import draw_forest, phone_svg_of
 from ledgerfed.report.plot import (
     INK,
     OTHER,
@@ -74,8 +75,13 @@ def strongest(terms: Sequence[OddsRatio]) -> list[OddsRatio]:
     return sorted(features[:STRONGEST], key=lambda term: -term.odds_ratio)
 
 
-def forest_plot(terms: Sequence[OddsRatio], *, words: Mapping[tuple[str, str], str] | None = None) -> Markup:
-    """Return odds ratios with their intervals, if known; any `words` are labels, by modality and feature."""
+def forest_plot(
+    terms: Sequence[OddsRatio], *, words: Mapping[tuple[str, str], str] | None = None, on_page: bool = False
+) -> Markup:
+    """Return odds ratios with their intervals, if known; any `words` are labels, by modality and feature.
+
+    `on_page`, the plot for phones follows it.
+    """
     has_intervals = not any(isnan(term.lower) for term in terms)
     estimates = []
     for term in terms:
@@ -89,7 +95,8 @@ def forest_plot(terms: Sequence[OddsRatio], *, words: Mapping[tuple[str, str], s
         caption="With 95 % intervals.",
         of_ratios=True,
     )
-    return draw_forest(figure, has_intervals=has_intervals)
+    plot = draw_forest(figure, has_intervals=has_intervals)
+    return plot + phone_svg_of(replace(figure, x_title="odds ratio")) if on_page else plot
 
 
 def gain_plot(members: Sequence[MemberGain], name: Callable[[int], str]) -> Markup:

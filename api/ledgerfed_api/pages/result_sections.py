@@ -15,7 +15,7 @@ from ledgerfed.display.notes import Weight, weight_of
 from ledgerfed.display.wording import is_for_it
 from ledgerfed.protocol.statistics.analysis_plan import LONGEST_LABEL, Regression, Variable
 from ledgerfed.protocol.statistics.plan_words import OF_A_MODEL
-from ledgerfed.report.figures import svg_of
+from ledgerfed.report.figures import phone_svg_of, svg_of
 from ledgerfed.report.page_reader import PageReader
 from ledgerfed.report.risk_sections import templates
 from ledgerfed.report.scheme_results import ROUNDS_TABLE
@@ -113,7 +113,8 @@ def page_sections(
 def _templates() -> Environment:
     loader = ChoiceLoader([PackageLoader("ledgerfed_api.pages"), PackageLoader("ledgerfed.report")])
     environment = templates().overlay(loader=loader)
-    environment.globals = {**environment.globals, "svg_of": svg_of, "is_for_it": is_for_it}
+    functions = {"svg_of": svg_of, "phone_svg_of": phone_svg_of, "is_for_it": is_for_it}
+    environment.globals = {**environment.globals, **functions}
     return environment
 
 

@@ -42,6 +42,16 @@ const root = document.documentElement;
 requestAnimationFrame(() => requestAnimationFrame(() => arguments[0](root.scrollWidth <= root.clientWidth)));
 """
 """Charts take their new width in the next frame."""
+CUT = """
+const parts = document.querySelectorAll("main :is(tbody :is(td, th), svg.plot :is(text, circle, polygon))");
+return [...parts].filter(part => {
+  const frame = part.closest(".wide, .scroll"), box = part.getBoundingClientRect();
+  // A heat map scrolls, and says so. The headings of a table whose rows are lists stand in its cells.
+  if (!box.width || part.closest(".heat [data-overflows], [data-headings]")) return false;
+  const { left, right } = (frame ?? document.body).getBoundingClientRect();
+  return box.left < left - 1 || box.right > right + 1;
+}).map(part => part.textContent.trim().slice(0, 30) || part.tagName).slice(0, 3);
+"""
 
 
 @pytest.fixture(scope="module")
@@ -282,6 +292,8 @@ def test_every_page_fits_a_desk_and_a_phone_and_has_no_obstacle(tmp_path, role):
                 browser.as_wide_as(width)
                 if not browser.execute_async_script(FITS):
                     faults.append(f"{address} scrolls sideways at {width} px")
+            if cut := browser.execute_script(CUT):
+                faults.append(f"{address} cuts {cut} on a phone")
             faults += [f"{address}: {obstacle}" for obstacle in browser.obstacles()]
     assert len(addresses) > 30
     assert faults == []

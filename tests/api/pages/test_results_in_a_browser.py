@@ -42,7 +42,9 @@ def test_page_and_report_fit_the_screen_and_run_no_name(tmp_path, empty_store, w
                 browser.save_full_page_screenshot(str(tmp_path / f"{name}-{width}.png"))
                 assert browser.execute_script("return document.documentElement.scrollWidth") <= width, name
                 assert browser.find_elements("css selector", "body script") == []
-                assert len(browser.find_elements("css selector", "svg.plot")) == plots + (name == "report")
+                assert len(browser.find_elements("css selector", "svg.plot:not(.phone)")) == plots + (
+                    name == "report"
+                )
                 assert browser.execute_script(CUT_OFF) == [], name
             assert browser.obstacles() == []
         life_table = browser.find_element("xpath", "//details[summary='Life table']")

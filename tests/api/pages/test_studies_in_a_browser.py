@@ -45,7 +45,8 @@ return [...document.querySelectorAll(".stacked tbody *, .facts *, .command *, ar
   .filter(part => part.getBoundingClientRect().right > innerWidth).map(part => part.outerHTML)
 """
 SMALLEST_LETTERS = """
-return Math.min(...[...document.querySelectorAll("svg.plot text")].map(text =>
+return Math.min(...[...document.querySelectorAll("svg.plot text")]
+  .filter(text => text.getBoundingClientRect().width).map(text =>
   parseFloat(getComputedStyle(text).fontSize) * text.ownerSVGElement.getScreenCTM().a))
 """
 

@@ -65,3 +65,27 @@ def crawl(client, *starts):
         own = (link for link in links if not link.netloc and not _FOR_PROGRAMS.search(link.path))
         waiting += (f"{link.path}?{link.query}".removesuffix("?") for link in own)
     return pages
+
+
+def dead_links(client, start):
+    """Follow links to pages and files alike; return the text of each that fails, and how many were followed.
+
+    Of addresses that differ only in their numbers and hashes, only the first is visited. The reference of the
+    REST API has an example of every resource, whoever reads it, so its links are not followed.
+    """
+    dead, waiting, shapes = {}, [start], set()
+    while waiting:
+        address = waiting.pop(0)
+        shape = re.sub(r"0x[0-9a-f]+|\d+", "0", address)
+        if shape in shapes:
+            continue
+        shapes.add(shape)
+        answer = client.get(address, headers={"Accept": "text/html"}, follow_redirects=True)
+        if answer.status_code != 200:
+            page = Page(answer.text)
+            dead[address] = f"{page.text} {page.for_it}"
+        elif answer.headers["content-type"].startswith("text/html") and not address.endswith("/docs"):
+            links = (urlsplit(urljoin(address, link)) for link in Page(answer.text).links)
+            own = (link for link in links if not link.netloc and not link.scheme)
+            waiting += (f"{link.path}?{link.query}".removesuffix("?") for link in own)
+    return dead, len(shapes)
