@@ -80,7 +80,7 @@ def test_the_resources_and_the_page_have_the_certified_tables(serve, pages):
     tables = [csv_of(shown) for shown in study.tables(namer(NAMES)).values() if shown.rows]
     assert [client.get(link).text for link in links] == tables
     assert page.text.count('<svg class="plot"') == 4
-    for part in ("Log-rank test: chi-square", "not for publication", "the term 'twin' is constant"):
+    for part in ("Log-rank test within sites", "not for publication", "the term 'twin' is constant"):
         assert part in words(page)
     assert "No further sum is due" in words(client.get("/"))
     assert client.get(path).json()["federation"]["task"] == "statistics"
