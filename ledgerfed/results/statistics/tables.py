@@ -11,25 +11,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
-from typing import Final
 
 from ledgerfed.display.wording import join
-from ledgerfed.protocol.statistics.analysis_plan import Regression
-from ledgerfed.results.statistics.fits import model_name
 from ledgerfed.results.statistics.kinds.table import kind_of, labels_of
 from ledgerfed.results.statistics.parts import Part
 from ledgerfed.results.statistics.result import AnalysisResult
 from ledgerfed.results.statistics.site_plots import site_forests, site_grid
 from ledgerfed.results.statistics.text import grid_of_columns, marking_of, plain_columns
 from ledgerfed.results.value import Figure, Grid, Table
-
-_HEADINGS: Final = {
-    "describe": "Descriptive statistics",
-    "kaplan_meier": "Kaplan-Meier curves",
-    "cumulative_incidence": "Cumulative incidence",
-    "validate": "Validation",
-}
-"""What people read above an analysis of each kind but a regression, if its plan gives no name."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -96,11 +85,10 @@ def table_of(result: AnalysisResult) -> AnalysisTable:
 
 def _heading_of(result: AnalysisResult) -> str:
     """Return an analysis in words if it is only named after its kind, such as "cox"; else nothing."""
-    if result.name != result.kind:
+    if result.analysis is None or result.name != result.kind:
         return ""
-    if isinstance(result.analysis, Regression):
-        return f"{model_name(result.analysis)} regression"
-    return _HEADINGS.get(result.kind, "")
+    heading = kind_of(result.analysis).heading
+    return "" if heading is None else heading(result, result.analysis)
 
 
 def grid_of(result: AnalysisResult) -> Grid:

@@ -305,6 +305,9 @@ def _describe_test(name: str, test: study_curves.LogRank) -> str:
 
 KIND: Final[Kind[Curves]] = Kind(
     title=_title,
+    heading=lambda result, _: (
+        "Kaplan-Meier curves" if result.kind == "kaplan_meier" else "Cumulative incidence"
+    ),
     header=lambda analysis, _plan: study_curves.header_of(analysis),
     fill=_fill,
     propensity=lambda analysis: analysis.propensity,

@@ -181,6 +181,7 @@ def _format_count_with_percent(row: Record) -> str:
 
 KIND: Final[Kind[Describe]] = Kind(
     title=lambda analysis: compose("Table 1{}", by_group_words(analysis.by)),
+    heading=lambda *_: "Descriptive statistics",
     header=_header,
     fill=_fill,
     propensity=lambda _: None,

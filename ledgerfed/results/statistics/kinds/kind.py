@@ -40,6 +40,7 @@ class Kind[Analysis]:
         part_grid: returns the same for a further table, or None to have it plain.
         figures: yields its plots.
         describe_tests: yields the sentences on its tests, which stand below its table.
+        heading: returns what people read above an analysis that its plan has not named.
         headline: returns its findings in sentences.
         summary: returns a short table that stands below its first figure.
         excerpts: yields tables that repeat some of its rows.
@@ -66,6 +67,7 @@ class Kind[Analysis]:
     figures: Callable[[AnalysisResult, Analysis], Iterable[value.Figure]]
     part_grid: Callable[[AnalysisResult, Analysis, Part], value.Grid | None] | None = None
     describe_tests: Callable[[AnalysisResult, Analysis], Iterable[str]] | None = None
+    heading: Callable[[AnalysisResult, Analysis], str] | None = None
     headline: Callable[[AnalysisResult], Sequence[str]] | None = None
     summary: Callable[[AnalysisResult], value.Grid] | None = None
     excerpts: Callable[[AnalysisResult], Iterable[value.Table]] | None = None

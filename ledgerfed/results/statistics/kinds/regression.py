@@ -366,6 +366,7 @@ def _choose_effect_columns(fit: Regression) -> tuple[str, str, str]:
 
 KIND: Final[Kind[Regression]] = Kind(
     title=study_fits.make_title,
+    heading=lambda _, fit: f"{study_fits.model_name(fit)} regression",
     header=lambda fit, _plan: study_fits.header_of(fit),
     fill=_fill,
     propensity=lambda fit: fit.propensity,

@@ -87,6 +87,7 @@ def _make_subgroup_table(result: AnalysisResult) -> Iterator[value.Table]:
 
 KIND: Final[Kind[Validation]] = Kind(
     title=lambda analysis: compose("Validation of {}", validation_in_words(analysis)),
+    heading=lambda *_: "Validation",
     header=lambda _analysis, plan: header_of(plan),
     fill=_fill,
     propensity=lambda _: None,
