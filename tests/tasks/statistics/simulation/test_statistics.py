@@ -84,7 +84,8 @@ def test_a_fit_has_the_attributes_of_statsmodels():
     assert fit.converged
     assert fit.pulls.index.tolist() == sorted(ROWS.hospital.unique())
     assert repr(fit) == repr(fit.summary()) == fit.summary().as_text()
-    assert f"{np.exp(fit.params['age']):.4g}" in fit.summary()
+    ratios = np.exp([fit.params["age"], *fit.conf_int().loc["age"]])
+    assert "{:.2f} ({:.2f} to {:.2f})".format(*ratios) in fit.summary()
 
 
 def test_a_cross_table_has_the_pooled_counts(results):
