@@ -99,7 +99,8 @@ def predict(
         if output is None
         else [risk_text.written_risks(risks, output)]
     )
-    document |= {"notes": list(found.notes), "risks": risk_text.json_columns(risks)}
+    if as_json:
+        document |= {"notes": list(found.notes), "risks": risk_text.json_columns(risks)}
     notes = printed_notes(found.notes, details=details)
     lines = [heading, *notes.alarms, *shown, *risk_text.kind_lines(every)]
     lines += [*risk_text.doubt_lines(every), *notes.others, risk_text.NO_DEVICE]

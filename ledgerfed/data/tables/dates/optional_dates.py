@@ -22,10 +22,13 @@ def _as_dates(column: Column) -> Column:
     if not is_unread:
         return column
     # A registry exports a missing date as its empty mask, "/  /".
-    gaps = {cell for cell in set(column.cells) if cell.strip("/.- ").lower() in NOT_AVAILABLE}
-    gaps |= set(filter(spells_no_date, set(column.cells)))
+    different = set(column.cells)
+    gaps = {cell for cell in different if cell.strip("/.- ").lower() in NOT_AVAILABLE}
+    gaps |= set(filter(spells_no_date, different))
+    if not gaps:
+        return column
     cells = ["" if cell in gaps else cell for cell in column.cells]
-    dates = read_dates(cells, Places("row", np.arange(1, len(cells) + 1))) if gaps else None
+    dates = read_dates(cells, Places("row", np.arange(1, len(cells) + 1)))
     if dates is None or dates.doubt or dates.offsets is not None:
         return column
     if np.isnat(dates.values).sum() > cells.count(""):

@@ -161,12 +161,22 @@ def read_numbers(
         year_first: whether the table's dates begin with the year, such as 2026-01-31.
         missing: what stands for a missing value, in small letters.
     """
-    read = {name: _Cells(cells, missing) for name, cells in columns.items()}
+    read = {name: _Cells(cells, missing) for name, cells in columns.items() if not _are_names(cells, missing)}
     read = {name: cells for name, cells in read.items() if cells.mostly_numbers()}
     proven = {sign for cells in read.values() if len(cells.proven) == 1 for sign in cells.proven}
     if len(proven) != 1:  # who writes decimal commas separates with something else
         proven = {"."} if separator == "," else set()
     return {name: _column(cells, proven, where, year_first=year_first) for name, cells in read.items()}
+
+
+def _are_names(cells: Sequence[str], missing: frozenset[str]) -> bool:
+    """Return whether half of the different cells are words or ids; that spares reading each as a number."""
+    if isinstance(cells, NumberCells):
+        return False
+    different = set(cells)
+    meaningful = missing | _WORDS.keys()
+    names = sum(cell[:1].isalpha() and cell.lower() not in meaningful for cell in different)
+    return bool(different) and 2 * names >= len(different)
 
 
 class _Cells:

@@ -57,30 +57,29 @@ def reasons(
     terms = np.where((design.X == 0) & is_rule, 0, terms)
     groups = [np.array(columns) for columns in by_variable.values()]
     sums = np.array([terms[:, columns].sum(1) for columns in groups]).reshape(len(groups), len(terms))
-    largest = [columns[terms[:, columns].argmax(1)] for columns in groups]
+    largest = np.array([columns[terms[:, columns].argmax(1)] for columns in groups], np.intp)
 
-    def name_variable(case: int, group: int) -> str:
-        column = basis.columns[largest[group][case]]
+    def name_variable(case: int, position: int) -> str:
+        column = basis.columns[position]
         if column.rule is not None:
             return column.label if labels is None else plain_of(column_words(basis, column), labels)
         feature, place = features[column.modality, column.feature]
-        value = encoded[column.modality].values[case, place]
+        value = encoded[column.modality].values.item(case, place)
         if labels is None:
             return _describe_value(column.modality, feature, value)
         return plain_of(_describe_value_for_page(basis, column.modality, feature, value), labels)
 
-    # 3. Name each case's largest sums.
-    top_groups_by_case = np.argsort(-sums, 0)[:SHOWN].T
-    has_data = np.asarray(design.present.any(1))
+    # 3. Name each case's largest sums. Lists are far quicker than arrays for single numbers.
+    top_groups = np.argsort(-sums, 0)[:SHOWN]
+    top_sums = np.take_along_axis(sums, top_groups, 0).T.tolist()
+    top_positions = np.take_along_axis(largest.reshape(sums.shape), top_groups, 0).T.tolist()
     texts = []
-    for case, top_groups in enumerate(top_groups_by_case):
-        if not has_data[case]:
-            texts.append("no data")
-            continue
-        shown = [group for group in top_groups if sums[group, case] >= LEAST]
-        texts.append(
-            "; ".join(f"{name_variable(case, group)} ({sums[group, case]:+.2f})" for group in map(int, shown))
-        )
+    for case, has_data in enumerate(np.asarray(design.present.any(1)).tolist()):
+        top = zip(top_positions[case], top_sums[case], strict=True)
+        named = [
+            f"{name_variable(case, position)} ({total:+.2f})" for position, total in top if total >= LEAST
+        ]
+        texts.append("; ".join(named) if has_data else "no data")
     return texts
 
 

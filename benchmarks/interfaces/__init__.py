@@ -1,0 +1,1 @@
+"""Times each task through the command, Python and REST, beside the tool that one would use instead."""
