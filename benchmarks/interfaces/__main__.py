@@ -1,4 +1,4 @@
-"""Prints the table of times, as Markdown.
+"""Prints the table of docs/measurements/speed.md.
 
     make bench-interfaces ARGS="--jobs table-1 predict"
 
