@@ -26,7 +26,7 @@ def test_every_link_leads_to_a_page_or_a_file(home, role, node_runs, monkeypatch
     assert followed > 60
     # This site's consortium has no index, and one study has lost its table; those pages say so.
     for address in ("/peers", "/docs"):
-        assert "indexed" in dead.pop(address)
+        assert ("indexed" if role == "custodian" else "is not at this site, or not yet") in dead.pop(address)
     if role == "custodian":
         assert "visits.csv does not exist" in dead.pop("/studies/lost/forecasts")
     assert dead == {}
